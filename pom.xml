@@ -38,6 +38,7 @@
     <module>quorum</module>
     <module>micrometer</module>
     <module>reactor-adapter</module>
+    <module>blocking-adapter</module>
     <module>testing/reactor-tck</module>
     <module>kotlin-coroutines-test</module>
     <module>kotlin-coroutines-adapter</module>
@@ -79,6 +80,7 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <jetbrains-annotations.version>23.0.0</jetbrains-annotations.version>
     <junit.version>6.1.3</junit.version>
+    <ktlint.version>1.8.0</ktlint.version>
     <nullaway.version>0.14.3</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
     <reactive-streams.version>1.0.4</reactive-streams.version>
@@ -95,12 +97,15 @@
     <exec.mainClass>unused</exec.mainClass>
     <exec.skip>true</exec.skip>
     <nullaway.jspecify>false</nullaway.jspecify>
-    <spotless.goal>apply</spotless.goal>
+    <!-- processing: no processor claims the test annotations; serial: the exceptions are not meant to be serialized -->
+    <javac.lint>all,-processing,-serial</javac.lint>
+    <kotlin.warnings>-nowarn</kotlin.warnings>
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the second compiler pays -->
     <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -Xshare:off</surefire.argLine>
-    <!-- which tagged tests run: by default neither those of known defects nor those that take long -->
+    <!-- JUnit tags: slow tests run only in the thorough profile -->
     <test.groups/>
-    <test.excludedGroups>known,thorough</test.excludedGroups>
+    <test.excludedGroups>thorough</test.excludedGroups>
     <!-- JVMs beside each other; each has its own servers, on ports that are free -->
     <test.forks>1</test.forks>
     <!-- of what is long and no JUnit test -->
@@ -156,6 +161,11 @@
       <dependency>
         <groupId>io.monolock</groupId>
         <artifactId>monolock-reactor-adapter</artifactId>
+        <version>${revision}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-blocking-adapter</artifactId>
         <version>${revision}</version>
       </dependency>
       <dependency>
@@ -287,39 +297,7 @@
           <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
-            <showWarnings>true</showWarnings>
-            <failOnWarning>true</failOnWarning>
-            <compilerArgs>
-              <!-- processing: no processor claims the annotations of tests; serial: our errors are not meant to be serialised -->
-              <arg>-Xlint:all,-processing,-serial</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-              <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=${nullaway.jspecify}</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
-          <executions>
-            <execution>
-              <id>default-testCompile</id>
-              <configuration>
-                <compilerArgs combine.self="override">
-                  <arg>-Xlint:all,-processing,-serial</arg>
-                </compilerArgs>
-              </configuration>
-            </execution>
-          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -349,7 +327,7 @@
             <args>
               <arg>-Xexplicit-api=strict</arg>
               <arg>-Xjsr305=strict</arg>
-              <arg>-Werror</arg>
+              <arg>${kotlin.warnings}</arg>
             </args>
           </configuration>
           <executions>
@@ -367,7 +345,7 @@
               <configuration>
                 <args combine.self="override">
                   <arg>-Xjsr305=strict</arg>
-                  <arg>-Werror</arg>
+                  <arg>${kotlin.warnings}</arg>
                 </args>
               </configuration>
             </execution>
@@ -416,6 +394,39 @@
               </goals>
             </execution>
           </executions>
+        </plugin>
+        <plugin>
+          <groupId>com.diffplug.spotless</groupId>
+          <artifactId>spotless-maven-plugin</artifactId>
+          <version>3.11.0</version>
+          <configuration>
+            <java>
+              <includes>
+                <include>src/main/java/**/*.java</include>
+                <include>src/test/java/**/*.java</include>
+              </includes>
+              <!-- also removes unused imports -->
+              <googleJavaFormat>
+                <version>${google-java-format.version}</version>
+              </googleJavaFormat>
+              <licenseHeader>
+                <content>// SPDX-License-Identifier: Apache-2.0</content>
+              </licenseHeader>
+            </java>
+            <kotlin>
+              <includes>
+                <include>src/main/kotlin/**/*.kt</include>
+                <include>src/test/kotlin/**/*.kt</include>
+              </includes>
+              <!-- .mvn/jvm.config sets idea.config.path; otherwise ktlint clears it while a parallel Kotlin compilation needs it -->
+              <ktlint>
+                <version>${ktlint.version}</version>
+              </ktlint>
+              <licenseHeader>
+                <content>// SPDX-License-Identifier: Apache-2.0</content>
+              </licenseHeader>
+            </kotlin>
+          </configuration>
         </plugin>
       </plugins>
     </pluginManagement>
@@ -482,67 +493,98 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>com.diffplug.spotless</groupId>
-        <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.11.0</version>
-        <configuration>
-          <java>
-            <includes>
-              <include>src/main/java/**/*.java</include>
-              <include>src/test/java/**/*.java</include>
-            </includes>
-            <googleJavaFormat>
-              <version>${google-java-format.version}</version>
-            </googleJavaFormat>
-            <removeUnusedImports/>
-            <licenseHeader>
-              <content>// SPDX-License-Identifier: Apache-2.0</content>
-            </licenseHeader>
-          </java>
-          <kotlin>
-            <includes>
-              <include>src/main/kotlin/**/*.kt</include>
-              <include>src/test/kotlin/**/*.kt</include>
-            </includes>
-            <!-- .mvn/jvm.config gives idea.config.path, which ktlint clears else while a Kotlin compiler beside it needs it -->
-            <ktlint/>
-            <licenseHeader>
-              <content>// SPDX-License-Identifier: Apache-2.0</content>
-            </licenseHeader>
-          </kotlin>
-        </configuration>
-        <executions>
-          <execution>
-            <id>format</id>
-            <phase>validate</phase>
-            <goals>
-              <goal>${spotless.goal}</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
 
   <profiles>
-    <!-- a developer's build formats, a CI build only checks -->
+    <!-- Formatting, Error Prone, NullAway and warnings as errors. Mandatory in CI; never active in a user's build. -->
     <profile>
-      <id>ci</id>
-      <activation>
-        <property>
-          <name>env.CI</name>
-        </property>
-      </activation>
+      <id>lint</id>
       <properties>
-        <spotless.goal>check</spotless.goal>
+        <kotlin.warnings>-Werror</kotlin.warnings>
       </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <failOnWarning>true</failOnWarning>
+                <compilerArgs>
+                  <arg>-Xlint:${javac.lint}</arg>
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=${nullaway.jspecify}</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+              <executions>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.self="override">
+                      <arg>-Xlint:${javac.lint}</arg>
+                      <arg>-XDcompilePolicy=simple</arg>
+                      <arg>--should-stop=ifError=FLOW</arg>
+                      <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                      <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:NullAway:OFF</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>properties-maven-plugin</artifactId>
+            <version>1.2.1</version>
+            <executions>
+              <execution>
+                <id>errorprone-exclusions</id>
+                <phase>initialize</phase>
+                <goals>
+                  <goal>read-project-properties</goal>
+                </goals>
+                <configuration>
+                  <files>
+                    <file>${maven.multiModuleProjectDirectory}/.mvn/errorprone.properties</file>
+                  </files>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>format</id>
+                <phase>validate</phase>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
-    <!--
-      What Maven Central asks for, into a folder:
-      mvn -Prelease deploy -Drevision=1.0.0 -Drelease.url=https://... -Drelease.scm=https://... -DaltDeploymentRepository=release::file:target/release
-      The key that signs is in the environment: MAVEN_GPG_KEY, as text, and MAVEN_GPG_PASSPHRASE if it has one.
-    -->
+    <!-- Signed artifacts for Maven Central: see "Releasing" in docs/development.md. -->
     <profile>
       <id>release</id>
       <properties>
@@ -597,26 +639,16 @@
         </plugins>
       </build>
     </profile>
-    <!-- only the tests that take long; what checks the code is left to the other run, but its documentation -->
+    <!-- Only the slow tests, and Javadoc. -->
     <profile>
       <id>thorough</id>
       <properties>
         <test.groups>thorough</test.groups>
-        <test.excludedGroups>known</test.excludedGroups>
+        <test.excludedGroups/>
         <thorough.skip>false</thorough.skip>
         <enforcer.skip>true</enforcer.skip>
         <maven.javadoc.skip>false</maven.javadoc.skip>
         <maven.source.skip>true</maven.source.skip>
-        <spotless.apply.skip>true</spotless.apply.skip>
-        <spotless.check.skip>true</spotless.check.skip>
-      </properties>
-    </profile>
-    <!-- only the tests of what is right but does not hold yet: they fail -->
-    <profile>
-      <id>known</id>
-      <properties>
-        <test.groups>known</test.groups>
-        <test.excludedGroups/>
       </properties>
     </profile>
     <!-- NullAway's JSpecify mode needs a newer javac than the first JDK 17 builds; this formatter needs an older one -->
@@ -627,7 +659,6 @@
       </activation>
       <properties>
         <nullaway.jspecify>true</nullaway.jspecify>
-        <errorprone.version>2.52.0</errorprone.version>
         <spotless.check.skip>true</spotless.check.skip>
         <spotless.apply.skip>true</spotless.apply.skip>
       </properties>

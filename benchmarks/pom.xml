@@ -15,6 +15,7 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <exec.skip>false</exec.skip>
     <exec.mainClass>io.monolock.benchmarks.Benchmarks</exec.mainClass>
+    <javac.lint>all,-processing,-serial,-classfile</javac.lint>
     <jmh.version>1.37</jmh.version>
   </properties>
 
@@ -75,11 +76,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <!-- without ErrorProne: its processor path is taken by JMH's generator -->
-          <compilerArgs combine.self="override">
-            <arg>-Xlint:all,-processing,-serial,-classfile</arg>
-          </compilerArgs>
-          <annotationProcessorPaths combine.self="override">
+          <annotationProcessorPaths combine.children="append">
             <path>
               <groupId>org.openjdk.jmh</groupId>
               <artifactId>jmh-generator-annprocess</artifactId>

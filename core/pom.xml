@@ -134,16 +134,11 @@
             </goals>
             <configuration>
               <skip>false</skip>
-              <compilerArgs combine.self="override">
-                <arg>-Xlint:all,-processing,-serial</arg>
-              </compilerArgs>
+              <!-- linted with the other tests -->
+              <compilerArgs combine.self="override"/>
               <testIncludes>
-                <testInclude>io/monolock/store/DelegatingLockStore.java</testInclude>
                 <testInclude>io/monolock/store/InVirtualTime.java</testInclude>
-                <testInclude>io/monolock/store/LockStoreContract.java</testInclude>
-                <testInclude>io/monolock/store/PermitsContract.java</testInclude>
-                <testInclude>io/monolock/store/SharingContract.java</testInclude>
-                <testInclude>io/monolock/store/TurnsContract.java</testInclude>
+                <testInclude>io/monolock/store/*Contract.java</testInclude>
                 <testInclude>io/monolock/redis/CancelStorm.java</testInclude>
                 <testInclude>io/monolock/redis/CancelStormOnSeveral.java</testInclude>
               </testIncludes>
@@ -163,12 +158,8 @@
             </goals>
             <configuration>
               <includes>
-                <include>io/monolock/store/DelegatingLockStore.class</include>
                 <include>io/monolock/store/InVirtualTime*.class</include>
-                <include>io/monolock/store/LockStoreContract*.class</include>
-                <include>io/monolock/store/PermitsContract*.class</include>
-                <include>io/monolock/store/SharingContract*.class</include>
-                <include>io/monolock/store/TurnsContract*.class</include>
+                <include>io/monolock/store/*Contract*.class</include>
                 <include>io/monolock/redis/CancelStorm.class</include>
                 <include>io/monolock/redis/CancelStorm$*.class</include>
                 <include>io/monolock/redis/CancelStormOnSeveral.class</include>

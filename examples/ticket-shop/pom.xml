@@ -93,7 +93,7 @@
               </sourceDirs>
               <args combine.self="override">
                 <arg>-Xjsr305=strict</arg>
-                <arg>-Werror</arg>
+                <arg>${kotlin.warnings}</arg>
                 <arg>-java-parameters</arg>
               </args>
             </configuration>
