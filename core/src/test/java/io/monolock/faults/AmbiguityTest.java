@@ -13,7 +13,6 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.store.StoreProblem;
-import io.monolock.test.CommandRecorder;
 import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -53,27 +52,16 @@ class AmbiguityTest extends LockerBehindProxy {
   @DisplayName(
       "B43: an acquisition that timed out has an unknown outcome, and what it took is freed")
   void timeOut() {
+    openWithShortTimeout();
+
     server.pause();
     assertUnknown(() -> locker.acquire("key", ONCE).block(LIMIT));
     // by now the mute connection is given up, and whether this one is sent is a matter of luck
     assertThatThrownBy(() -> locker.tryAcquire("key", ONCE).block(LIMIT))
         .isInstanceOf(LockStoreException.class);
-    try (CommandRecorder recorder = recorderOnceResumed()) {
-      await()
-          .atMost(SOON)
-          .until(
-              () -> recorder.commands("evalsha").stream().filter(this::isAboutTheKey).count() >= 2);
-      awaitFree("key", SOON);
-    }
-  }
-
-  private CommandRecorder recorderOnceResumed() {
     server.resume();
-    return CommandRecorder.of(server);
-  }
-
-  private boolean isAboutTheKey(Object command) {
-    return command.toString().contains("key");
+    await().atMost(SOON).until(() -> asked.releases("key") > 0);
+    awaitFree("key", SOON);
   }
 
   @ParameterizedTest
@@ -124,7 +112,7 @@ class AmbiguityTest extends LockerBehindProxy {
     assertThat(server.commandAsLong("PTTL", "key")).isGreaterThan(50_000);
     await()
         .during(Duration.ofMillis(1_200)) // a release in doubt would be repeated after a second
-        .atMost(Duration.ofSeconds(3))
+        .atMost(SOON)
         .until(() -> !isFree("key"));
     assertThat(lock.join().release().block(LIMIT)).isTrue();
     assertThat(isFree("key")).isTrue();
@@ -137,7 +125,7 @@ class AmbiguityTest extends LockerBehindProxy {
     Lock first = locker.acquire("key", own).block(LIMIT);
     proxy.dropReplies(true);
     CompletableFuture<Lock> unanswered = locker.acquire("key", own).toFuture();
-    assertUnknown(() -> Mono.fromFuture(unanswered).block(LIMIT));
+    assertUnknown(() -> timingOut(Mono.fromFuture(unanswered)).block(LIMIT));
     proxy.dropReplies(false);
 
     Lock again = locker.acquire("key", own.waitAtMost(Duration.ofSeconds(5))).block(LIMIT);
@@ -201,7 +189,7 @@ class AmbiguityTest extends LockerBehindProxy {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropRequests(true);
     lock.release().subscribe().dispose();
-    assertUnknown(() -> lock.release().block(LIMIT));
+    assertUnknown(() -> timingOut(lock.release()).block(LIMIT));
     assertThat(isFree("key")).isFalse();
     proxy.dropRequests(false);
 
@@ -215,7 +203,8 @@ class AmbiguityTest extends LockerBehindProxy {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.refuse();
     proxy.cut();
-    assertThatThrownBy(() -> lock.release().block(LIMIT)).isInstanceOf(LockStoreException.class);
+    assertThatThrownBy(() -> timingOut(lock.release()).block(LIMIT))
+        .isInstanceOf(LockStoreException.class);
     assertThat(isFree("key")).isFalse();
     proxy.accept();
 
@@ -226,14 +215,16 @@ class AmbiguityTest extends LockerBehindProxy {
   @Test
   @DisplayName("B43: an extension that was lost is unknown, and the old deadline still counts")
   void lostExtension() {
-    Lock lock = locker.acquire("key", LockOptions.of(Duration.ofSeconds(5))).block(LIMIT);
+    Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
-    assertUnknown(() -> lock.extend(Duration.ofSeconds(50)).block(LIMIT));
-    assertThat(lock.remaining()).isPositive().isLessThan(Duration.ofSeconds(5));
+    CompletableFuture<Void> extension = lock.extend(Duration.ofMinutes(10)).toFuture();
+    await().until(() -> pttl("key") > 120_000);
+    assertUnknown(() -> timingOut(Mono.fromFuture(extension)).block(LIMIT));
+    assertThat(lock.remaining()).isPositive().isLessThan(OPTIONS.ttl());
     proxy.dropReplies(false);
 
     // it took effect, and so the release may not give up before that ttl is over
-    assertThat(server.commandAsLong("PTTL", "key")).isGreaterThan(10_000);
+    assertThat(server.commandAsLong("PTTL", "key")).isGreaterThan(120_000);
     assertThat(released(lock)).isTrue();
     assertThat(isFree("key")).isTrue();
   }
@@ -241,10 +232,10 @@ class AmbiguityTest extends LockerBehindProxy {
   @Test
   @DisplayName("B38: a lock that expired behind a dead connection cannot be extended to life again")
   void expiredIsNotRevived() {
-    LockOptions brief = LockOptions.of(Duration.ofMillis(200));
-    Lock lock = locker.acquire("key", brief).block(LIMIT);
+
+    Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.blackHole(true);
-    awaitFree("key", SOON);
+    expire("key");
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     server.command("DEL", "key");
     proxy.blackHole(false);

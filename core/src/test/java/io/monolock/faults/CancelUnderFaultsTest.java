@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.Lock;
-import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
@@ -302,11 +301,6 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B35: a scope that is forgotten, without any cancel, ends with maxHold")
   void forgottenScopeEnds() {
-    LockOptions bounded = LockOptions.of(Duration.ofSeconds(1)).maxHold(Duration.ofMillis(1_500));
-    assertThatThrownBy(() -> locker.withLock("key", bounded, lock -> Mono.never()).block(LIMIT))
-        .isInstanceOfSatisfying(
-            LockLostException.class,
-            e -> assertThat(e.reason()).isEqualTo(LockLostException.Reason.MAX_HOLD));
-    awaitFree("key", SOON);
+    assertEndsAtMaxHold(Mono.never());
   }
 }

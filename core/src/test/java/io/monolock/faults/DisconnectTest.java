@@ -4,7 +4,6 @@ package io.monolock.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.monolock.LockOptions;
 import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisServer;
 import java.io.Closeable;
@@ -30,6 +29,7 @@ class DisconnectTest extends LockerBehindProxy {
 
   private final AtomicBoolean isRunning = new AtomicBoolean();
   private final AtomicBoolean isCancelled = new AtomicBoolean();
+  private final AtomicBoolean mayEnd = new AtomicBoolean();
   private WebServer web;
 
   DisconnectTest(RedisServer server) {
@@ -38,6 +38,7 @@ class DisconnectTest extends LockerBehindProxy {
 
   @AfterEach
   void closeWeb() throws IOException {
+    mayEnd.set(true);
     web.close();
   }
 
@@ -107,20 +108,20 @@ class DisconnectTest extends LockerBehindProxy {
     proxy.cut();
     proxy.dropRequests(false);
 
-    awaitFree("key", Duration.ofSeconds(2));
+    awaitFree("key", SOON);
   }
 
   @Test
   @DisplayName("B31: by default the key is free at once, though the body ignores its cancellation")
   void bodyThatIgnoresItsCancellation() throws IOException {
     AtomicBoolean ended = new AtomicBoolean();
-    Socket browser =
-        request(locker.withLock("key", OPTIONS, lock -> stubborn(Duration.ofSeconds(1), ended)));
+    Socket browser = request(locker.withLock("key", OPTIONS, lock -> stubborn(ended)));
     await().untilTrue(isRunning);
     browser.close();
 
     awaitFree("key", SOON);
     assertThat(ended).isFalse();
+    mayEnd.set(true);
     await().untilTrue(ended);
   }
 
@@ -128,32 +129,28 @@ class DisconnectTest extends LockerBehindProxy {
   @DisplayName("B31: with finishOnCancel the key is kept until the body ends")
   void bodyThatMayFinish() throws IOException {
     AtomicBoolean ended = new AtomicBoolean();
-    LockOptions finishing = LockOptions.of(Duration.ofMillis(600)).finishOnCancel(true);
     Socket browser =
-        request(
-            locker.withLock("key", finishing, lock -> stubborn(Duration.ofMillis(1_500), ended)));
+        request(locker.withLock("key", OPTIONS.finishOnCancel(true), lock -> stubborn(ended)));
     await().untilTrue(isRunning);
+
     browser.close();
 
-    await()
-        .pollInterval(Duration.ofMillis(5))
-        .until(
-            () -> {
-              boolean wasOver = ended.get();
-              boolean isThere = !isFree("key");
-              assertThat(isThere || ended.get()).as("the key before the end of the body").isTrue();
-              return wasOver;
-            });
+    await().until(web::isOver);
+    for (int i = 0; i < 7; i++) {
+      refresh(1);
+      assertThat(isFree("key")).as("the key before the end of the body").isFalse();
+    }
+    mayEnd.set(true);
     awaitFree("key", SOON);
+    assertThat(ended).isTrue();
   }
 
   /** Blocks a thread and takes no notice of interruptions. */
-  private Mono<Object> stubborn(Duration time, AtomicBoolean ended) {
+  private Mono<Object> stubborn(AtomicBoolean ended) {
     return Mono.fromRunnable(
             () -> {
               isRunning.set(true);
-              long end = System.nanoTime() + time.toNanos();
-              while (System.nanoTime() - end < 0) {
+              while (!mayEnd.get()) {
                 boolean unused = Thread.interrupted();
                 LockSupport.parkNanos(1_000_000);
               }

@@ -40,6 +40,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -98,7 +99,12 @@ class HostileLettuceTest extends LockerUnderFault {
   }
 
   private ReactiveLocker locker(Setup setup) {
-    ReactiveLocker locker = locker(client(null, setup.options()), RedisURI.create(proxy.uri()));
+    return locker(setup, COMMAND_TIMEOUT);
+  }
+
+  private ReactiveLocker locker(Setup setup, Duration commandTimeout) {
+    ReactiveLocker locker =
+        locker(client(null, setup.options()), RedisURI.create(proxy.uri()), commandTimeout);
     warmUp(locker);
     return locker;
   }
@@ -146,6 +152,7 @@ class HostileLettuceTest extends LockerUnderFault {
   @ParameterizedTest
   @EnumSource
   @DisplayName("B100, B111: however Lettuce is configured, no call outlives our own deadline")
+  @Tag("thorough")
   void everyCallEndsWhileNothingIsAnswered(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
@@ -160,6 +167,7 @@ class HostileLettuceTest extends LockerUnderFault {
   @ParameterizedTest
   @EnumSource
   @DisplayName("B100, B107, B111: nor does a call that comes while there is no connection")
+  @Tag("thorough")
   void everyCallEndsWhileThereIsNoConnection(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
@@ -172,11 +180,17 @@ class HostileLettuceTest extends LockerUnderFault {
     assertAllIsWellAgain(locker, held);
   }
 
+  @Test
+  void everyCallEndsWithoutLettuceTimeouts() {
+    everyCallEndsWhileNothingIsAnswered(Setup.NO_TIMEOUT);
+    everyCallEndsWhileThereIsNoConnection(Setup.NO_TIMEOUT);
+  }
+
   @ParameterizedTest
   @EnumSource
   @DisplayName("B98: an acquisition whose answer is lost is granted once and numbered once")
   void acquisitionIsNotDoubled(Setup setup) throws Exception {
-    ReactiveLocker locker = locker(setup);
+    ReactiveLocker locker = locker(setup, LONG_TIMEOUT);
     locker.withLock("other", OPTIONS.fenced(true), lock -> Mono.just(1)).block(LIMIT);
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
       proxy.dropReplies(true);
@@ -243,7 +257,7 @@ class HostileLettuceTest extends LockerUnderFault {
       names = {"DEFAULT", "REJECT_COMMANDS"})
   @DisplayName("B109: a call that its connection took along is in doubt, and what it took is freed")
   void whatWasUnderWayIsInDoubt(Setup setup) {
-    ReactiveLocker locker = locker(setup);
+    ReactiveLocker locker = locker(setup, LONG_TIMEOUT);
     proxy.dropReplies(true);
     CompletableFuture<Lock> acquiring = locker.tryAcquire("key", OPTIONS).toFuture();
     await().until(() -> exists(server, "key"));
@@ -310,7 +324,7 @@ class HostileLettuceTest extends LockerUnderFault {
     // a client without resources cannot be shut down, which would only wait for its threads
     RedisClient client = RedisClient.create(resources);
     client.setOptions((otherThreads ? Setup.OTHER_THREADS : Setup.DEFAULT).options());
-    ReactiveLocker locker = locker(client, RedisURI.create(proxy.uri()));
+    ReactiveLocker locker = locker(client, RedisURI.create(proxy.uri()), COMMAND_TIMEOUT);
     warmUp(locker);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     Lock released = locker.acquire("released", OPTIONS).block(LIMIT);
@@ -321,11 +335,11 @@ class HostileLettuceTest extends LockerUnderFault {
     resources.shutdown(0, 0, TimeUnit.SECONDS).get(5, TimeUnit.SECONDS);
 
     assertThat(underWay)
-        .succeedsWithin(Duration.ofSeconds(3))
+        .succeedsWithin(LIMIT)
         .asInstanceOf(org.assertj.core.api.InstanceOfAssertFactories.list(String.class))
         .hasSize(8)
         .allMatch(outcome -> outcome.endsWith(": LockStoreException"));
-    assertThat(release).failsWithin(Duration.ofSeconds(3));
+    assertThat(release).failsWithin(LIMIT);
     assertAllEndWithTrouble(locker, held);
     Duration closing = timed(() -> locker.close().block(LIMIT));
     assertThat(closing).isLessThan(Duration.ofSeconds(10));
@@ -335,7 +349,8 @@ class HostileLettuceTest extends LockerUnderFault {
   @DisplayName("B102: calls that wait for a connection that never opens end, and hold up no close")
   void connectThatHangsHoldsNothingUp() {
     ReactiveLocker locker =
-        locker(client(null, Setup.DEFAULT.options()), RedisURI.create(proxy.uri()));
+        locker(
+            client(null, Setup.DEFAULT.options()), RedisURI.create(proxy.uri()), COMMAND_TIMEOUT);
     proxy.blackHole(true);
     for (int i = 0; i < 3; i++) {
       int round = i;
@@ -399,7 +414,10 @@ class HostileLettuceTest extends LockerUnderFault {
                 })
             .build();
     ReactiveLocker locker =
-        locker(client(resources, ClientOptions.create()), RedisURI.create(proxy.uri()));
+        locker(
+            client(resources, ClientOptions.create()),
+            RedisURI.create(proxy.uri()),
+            COMMAND_TIMEOUT);
     warmUp(locker);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
 

@@ -28,7 +28,17 @@ import reactor.util.retry.Retry;
 class LeaseTest extends LockerBehindProxy {
 
   LeaseTest(RedisServer server) {
-    super(server, LONG_TIMEOUT);
+    super(server);
+  }
+
+  /** Starts to wait for a key of another client, and skips twice the TTL. */
+  private CompletableFuture<Lock> waitLong() {
+    server.command("SET", "key", "another client", "PX", "600000");
+    CompletableFuture<Lock> waiter =
+        locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMinutes(10))).toFuture();
+    await().until(() -> asked.scripts() > 1);
+    clock.skip(OPTIONS.ttl().multipliedBy(2));
+    return waiter;
   }
 
   private Lock acquire(LockOptions options) {
@@ -43,11 +53,10 @@ class LeaseTest extends LockerBehindProxy {
 
     Lock lock = acquire(LockOptions.of(ttl));
 
-    assertThat(pttl("key")).isBetween(ttl.toMillis() - 1_000, ttl.toMillis());
-    assertThat(lock.remaining())
-        .isBetween(ttl.multipliedBy(99).dividedBy(100).minusSeconds(1), ttl);
+    assertThat(pttl("key")).isBetween(ttl.minus(LIMIT).toMillis(), ttl.toMillis());
+    assertThat(lock.remaining()).isBetween(ttl.multipliedBy(99).dividedBy(100).minus(LIMIT), ttl);
     lock.extend(ttl).block(LIMIT);
-    assertThat(pttl("key")).isBetween(ttl.toMillis() - 1_000, ttl.toMillis());
+    assertThat(pttl("key")).isBetween(ttl.minus(LIMIT).toMillis(), ttl.toMillis());
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
     assertThat(released(lock)).isTrue();
     await().until(loss::isCompletedExceptionally);
@@ -83,28 +92,25 @@ class LeaseTest extends LockerBehindProxy {
   @Test
   @DisplayName("B50 B51: parts of a millisecond are rounded up, in an extension, too")
   void partsOfAMillisecond() {
-    Lock lock = acquire(LockOptions.of(Duration.ofMillis(10)).autoRefresh(false));
-    await().until(() -> isFree("key"));
-    assertThat(lock.isValid()).isFalse();
-    Lock again = acquire(LockOptions.of(Duration.ofMillis(1_999).plusNanos(1)));
+    Lock lock = acquire(LockOptions.of(Duration.ofMillis(59_999).plusNanos(1)));
 
-    again.extend(Duration.ofMillis(2_000).plusNanos(1)).block(LIMIT);
+    lock.extend(Duration.ofMillis(60_000).plusNanos(1)).block(LIMIT);
 
-    assertThat(asked.lastExtension("key")).isEqualTo("2001");
-    assertThat(released(again)).isTrue();
+    assertThat(asked.lastExtension("key")).isEqualTo("60001");
+    assertThat(released(lock)).isTrue();
   }
 
   @Test
   @DisplayName(
       "B54: a waiter that waits longer than its ttl gets all of its ttl, counted from the grant")
   void waitLongerThanTheTtl() {
-    Duration ttl = Duration.ofSeconds(1);
-    server.command("SET", "key", "another client", "PX", "1500");
+    CompletableFuture<Lock> waiter = waitLong();
 
-    Lock lock = acquire(LockOptions.of(ttl).waitAtMost(Duration.ofSeconds(5)));
+    server.command("DEL", "key");
 
-    assertThat(pttl("key")).isBetween(1L, ttl.toMillis());
-    assertThat(lock.remaining()).isBetween(Duration.ofMillis(1), ttl);
+    Lock lock = Mono.fromFuture(waiter).block(LIMIT);
+    assertThat(pttl("key")).isBetween(40_000L, 60_000L);
+    assertThat(lock.remaining()).isBetween(Duration.ofSeconds(40), OPTIONS.ttl());
     lock.release().block(LIMIT);
   }
 
@@ -126,16 +132,15 @@ class LeaseTest extends LockerBehindProxy {
   @Test
   @DisplayName("B56: a slow answer counts against the lease, time spent waiting does not")
   void slowAnswerCounts() {
-    Duration ttl = Duration.ofSeconds(2);
-    server.command("SET", "key", "another client", "PX", "800");
     proxy.delayReplies(Duration.ofMillis(300));
+    CompletableFuture<Lock> waiter = waitLong();
 
-    Lock lock = acquire(LockOptions.of(ttl));
-    Duration trusted = lock.remaining();
+    server.command("DEL", "key");
+
+    Lock lock = Mono.fromFuture(waiter).block(LIMIT);
     long pttl = pttl("key");
-
-    assertThat(trusted)
-        .isBetween(Duration.ofMillis(1_200), ttl.minusMillis(300 + 20 + 2))
+    assertThat(lock.remaining())
+        .isBetween(Duration.ofSeconds(40), OPTIONS.ttl().minusMillis(300 + 600 + 2))
         .isLessThan(Duration.ofMillis(pttl));
     proxy.delayReplies(Duration.ZERO);
     lock.release().block(LIMIT);
@@ -152,7 +157,7 @@ class LeaseTest extends LockerBehindProxy {
     CompletableFuture<Lock> acquisition;
     try (HeldReplies replies = proxy.holdReplies()) {
       acquisition = locker.acquire("key", once).toFuture();
-      awaitTaken("key");
+      await().until(() -> asked.scripts() > 0);
       awaitFree("key", SOON);
       replies.release();
     }
@@ -183,9 +188,9 @@ class LeaseTest extends LockerBehindProxy {
   @Test
   @DisplayName("B58: releasing a lock that is over is false, however it ended")
   void releaseOfALockThatIsOver() {
-    LockOptions brief = LockOptions.of(Duration.ofMillis(50)).autoRefresh(false);
-    Lock expired = acquire(brief);
-    await().until(() -> isFree("key"));
+    Lock expired = acquire(OPTIONS.autoRefresh(false));
+    expire("key");
+    assertThat(expired.isValid()).isFalse();
     assertThat(released(expired)).isFalse();
 
     Lock deleted = acquire(LockOptions.of(Duration.ofSeconds(30)));
@@ -201,19 +206,11 @@ class LeaseTest extends LockerBehindProxy {
   @Test
   @DisplayName("B58: a body that outlives its lease ends with the loss, not with a value")
   void bodyThatOutlivesItsLease() {
-    LockOptions brief = LockOptions.of(Duration.ofMillis(50)).autoRefresh(false);
+    CompletableFuture<Object> scope = hold(OPTIONS.autoRefresh(false), Mono.never());
 
-    Duration taken =
-        timed(
-            () ->
-                assertThatThrownBy(
-                        () ->
-                            locker
-                                .withLock("key", brief, l -> Mono.delay(Duration.ofSeconds(10)))
-                                .block(LIMIT))
-                    .isInstanceOf(LockLostException.class));
+    expire("key");
 
-    assertThat(taken).as("not only noticed when the body ends").isLessThan(Duration.ofSeconds(9));
+    assertLost(scope, LockLostException.Reason.EXPIRED);
     await().until(() -> events.count("lost EXPIRED") == 1);
   }
 
@@ -222,7 +219,7 @@ class LeaseTest extends LockerBehindProxy {
   void bodyThatBlocksPastItsLease() {
     Scheduler only = Schedulers.newSingle("only");
     ReactiveLocker busy = built(ReactiveLocker.builder(store()).publishOn(only));
-    LockOptions brief = LockOptions.of(Duration.ofMillis(50)).autoRefresh(false);
+    LockOptions brief = OPTIONS.autoRefresh(false);
 
     assertThatThrownBy(
             () ->
@@ -232,10 +229,7 @@ class LeaseTest extends LockerBehindProxy {
                         lock ->
                             Mono.fromSupplier(
                                 () -> {
-                                  long begin = System.nanoTime();
-                                  while (System.nanoTime() - begin < 100_000_000) {
-                                    // as a long computation does
-                                  }
+                                  clock.skip(brief.ttl());
                                   return "late";
                                 }))
                     .block(LIMIT))

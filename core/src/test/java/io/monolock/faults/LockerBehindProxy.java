@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.monolock.LockLostException;
+import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.store.LockStore;
@@ -16,9 +18,12 @@ import io.monolock.test.KeyScanner;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 /**
  * One locker on a Redis that it reaches through a proxy, connected and with its scripts known there
@@ -27,10 +32,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith({RedisExtension.class, DroppedSignals.class})
 abstract class LockerBehindProxy extends LockerUnderFault {
 
-  static final Duration SOON = Duration.ofSeconds(3);
-
-  /** So that an answer that is late is not taken for a connection that is dead. */
-  static final Duration LONG_TIMEOUT = Duration.ofSeconds(5);
+  /** Far below the TTL, so that a key that is free in time was released. */
+  static final Duration SOON = Duration.ofSeconds(10);
 
   final RedisServer server;
   final FaultProxy proxy;
@@ -43,28 +46,22 @@ abstract class LockerBehindProxy extends LockerUnderFault {
   /** What came through the proxy since the test began. */
   Asked asked;
 
-  private final Duration commandTimeout;
-
   LockerBehindProxy(RedisServer server) {
-    this(server, COMMAND_TIMEOUT);
-  }
 
-  LockerBehindProxy(RedisServer server, Duration commandTimeout) {
     this.server = server;
     this.proxy = FaultProxy.before(server);
-    this.commandTimeout = commandTimeout;
   }
 
   @BeforeEach
   void open() {
-    open(commandTimeout);
+    open(LONG_TIMEOUT);
   }
 
-  /** In place of the present locker, one that waits longer until it takes a connection for dead. */
-  void openWithLongTimeout() {
+  /** Replaces the locker with one that quickly gives up a silent connection. */
+  void openWithShortTimeout() {
     asked.close();
     closeAll();
-    open(LONG_TIMEOUT);
+    open(COMMAND_TIMEOUT);
   }
 
   private void open(Duration commandTimeout) {
@@ -96,6 +93,72 @@ abstract class LockerBehindProxy extends LockerUnderFault {
 
   long pttl(String key) {
     return server.commandAsLong("PTTL", key);
+  }
+
+  /** Lets a lock with the usual TTL expire, first for its holder and then in Redis. */
+  void expire(String key) {
+    clock.skip(OPTIONS.ttl());
+    server.command("PEXPIRE", key, "0");
+  }
+
+  /** Skips to the next refresh of locks with the usual TTL. */
+  void skipToRefresh() {
+    clock.skip(OPTIONS.ttl().dividedBy(3));
+  }
+
+  /** Skips to the next refresh and waits until Redis has confirmed it for this many locks. */
+  void refresh(int locks) {
+    long before = events.count("refreshed");
+    skipToRefresh();
+    await()
+        .pollInterval(Duration.ofMillis(5))
+        .until(() -> events.count("refreshed") >= before + locks);
+  }
+
+  /** Skips to the next refresh and waits until Redis has executed whatever was sent then. */
+  void passRefresh() {
+    skipToRefresh();
+    Mono.delay(Duration.ofMillis(50), clock).then(locker.inspect("other").retry(20)).block(LIMIT);
+  }
+
+  /** Skips to the next refresh and waits until the fault has made it fail. */
+  void failRefresh(Trouble trouble) {
+    skipToRefresh();
+    Mono<?> failed =
+        Flux.interval(Duration.ofMillis(5))
+            .takeUntil(any -> events.count("refreshFailed") > 0)
+            .then();
+    (trouble.reason() == LockLostException.Reason.UNREACHABLE ? timingOut(failed) : failed)
+        .block(LIMIT);
+  }
+
+  /** Starts a scope and waits until its body has been subscribed to. */
+  <T> CompletableFuture<T> hold(LockOptions options, Mono<T> body) {
+    CompletableFuture<Object> started = new CompletableFuture<>();
+    CompletableFuture<T> result =
+        locker.withLock("key", options, lock -> body.doOnRequest(started::complete)).toFuture();
+    assertThat(started).succeedsWithin(LIMIT);
+    return result;
+  }
+
+  /** Runs a body that never signals, which outlives the TTL but not maxHold. */
+  void assertEndsAtMaxHold(Mono<?> body) {
+    CompletableFuture<?> scope = hold(OPTIONS.maxHold(Duration.ofSeconds(90)), body);
+    refresh(1);
+    refresh(1);
+    refresh(1);
+    assertThat(scope).isNotDone();
+
+    clock.skip(Duration.ofSeconds(30));
+
+    assertLost(scope, LockLostException.Reason.MAX_HOLD);
+    awaitFree("key", SOON);
+  }
+
+  static void assertLost(CompletableFuture<?> scope, LockLostException.Reason reason) {
+    assertThat(failure(scope))
+        .isInstanceOfSatisfying(
+            LockLostException.class, e -> assertThat(e.reason()).isEqualTo(reason));
   }
 
   void awaitTaken(String key) {

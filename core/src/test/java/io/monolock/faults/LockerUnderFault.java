@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Lockers as users build them, on real servers that get into real trouble. */
@@ -33,6 +34,9 @@ abstract class LockerUnderFault {
   /** An answer that takes longer than this is none. */
   static final Duration COMMAND_TIMEOUT = Duration.ofMillis(300);
 
+  /** Long enough that a slow reply on a busy machine is not mistaken for a dead connection. */
+  static final Duration LONG_TIMEOUT = Duration.ofSeconds(5);
+
   /** Much longer than a test, so that what is gone in time was not freed by its ttl. */
   static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(60));
 
@@ -40,6 +44,9 @@ abstract class LockerUnderFault {
 
   /** What the lockers have reported. */
   final RecordedEvents events = new RecordedEvents();
+
+  /** The timer of all lockers of a test. */
+  final SkippableClock clock = new SkippableClock();
 
   private final List<ReactiveLocker> lockers = new ArrayList<>();
   private final List<RedisClient> clients = new ArrayList<>();
@@ -60,9 +67,13 @@ abstract class LockerUnderFault {
   }
 
   ReactiveLocker locker(RedisClient client, RedisURI uri) {
+    return locker(client, uri, LONG_TIMEOUT);
+  }
+
+  ReactiveLocker locker(RedisClient client, RedisURI uri, Duration commandTimeout) {
     return built(
         ReactiveLocker.builder(RedisLockStore.create(client, uri))
-            .commandTimeout(COMMAND_TIMEOUT)
+            .commandTimeout(commandTimeout)
             .closeTimeout(Duration.ofSeconds(1)));
   }
 
@@ -75,7 +86,7 @@ abstract class LockerUnderFault {
   }
 
   ReactiveLocker built(ReactiveLocker.Builder builder) {
-    ReactiveLocker locker = builder.observer(events).build();
+    ReactiveLocker locker = builder.timer(clock).observer(events).build();
     lockers.add(locker);
     return locker;
   }
@@ -102,10 +113,19 @@ abstract class LockerUnderFault {
   /** How a call failed; one that did not, or not soon, is a failure of the test. */
   static Throwable failure(CompletableFuture<?> call) {
     return assertThat(call)
-        .failsWithin(Duration.ofSeconds(5))
+        .failsWithin(LIMIT)
         .withThrowableOfType(ExecutionException.class)
         .actual()
         .getCause();
+  }
+
+  /** Skips over the timeouts of a call that gets no reply, by at most a third of the usual TTL. */
+  <T> Mono<T> timingOut(Mono<T> call) {
+    return call.or(
+        Flux.range(0, 4)
+            .delayElements(Duration.ofMillis(100))
+            .doOnNext(step -> clock.skip(LONG_TIMEOUT))
+            .then(Mono.never()));
   }
 
   static void pass(Duration time) {

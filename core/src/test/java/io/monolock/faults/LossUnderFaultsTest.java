@@ -8,12 +8,12 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockLostException.Reason;
-import io.monolock.LockOptions;
 import io.monolock.test.DroppedSignals;
 import io.monolock.test.LatePublisher;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.DisplayName;
@@ -25,8 +25,7 @@ import reactor.core.publisher.Mono;
 /** A loss is signalled in time, once, and ends the body. */
 class LossUnderFaultsTest extends LockerBehindProxy {
 
-  private static final Duration TTL = Duration.ofMillis(900);
-  private static final LockOptions OPTIONS = LockOptions.of(TTL);
+  private static final Duration TTL = OPTIONS.ttl();
 
   private final AtomicInteger cancelled = new AtomicInteger();
   private final List<Object> values = new CopyOnWriteArrayList<>();
@@ -37,15 +36,21 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   }
 
   /** Starts a scope with a body that never ends. */
-  private void startScope() {
-    startScope(Mono.never());
+  private Lock startScope() {
+    return startScope(Mono.never());
   }
 
-  private void startScope(Mono<?> body) {
+  private Lock startScope(Mono<?> body) {
+    CompletableFuture<Lock> started = new CompletableFuture<>();
     locker
-        .withLock("key", OPTIONS, lock -> body.doOnCancel(cancelled::incrementAndGet))
+        .withLock(
+            "key",
+            OPTIONS,
+            lock ->
+                body.doOnRequest(n -> started.complete(lock))
+                    .doOnCancel(cancelled::incrementAndGet))
         .subscribe(values::add, errors::add);
-    await().until(() -> !isFree("key"));
+    return Mono.fromFuture(started).block(LIMIT);
   }
 
   private void assertLost(Reason reason) {
@@ -63,18 +68,17 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   @MethodSource("io.monolock.faults.Trouble#all")
   @DisplayName("B07 B10 B13: trouble longer than the lease loses the lock at the deadline, once")
   void longTroubleLosesTheLockAtTheDeadline(Trouble trouble) throws Exception {
-    long begin = System.nanoTime();
-    startScope();
+    Lock lock = startScope();
     AutoCloseable end = trouble.beginFor(this);
-    long troubled = System.nanoTime();
+    failRefresh(trouble);
+    clock.skip(lock.remaining().minus(TTL.dividedBy(10)));
+    pass(Duration.ofMillis(50));
+    assertThat(errors).isEmpty();
 
+    clock.skip(TTL.dividedBy(10));
+
+    assertThat(lock.isValid()).isFalse();
     await().pollInterval(Duration.ofMillis(2)).until(() -> !errors.isEmpty());
-    long noticed = System.nanoTime();
-
-    assertThat(Duration.ofNanos(noticed - begin)).isGreaterThan(TTL.multipliedBy(9).dividedBy(10));
-    // the last refresh that can have got through was sent just before the trouble
-    assertThat(Duration.ofNanos(noticed - troubled)).isLessThan(TTL.plusSeconds(1));
-    pass(Duration.ofMillis(300));
     end.close();
     assertLost(trouble.reason());
     await().until(() -> isFree("key"));
@@ -86,11 +90,12 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     startScope();
     server.command("DEL", "key");
     long extensions = asked.extensions("key");
+    skipToRefresh();
 
     await().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
-    pass(TTL);
+    passRefresh();
     assertThat(asked.extensions("key")).isLessThanOrEqualTo(extensions + 1);
     assertThat(asked.releases("key")).isLessThanOrEqualTo(1);
   }
@@ -101,11 +106,12 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     startScope();
     server.command("SET", "key", "another client", "PX", "60000");
     long extensions = asked.extensions("key");
+    skipToRefresh();
 
     await().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
-    pass(TTL);
+    passRefresh();
     assertThat(asked.extensions("key")).isLessThanOrEqualTo(extensions + 1);
     assertThat(server.commandAsString("GET", "key")).isEqualTo("another client");
     assertThat(pttl("key")).isGreaterThan(50_000);
@@ -120,6 +126,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     await().until(() -> body.subscriptions() == 1);
     body.next("before");
     server.command("DEL", "key");
+    skipToRefresh();
     await().until(() -> body.cancellations() > 0 && !errors.isEmpty());
 
     body.next("after");
@@ -132,14 +139,14 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B22: a handle knows without Redis when it is no lock any more")
   void validityNeedsNoAnswer() {
-    long begin = System.nanoTime();
+
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     var keepAlive = lock.keepAlive().subscribe(any -> {}, errors::add);
     server.pause();
 
-    await().pollInterval(Duration.ofMillis(2)).until(() -> !lock.isValid());
+    clock.skip(TTL);
 
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(TTL.plusSeconds(5));
+    assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
     server.resume();
     assertThatThrownBy(() -> lock.extend(TTL).block(LIMIT)).isInstanceOf(LockLostException.class);
@@ -153,9 +160,10 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     Lock ignored = locker.acquire("ignored", OPTIONS).block(LIMIT);
     Lock left = locker.acquire("left", OPTIONS).block(LIMIT);
     var keepAlive = left.keepAlive().subscribe();
-    await().until(() -> asked.extensions("left") > 0);
+    refresh(1);
     server.command("DEL", "ignored", "left");
     keepAlive.dispose();
+    clock.skip(TTL);
 
     await().until(() -> events.count("lost") == 2);
 

@@ -111,10 +111,6 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
     return operators().filter(operator -> operator.within() != null);
   }
 
-  private static LockOptions optionsFor(Fate fate) {
-    return fate == Fate.LOST ? LockOptions.of(TTL) : OPTIONS;
-  }
-
   @ParameterizedTest
   @MethodSource("operators")
   @DisplayName("B26: cancelled before the answer, the lock is freed when it comes")
@@ -122,10 +118,7 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
     HeldReplies held = proxy.holdReplies();
     Taker taker = new Taker();
     try (CapturedLog log = new CapturedLog()) {
-      operator
-          .behind()
-          .apply(locker.acquire("key", optionsFor(operator.before())))
-          .subscribe(taker);
+      operator.behind().apply(locker.acquire("key", OPTIONS)).subscribe(taker);
       awaitTaken("key");
       taker.cancel();
       held.release();
@@ -142,7 +135,7 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
     try (CapturedLog log = new CapturedLog()) {
       Mono<Lock> acquire =
           locker
-              .acquire("key", optionsFor(operator.late()))
+              .acquire("key", OPTIONS)
               .doOnNext(
                   lock -> {
                     taker.cancel();
@@ -162,9 +155,7 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
     AtomicInteger delivered = new AtomicInteger();
     try (CapturedLog log = new CapturedLog()) {
       Mono<Lock> acquire =
-          locker
-              .acquire("key", optionsFor(operator.within()))
-              .doOnSuccess(lock -> delivered.incrementAndGet());
+          locker.acquire("key", OPTIONS).doOnSuccess(lock -> delivered.incrementAndGet());
       operator.behind().apply(acquire).subscribe(taker);
       await().until(() -> delivered.get() == 1);
       taker.cancel();
@@ -185,7 +176,11 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
         assertThat(warnings(log)).isEmpty();
       }
       case LOST -> {
-        awaitFree("key", TTL.plus(SOON));
+        await().until(() -> !events.attempts("key").isEmpty());
+        passRefresh();
+        assertThat(asked.extensions("key")).isZero();
+        assertThat(pttl("key")).isPositive();
+        expire("key");
         assertThat(taker.taken).isEmpty();
         await().until(() -> !warnings(log).isEmpty());
         assertThat(warnings(log))
@@ -260,12 +255,14 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
   @Test
   @DisplayName("B26: firstWithSignal loses the lock if another source signals during the delivery")
   void theOtherSourceIsFirst() {
-    proxy.delayReplies(Duration.ofMillis(20)); // both are subscribed before the lock comes
+    HeldReplies held = proxy.holdReplies(); // both are subscribed before the lock comes
     Sinks.One<String> other = Sinks.one();
     try (CapturedLog log = new CapturedLog()) {
       Mono<Lock> acquire =
-          locker.acquire("key", LockOptions.of(TTL)).doOnNext(lock -> other.tryEmitValue("other"));
-      assertThat(Mono.firstWithSignal(acquire, other.asMono()).block(LIMIT)).isEqualTo("other");
+          locker.acquire("key", OPTIONS).doOnNext(lock -> other.tryEmitValue("other"));
+      var first = Mono.firstWithSignal(acquire, other.asMono()).toFuture();
+      held.release();
+      assertThat(first).succeedsWithin(LIMIT).isEqualTo("other");
       assertFate(Fate.LOST, new Taker(), log);
     }
   }

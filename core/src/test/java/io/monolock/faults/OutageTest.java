@@ -2,7 +2,6 @@
 package io.monolock.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.ClientOptions;
@@ -80,10 +79,7 @@ class OutageTest extends LockerUnderFault {
     Sinks.One<String> work = Sinks.one();
     CompletableFuture<Long> refreshed =
         Flux.range(0, 10)
-            .flatMap(
-                i ->
-                    locker.withLock(
-                        "refreshed" + i, OPTIONS.ttl(Duration.ofSeconds(6)), lock -> work.asMono()))
+            .flatMap(i -> locker.withLock("refreshed" + i, OPTIONS, lock -> work.asMono()))
             .count()
             .toFuture();
     server.command("SET", "busy", "another client", "PX", "60000");
@@ -94,12 +90,13 @@ class OutageTest extends LockerUnderFault {
       waiters.add(
           locker.acquire("busy", options).subscribe(lock -> {}, e -> failed.incrementAndGet()));
     }
-    pass(Duration.ofMillis(300));
+    await().until(() -> events.attempts().size() == 30);
 
     connects.set(0);
     server.kill();
     List<CompletableFuture<Boolean>> releases =
         toRelease.stream().map(lock -> lock.release().toFuture()).toList();
+    clock.skip(OPTIONS.ttl().dividedBy(3));
     pass(OUTAGE);
     server.restart();
 
@@ -107,12 +104,13 @@ class OutageTest extends LockerUnderFault {
         timed(() -> toExtend.forEach(lock -> lock.extend(Duration.ofSeconds(40)).block(LIMIT)));
     assertThat(extended).isLessThan(Duration.ofSeconds(5));
     await()
-        .atMost(Duration.ofSeconds(3))
+        .atMost(LIMIT)
         .until(
             () ->
                 toRelease.stream()
                     .noneMatch(lock -> exists(server, lock.keys().iterator().next())));
-    assertThat(releases).allMatch(CompletableFuture::isDone);
+    await().until(() -> releases.stream().allMatch(CompletableFuture::isDone));
+    await().until(() -> events.count("refreshed") >= 10);
     assertThat(connects.get()).isBetween(2, 60);
 
     work.tryEmitValue("done");
@@ -157,12 +155,18 @@ class OutageTest extends LockerUnderFault {
   @DisplayName("B46: refused first and then unanswered, the wait ends as refused")
   void theLastAnsweredAttemptDecides() {
     server.command("SET", "key", "another client", "PX", "60000");
-    CompletableFuture<Lock> waiting =
-        locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMillis(1_500))).toFuture();
-    pass(Duration.ofMillis(400));
-    server.kill();
+    warmUp(locker);
+    CompletableFuture<Lock> waiting;
+    try (Asked asked = new Asked(server)) {
+      waiting = locker.acquire("key", OPTIONS.waitAtMost(LIMIT)).toFuture();
+      await().until(() -> asked.scripts() > 1);
+    }
 
-    assertThatThrownBy(() -> waiting.get(5, TimeUnit.SECONDS))
-        .hasCauseInstanceOf(LockNotAcquiredException.class);
+    server.kill();
+    connects.set(0);
+    await().until(() -> connects.get() > 1);
+    clock.skip(LIMIT);
+
+    assertThat(failure(waiting)).isInstanceOf(LockNotAcquiredException.class);
   }
 }

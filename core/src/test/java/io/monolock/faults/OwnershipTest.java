@@ -80,19 +80,10 @@ class OwnershipTest extends LockerBehindProxy {
             e -> assertThat(e.reason()).isEqualTo(LockLostException.Reason.TAKEN));
     assertThat(isFree("key")).isTrue();
 
-    LockOptions brief = LockOptions.of(Duration.ofMillis(300));
-    assertThatThrownBy(
-            () ->
-                locker
-                    .withLock(
-                        "key",
-                        brief,
-                        held ->
-                            Mono.fromRunnable(() -> server.command("DEL", "key"))
-                                .subscribeOn(Schedulers.boundedElastic())
-                                .then(Mono.never()))
-                    .block(LIMIT))
-        .isInstanceOf(LockLostException.class);
+    var scope = hold(OPTIONS, Mono.never());
+    server.command("DEL", "key");
+    skipToRefresh();
+    assertLost(scope, LockLostException.Reason.TAKEN);
     assertThat(isFree("key")).isTrue();
   }
 
@@ -110,7 +101,10 @@ class OwnershipTest extends LockerBehindProxy {
     AtomicInteger handles = new AtomicInteger();
     try {
       Flux.fromIterable(lockers)
-          .flatMap(each -> Mono.defer(() -> useForAWhile(each, handles)).repeat(40), lockers.size())
+          .flatMap(
+              each ->
+                  Mono.defer(() -> useForAWhile(each, handles)).repeat(() -> handles.get() <= 60),
+              lockers.size())
           .blockLast(LIMIT);
     } finally {
       lockers.forEach(each -> each.close().block(LIMIT));
@@ -131,9 +125,11 @@ class OwnershipTest extends LockerBehindProxy {
         .flatMap(
             lock -> {
               handles.incrementAndGet();
+              // read first: a handle that has expired no longer reveals the stored token
+              String token = lock.token();
               String before = server.commandAsString("GET", "key");
               if (lock.isValid()) {
-                assertThat(before).isEqualTo(lock.token());
+                assertThat(before).isEqualTo(token);
               }
               return lock.release().then();
             })
@@ -143,34 +139,35 @@ class OwnershipTest extends LockerBehindProxy {
   @Test
   @DisplayName("B39, B40: the release of an expired lock leaves the next holder's key and its ttl")
   void expiredReleaseLeavesTheNextHolder() {
-    LockOptions brief = LockOptions.of(Duration.ofMillis(50));
-    Lock plain = locker.acquire("key", brief).block(LIMIT);
-    awaitFree("key", SOON);
-    Lock atLeast = locker.acquire("key", brief.holdAtLeast(Duration.ofSeconds(5))).block(LIMIT);
-    awaitFree("key", SOON);
+
+    Lock plain = locker.acquire("key", OPTIONS).block(LIMIT);
+    expire("key");
+    Lock atLeast = locker.acquire("key", OPTIONS.holdAtLeast(Duration.ofMinutes(5))).block(LIMIT);
+    expire("key");
     Lock next = locker.acquire("key", OPTIONS).block(LIMIT);
 
     assertThat(released(plain)).isFalse();
     assertThat(released(atLeast)).isFalse();
 
     assertThat(server.commandAsString("GET", "key")).isEqualTo(next.token());
-    assertThat(server.commandAsLong("PTTL", "key")).isGreaterThan(50_000);
+    assertThat(server.commandAsLong("PTTL", "key")).isBetween(50_000L, 60_000L);
   }
 
   @Test
   @DisplayName(
       "B40: holdAtLeast is kept by a release whose answer was lost, not by its repeat again")
   void holdAtLeastWithALostAnswer() {
-    Lock lock = locker.acquire("key", OPTIONS.holdAtLeast(Duration.ofSeconds(3))).block(LIMIT);
+    Lock lock = locker.acquire("key", OPTIONS.holdAtLeast(Duration.ofSeconds(30))).block(LIMIT);
     proxy.dropReplies(true);
     var first = lock.release().toFuture();
-    await().until(() -> pttl("key") < 4_000);
+    await().until(() -> pttl("key") <= 30_000);
+    clock.skip(Duration.ofSeconds(3));
     proxy.dropReplies(false);
 
     assertThat(released(lock)).isTrue();
     await().until(first::isDone);
     assertThat(isFree("key")).isFalse();
-    awaitFree("key", Duration.ofSeconds(5));
+    assertThat(pttl("key")).isLessThanOrEqualTo(27_500);
   }
 
   @Test

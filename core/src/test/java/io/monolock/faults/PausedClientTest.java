@@ -79,6 +79,7 @@ class PausedClientTest extends LockerBehindProxy {
   @Test
   @DisplayName(
       "B13, B69: a client paused past its lease notices the loss, and its body is no result")
+  @Tag("thorough")
   void pausedPastTheLease() {
     try (ClientJvm jvm = ClientJvm.start(Holder.class, server.uri())) {
       assertThat(jvm.readLine(START)).isEqualTo("holds");
@@ -159,6 +160,7 @@ class PausedClientTest extends LockerBehindProxy {
 
   @Test
   @DisplayName("B53: a client that is killed leaves no key without a time to live")
+  @Tag("thorough")
   void killedClientLeavesNoKeyForEver() {
     List<ClientJvm> jvms = new ArrayList<>();
     try {

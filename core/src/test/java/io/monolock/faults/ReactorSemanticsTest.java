@@ -37,8 +37,6 @@ import reactor.util.retry.Retry;
 /** What Reactor does and users do not expect: fatal errors, lost results, contexts, schedulers. */
 class ReactorSemanticsTest extends LockerBehindProxy {
 
-  private static final LockOptions BRIEF = LockOptions.of(Duration.ofMillis(600));
-
   ReactorSemanticsTest(RedisServer server) {
     super(server);
   }
@@ -79,24 +77,15 @@ class ReactorSemanticsTest extends LockerBehindProxy {
       "B124: after a fatal error on another thread, which no subscriber notices, maxHold ends it")
   void fatalErrorElsewhere() {
     Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
-    assertThatThrownBy(
-            () ->
-                locker
-                    .withLock(
-                        "key",
-                        LockOptions.of(Duration.ofSeconds(1)).maxHold(Duration.ofMillis(1_500)),
-                        lock ->
-                            Mono.delay(Duration.ofMillis(10), Schedulers.single())
-                                .map(
-                                    any -> {
-                                      throw new NoClassDefFoundError("fatal");
-                                    }))
-                    .block(LIMIT))
-        .isInstanceOfSatisfying(
-            LockLostException.class,
-            e -> assertThat(e.reason()).isEqualTo(LockLostException.Reason.MAX_HOLD));
+
+    assertEndsAtMaxHold(
+        Mono.delay(Duration.ofMillis(10), Schedulers.single())
+            .map(
+                any -> {
+                  throw new NoClassDefFoundError("fatal");
+                }));
+
     assertThat(Thread.getDefaultUncaughtExceptionHandler()).isSameAs(before);
-    awaitFree("key", SOON);
   }
 
   @Test
@@ -137,7 +126,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
                     .subscribeOn(Schedulers.boundedElastic()));
     assertThatThrownBy(() -> result.block(LIMIT)).isSameAs(own);
     proxy.accept();
-    awaitFree("key", Duration.ofSeconds(3));
+    awaitFree("key", SOON);
   }
 
   @Test
@@ -177,17 +166,20 @@ class ReactorSemanticsTest extends LockerBehindProxy {
       "B129, B30: acquisition, refresh and release see the subscriber's Context on all exits")
   void everyCallSeesTheContext() {
     ContextOfCalls store = new ContextOfCalls(store());
-    ReactiveLocker traced = ReactiveLocker.create(store);
+    ReactiveLocker traced = built(ReactiveLocker.builder(store));
     try {
       Context context = Context.of("trace", "42");
       traced
-          .withLock("value", BRIEF, lock -> store.called("extend [value] 42"))
+          .withLock(
+              "value",
+              OPTIONS,
+              lock -> store.called("extend [value] 42").doFirst(this::skipToRefresh))
           .contextWrite(context)
           .block(LIMIT);
       assertThatThrownBy(
               () ->
                   traced
-                      .withLock("error", BRIEF, lock -> Mono.error(new IllegalStateException()))
+                      .withLock("error", OPTIONS, lock -> Mono.error(new IllegalStateException()))
                       .contextWrite(context)
                       .block(LIMIT))
           .isInstanceOf(IllegalStateException.class);
@@ -195,7 +187,9 @@ class ReactorSemanticsTest extends LockerBehindProxy {
       var cancelled =
           traced
               .withLock(
-                  "cancel", BRIEF, lock -> Mono.never().doOnSubscribe(any -> running.complete(any)))
+                  "cancel",
+                  OPTIONS,
+                  lock -> Mono.never().doOnSubscribe(any -> running.complete(any)))
               .contextWrite(context)
               .subscribe();
       running.join();
@@ -264,19 +258,20 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   void disposedScheduler() {
     server.command("SET", "busy", "token-of-another-cli-1", "PX", "60000");
     Scheduler mortal = Schedulers.newParallel("mortal", 1);
-    ReactiveLocker onMortal =
-        ReactiveLocker.builder(store()).publishOn(mortal).commandTimeout(COMMAND_TIMEOUT).build();
+    ReactiveLocker onMortal = built(ReactiveLocker.builder(store()).publishOn(mortal));
     try {
-      LockOptions refreshed = LockOptions.of(Duration.ofSeconds(1));
+
       CompletableFuture<Object> body =
-          onMortal.withLock("key", refreshed, lock -> Mono.never()).toFuture();
+          onMortal.withLock("key", OPTIONS, lock -> Mono.never()).toFuture();
       awaitTaken("key");
       CompletableFuture<Lock> waiter =
-          onMortal.acquire("busy", OPTIONS.waitAtMost(Duration.ofMillis(600))).toFuture();
+          onMortal.acquire("busy", OPTIONS.waitAtMost(SOON)).toFuture();
       Lock raw = onMortal.acquire("raw", OPTIONS).block(LIMIT);
       mortal.dispose();
 
       server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
+      skipToRefresh();
+
       assertThat(body)
           .failsWithin(SOON)
           .withThrowableThat()

@@ -26,16 +26,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 
 /** Refreshing goes on through faults that end in time, and ends with the lock. */
 class RefreshUnderFaultsTest extends LockerBehindProxy {
 
-  private static final Duration TTL = Duration.ofSeconds(2);
-
-  private static final Duration BRIEF = Duration.ofMillis(1_200);
-
-  /** Longer than a refresh is away, shorter than what is left of the lease then. */
-  private static final Duration SHORT = Duration.ofSeconds(1);
+  private static final Duration TTL = OPTIONS.ttl();
 
   RefreshUnderFaultsTest(RedisServer server) {
     super(server);
@@ -43,6 +39,15 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
 
   private Lock acquire(String key, LockOptions options) {
     return locker.acquire(key, options).block(LIMIT);
+  }
+
+  /** Lets twice the TTL pass, and checks that each refresh restores the TTL of the key. */
+  private void outliveTtl(String key, int locks) {
+    for (int i = 0; i < 6; i++) {
+      server.command("PEXPIRE", key, "30000");
+      refresh(locks);
+      assertThat(pttl(key)).isGreaterThan(30_000);
+    }
   }
 
   static Stream<Trouble> troubles() {
@@ -69,13 +74,22 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @MethodSource("troubles")
   @DisplayName("B06 B07 B18: trouble that is shorter than the lease never loses the lock")
   void shortTroubleLosesNothing(Trouble trouble) throws Exception {
-    Lock lock = acquire("key", LockOptions.of(TTL));
+    Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
 
     AutoCloseable end = trouble.beginFor(this);
-    pass(SHORT);
+    if (trouble.reason() == Reason.UNREACHABLE) {
+      failRefresh(trouble);
+    } else {
+      // a server without memory still extends, and loading may be over
+      skipToRefresh();
+      await().until(() -> events.count("refreshFailed") + events.count("refreshed") > 0);
+    }
     end.close();
-    pass(TTL);
+    await().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
+    refresh(1);
+    refresh(1);
+    refresh(1);
 
     assertThat(loss).isNotDone();
     assertThat(lock.isValid()).isTrue();
@@ -88,9 +102,10 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B10: one failed refresh is reported to the observer, and is no loss")
   void oneFailureIsNoLoss() {
-    Lock lock = acquire("key", LockOptions.of(TTL));
+    Lock lock = acquire("key", OPTIONS);
     Disposable keepAlive = lock.keepAlive().subscribe();
     server.configure("min-replicas-to-write", "1");
+    skipToRefresh();
     await().until(() -> events.count("refreshFailed") > 0);
 
     server.restoreSettings();
@@ -104,12 +119,12 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B01: a release that races with the start of refreshing leaves nothing running")
   void releaseAgainstTheStartOfRefreshing() {
-    LockOptions options = LockOptions.of(Duration.ofMillis(300));
+
     AtomicInteger round = new AtomicInteger();
     Race.run(
         300,
         () -> {
-          Lock lock = acquire("key" + round.incrementAndGet(), options);
+          Lock lock = acquire("key" + round.incrementAndGet(), OPTIONS);
           CompletableFuture<Object> loss = new CompletableFuture<>();
           return Race.between(
                   () -> lock.keepAlive().subscribe(loss::complete, loss::completeExceptionally),
@@ -121,7 +136,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
                           .until(loss::isCompletedExceptionally));
         });
 
-    pass(Duration.ofMillis(300));
+    passRefresh();
 
     assertThat(KeyScanner.of(server).matching("key*")).isEmpty();
     assertThat(asked.extendedAfterRelease()).isEmpty();
@@ -130,7 +145,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B01 B19: nothing is refreshed after a release that comes when a refresh is due")
   void releaseAgainstADueRefresh() {
-    openWithLongTimeout();
+
     LockOptions options = LockOptions.of(Duration.ofMillis(600)).holdAtLeast(Duration.ofMillis(10));
     Flux.range(0, 500)
         .flatMap(
@@ -150,18 +165,19 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B02: after a release that failed with the network nothing is refreshed any more")
   void failedReleaseEndsTheRefreshing() {
-    Lock lock = acquire("key", LockOptions.of(TTL));
+    Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
-    await().until(() -> asked.extensions("key") > 0);
+    refresh(1);
     proxy.refuse();
     proxy.cut();
     long extensions = asked.extensions("key");
 
-    assertThat(lock.release().onErrorComplete(LockStoreException.class).block(LIMIT)).isNull();
+    assertThat(timingOut(lock.release()).onErrorComplete(LockStoreException.class).block(LIMIT))
+        .isNull();
     proxy.accept();
 
-    await().atMost(TTL).until(() -> isFree("key"));
-    pass(TTL);
+    await().atMost(SOON).until(() -> isFree("key"));
+    passRefresh();
     assertThat(asked.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
     await().until(loss::isCompletedExceptionally);
@@ -171,15 +187,14 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @DisplayName("B03: a scope cancelled while the server stands still is neither kept nor refreshed")
   void cancelledAcquisitionIsNotRefreshed() {
     server.pause();
-    Disposable scope =
-        locker.withLock("key", LockOptions.of(TTL), lock -> Mono.never()).subscribe();
+    Disposable scope = locker.withLock("key", OPTIONS, lock -> Mono.never()).subscribe();
     pass(Duration.ofMillis(50));
     scope.dispose();
     server.resume();
 
     await().until(() -> asked.releases("key") > 0);
     assertThat(isFree("key")).isTrue();
-    pass(TTL);
+    passRefresh();
     assertThat(isFree("key")).isTrue();
     assertThat(asked.extensions("key")).isZero();
   }
@@ -187,24 +202,16 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B08: a scope that never ends holds its lock no longer than maxHold")
   void maxHoldEndsTheLock() {
-    LockOptions options = LockOptions.of(Duration.ofMillis(300)).maxHold(Duration.ofMillis(900));
-    long begin = System.nanoTime();
-    CompletableFuture<Object> scope =
-        locker.withLock("key", options, lock -> Mono.never()).toFuture();
+    assertEndsAtMaxHold(Mono.never());
 
-    await().until(scope::isDone);
-
-    assertThat(Duration.ofNanos(System.nanoTime() - begin))
-        .isBetween(Duration.ofMillis(800), Duration.ofSeconds(5));
     await().until(() -> events.count("lost MAX_HOLD") == 1);
-    await().until(() -> isFree("key"));
   }
 
   @Test
   @DisplayName("B09: hundreds of waiters on a lock that is never freed end in time, and for good")
   void waitersEnd() {
     server.command("SET", "key", "another client");
-    LockOptions options = LockOptions.of(TTL).waitAtMost(Duration.ofMillis(700));
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(700));
     long begin = System.nanoTime();
 
     long refused =
@@ -234,18 +241,18 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B11: many locks are all refreshed in time on a slow network")
   void manyLocksAreKeptAlive() {
-    openWithLongTimeout();
+
     int count = 500;
     proxy.delayReplies(Duration.ofMillis(20));
     List<Lock> locks =
         Flux.range(0, count)
-            .flatMap(i -> locker.acquire("key" + i, LockOptions.of(TTL)), count)
+            .flatMap(i -> locker.acquire("key" + i, OPTIONS), count)
             .collectList()
             .block(LIMIT);
     List<CompletableFuture<Object>> losses =
         locks.stream().map(lock -> lock.keepAlive().toFuture()).toList();
 
-    pass(TTL.multipliedBy(3));
+    outliveTtl("key0", count);
 
     assertThat(losses).noneMatch(CompletableFuture::isDone);
     assertThat(locks).allMatch(Lock::isValid);
@@ -261,7 +268,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   }
 
   static Stream<Entry> entries() {
-    LockOptions options = LockOptions.of(BRIEF);
+    LockOptions options = OPTIONS;
     return Stream.of(
         new Entry("tryAcquire", test -> test.locker.tryAcquire("key", options)),
         new Entry("acquire", test -> test.locker.acquire("key", options)),
@@ -291,7 +298,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     Lock lock = entry.take().apply(this).block(LIMIT);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
 
-    pass(BRIEF.multipliedBy(2));
+    outliveTtl("key", 1);
 
     assertThat(loss).isNotDone();
     assertThat(lock.isValid()).isTrue();
@@ -302,28 +309,27 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B14: so are the locks of scopes, of one value or many")
   void scopesAreKeptAlive() {
-    LockOptions options = LockOptions.of(BRIEF);
-    Duration longer = BRIEF.multipliedBy(2);
+    Sinks.One<String> work = Sinks.one();
+    var one = locker.withLock("key", OPTIONS, lock -> work.asMono()).toFuture();
+    var many =
+        locker.withLockMany("other", OPTIONS, lock -> work.asMono()).collectList().toFuture();
+    await().until(() -> work.currentSubscriberCount() == 2);
 
-    String one =
-        locker.withLock("key", options, lock -> Mono.delay(longer).thenReturn("done")).block(LIMIT);
-    List<String> many =
-        locker
-            .withLockMany("key", options, lock -> Mono.delay(longer).thenReturn("done"))
-            .collectList()
-            .block(LIMIT);
+    outliveTtl("key", 2);
+    work.tryEmitValue("done");
 
-    assertThat(one).isEqualTo("done");
-    assertThat(many).containsExactly("done");
+    assertThat(one).succeedsWithin(LIMIT).isEqualTo("done");
+    assertThat(many).succeedsWithin(LIMIT).isEqualTo(List.of("done"));
   }
 
   @Test
   @DisplayName("B19: a refresh on its way keeps neither the release nor the key")
   void releaseDuringARefresh() {
-    Lock lock = acquire("key", LockOptions.of(TTL));
+    Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
     long extensions;
     try (HeldReplies replies = proxy.holdReplies()) {
+      skipToRefresh();
       await().until(() -> asked.extensions("key") > 0);
       CompletableFuture<Boolean> release = lock.release().toFuture();
       await().until(() -> isFree("key"));
@@ -332,7 +338,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
       assertThat(release).succeedsWithin(LIMIT).isEqualTo(true);
     }
 
-    pass(TTL);
+    passRefresh();
 
     assertThat(asked.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
@@ -342,16 +348,23 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   @Test
   @DisplayName("B20: answers that are slower than the refresh is frequent lose nothing")
   void slowAnswersLoseNothing() {
-    openWithLongTimeout();
-    Lock lock = acquire("key", LockOptions.of(TTL));
-    CompletableFuture<Object> loss = lock.keepAlive().toFuture();
-    proxy.delayReplies(TTL.dividedBy(3).plusMillis(50));
 
-    pass(TTL.multipliedBy(3));
+    Lock lock = acquire("key", OPTIONS);
+    CompletableFuture<Object> loss = lock.keepAlive().toFuture();
+    for (int i = 0; i < 4; i++) {
+      long extensions = asked.extensions("key");
+      try (HeldReplies replies = proxy.holdReplies()) {
+        skipToRefresh();
+        await().until(() -> asked.extensions("key") > extensions);
+        clock.skip(TTL.dividedBy(3).plusMillis(50));
+        replies.release();
+      }
+      await().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
+    }
 
     assertThat(loss).isNotDone();
     assertThat(lock.isValid()).isTrue();
-    proxy.delayReplies(Duration.ZERO);
+
     lock.release().block(LIMIT);
   }
 }

@@ -287,23 +287,20 @@ class ServerTroubleTest extends LockerUnderFault {
     RedisClient filler = RedisClient.create(server.uri());
     try {
       CompletableFuture<Object> body =
-          locker
-              .withLock("key", OPTIONS.ttl(Duration.ofSeconds(3)), lock -> Mono.never())
-              .toFuture();
-      await().until(() -> exists(server, "key"));
+          locker.withLock("key", OPTIONS, lock -> Mono.never()).toFuture();
+      await().until(() -> !events.attempts("key").isEmpty());
 
       evict(filler.connect().async());
 
-      long evictedAt = System.nanoTime();
-      assertThatThrownBy(() -> body.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
+      clock.skip(OPTIONS.ttl().dividedBy(3));
+      assertThatThrownBy(() -> body.get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LockLostException.class)
           .cause()
           .satisfies(
               e ->
                   assertThat(((LockLostException) e).reason())
                       .isEqualTo(LockLostException.Reason.TAKEN));
-      assertThat(Duration.ofNanos(System.nanoTime() - evictedAt))
-          .isLessThan(Duration.ofMillis(2_800));
+
     } finally {
       filler.shutdown(0, 0, TimeUnit.SECONDS);
     }
@@ -332,24 +329,21 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B97: while all commands are paused a result comes in time and the release later")
+  @DisplayName("B97: while writes are paused a result comes in time and the release later")
   void releaseOfASaturatedServerIsLate() {
-    Duration taken =
-        timed(
-            () ->
-                assertThat(
-                        locker
-                            .withLock(
-                                "key",
-                                OPTIONS,
-                                lock ->
-                                    Mono.fromCallable(
-                                            () -> server.command("CLIENT", "PAUSE", "3000", "ALL"))
-                                        .subscribeOn(Schedulers.boundedElastic()))
-                            .block(LIMIT))
-                    .isEqualTo("OK"));
+    Mono<?> pause =
+        Mono.fromCallable(() -> server.command("CLIENT", "PAUSE", "60000", "WRITE"))
+            .subscribeOn(Schedulers.boundedElastic());
 
-    assertThat(taken).isLessThan(Duration.ofSeconds(2));
+    try {
+      assertThat(locker.withLock("key", OPTIONS, lock -> pause).toFuture())
+          .succeedsWithin(LIMIT)
+          .isEqualTo("OK");
+      assertThat(exists(server, "key")).isTrue();
+    } finally {
+      server.command("CLIENT", "UNPAUSE");
+    }
+
     await().atMost(LIMIT).until(() -> !exists(server, "key"));
   }
 }
