@@ -23,11 +23,17 @@ final class Companions {
   static final String QUEUE = ":queue";
 
   private final String prefix;
-  private final Topology topology;
+  private final boolean hashTagged;
 
-  Companions(String prefix, Topology topology) {
+  Companions(String prefix, boolean hashTagged) {
     this.prefix = prefix;
-    this.topology = topology;
+    this.hashTagged = hashTagged;
+  }
+
+  void checkSlots(LockKeys keys, boolean withAuxiliaryKeys) {
+    if (hashTagged) {
+      HashSlots.check(keys, this::name, withAuxiliaryKeys);
+    }
   }
 
   /** The key as it is in Redis. */
@@ -61,7 +67,8 @@ final class Companions {
     String[] all = Arrays.copyOf(locks, (1 + endings.length) * locks.length);
     for (int i = locks.length; i < all.length; i++) {
       int lock = i % locks.length;
-      all[i] = topology.companion(locks[lock], endings[i / locks.length - 1]);
+      String suffix = endings[i / locks.length - 1];
+      all[i] = hashTagged ? HashSlots.companion(locks[lock], suffix) : locks[lock] + suffix;
     }
     return all;
   }

@@ -120,7 +120,8 @@ public final class RedisLockStore implements LockStore {
     this.prefix = builder.keyPrefix;
     WakeUps wakeUps = new WakeUps();
     this.topology = builder.topology.apply(builder, wakeUps);
-    this.companions = new Companions(prefix, topology);
+    this.companions =
+        new Companions(prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology);
     this.scripts = new ScriptSender(topology, companions, wakeUps, builder.replicas);
     this.inspection = new Inspection(scripts);
   }
@@ -273,6 +274,7 @@ public final class RedisLockStore implements LockStore {
     private @Nullable Replicas replicas;
     private String keyPrefix = "";
     private boolean trustsReplicas;
+    private boolean hashTagAuxiliaryKeys;
 
     private Builder(BiFunction<Builder, WakeUps, Topology> topology) {
       this.topology = topology;
@@ -295,6 +297,22 @@ public final class RedisLockStore implements LockStore {
             "prefix must have no brace, was " + LockKeys.escaped(prefix));
       }
       keyPrefix = prefix.isEmpty() ? prefix : LockKeys.of(prefix).asList().get(0);
+      return this;
+    }
+
+    /**
+     * Keeps the auxiliary keys of a lock in the hash slot of the lock key, for example {@code
+     * {order:42}:queue} instead of {@code order:42:queue}. Enable this for a clustered service
+     * behind a single address, where fenced, fair and shared locks and permits otherwise fail with
+     * {@code CROSSSLOT}. A store created from a {@link RedisClusterClient} always uses these names.
+     *
+     * <p>All processes that use the same locks must have the same setting.
+     *
+     * @param enabled whether to add hash tags; {@code false} by default
+     * @return this builder
+     */
+    public Builder hashTagAuxiliaryKeys(boolean enabled) {
+      hashTagAuxiliaryKeys = enabled;
       return this;
     }
 
@@ -386,7 +404,7 @@ public final class RedisLockStore implements LockStore {
         LockKeys unused = LockKeys.of(name);
       }
     }
-    topology.check(keys, companions::name, fenced);
+    companions.checkSlots(keys, fenced);
   }
 
   /**
