@@ -16,6 +16,18 @@
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>
 
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>org.jetbrains.kotlin</groupId>
+        <artifactId>kotlin-bom</artifactId>
+        <version>${kotlin.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
+
   <dependencies>
     <dependency>
       <groupId>io.monolock</groupId>
@@ -35,6 +47,11 @@
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-reactor-adapter</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-blocking-adapter</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -69,6 +86,13 @@
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit-junit6</artifactId>
       <version>1.5.1</version>
+      <scope>test</scope>
+    </dependency>
+    <!-- dumps the public API of Java and Kotlin classes -->
+    <dependency>
+      <groupId>org.jetbrains.kotlin</groupId>
+      <artifactId>abi-tools</artifactId>
+      <version>${kotlin.version}</version>
       <scope>test</scope>
     </dependency>
     <!-- makes the key that signs the release of a test -->

@@ -68,7 +68,7 @@ final class Release {
   /** Runs Maven where the release is made. */
   int mvn(Path log, String... arguments) throws Exception {
     return new Maven(SOURCES, log)
-        .with("-T", "2", "-Dspotless.check.skip=true", "-Dspotless.apply.skip=true")
+        .with("-T", "2")
         .with("-Dmaven.repo.local=" + Maven.REPOSITORY)
         .with(arguments)
         .run(key);

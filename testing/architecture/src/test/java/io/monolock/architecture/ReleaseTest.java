@@ -44,7 +44,7 @@ class ReleaseTest {
   void publishesTheseArtifactsAndNoOthers() {
     assertThat(list(release.folder))
         .containsExactlyInAnyOrderElementsOf(artifacts().toList())
-        .hasSize(9);
+        .hasSize(10);
   }
 
   @ParameterizedTest
