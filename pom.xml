@@ -101,6 +101,8 @@
     <javac.lint>all,-processing,-serial</javac.lint>
     <kotlin.warnings>-nowarn</kotlin.warnings>
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
+    <!-- so that -Dtest=Name works together with -am -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the second compiler pays -->
     <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -Xshare:off</surefire.argLine>
     <!-- JUnit tags: slow tests run only in the thorough profile -->
