@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-spring-boot-starter</artifactId>
   <name>Monolock for Spring Boot</name>
-  <description>Locks for Spring WebFlux: a configured locker, @Locked, problem details, health and an endpoint.</description>
+  <description>Spring Boot starter for Monolock: an auto-configured locker, @Locked, HTTP problem details, health, metrics and an Actuator endpoint.</description>
 
   <properties>
     <module.name>io.monolock.spring</module.name>
@@ -38,6 +38,10 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
+      <artifactId>monolock-blocking-adapter</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
       <artifactId>monolock-micrometer</artifactId>
     </dependency>
     <dependency>
@@ -54,8 +58,28 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
+      <groupId>redis.clients</groupId>
+      <artifactId>jedis</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-webflux</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-webmvc</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>jakarta.servlet</groupId>
+      <artifactId>jakarta.servlet-api</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-tx</artifactId>
       <scope>provided</scope>
     </dependency>
     <dependency>
@@ -108,6 +132,21 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-webflux-test</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-jdbc</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.h2database</groupId>
+      <artifactId>h2</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -187,7 +226,7 @@
               <rules>
                 <bannedDependencies>
                   <searchTransitive>true</searchTransitive>
-                  <message>Users get no Kotlin, no Actuator, no metrics, no web server and no Spring Data by the starter.</message>
+                  <message>The starter must not pull in Kotlin, Actuator, Micrometer, a web server or Spring Data.</message>
                   <excludes>
                     <exclude>org.jetbrains*:*:*:*:compile</exclude>
                     <exclude>org.jetbrains*:*:*:*:runtime</exclude>
@@ -214,7 +253,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <!-- writes what IDEs know of our properties -->
+          <!-- generates the property metadata for IDEs -->
           <annotationProcessorPaths combine.children="append">
             <path>
               <groupId>org.springframework.boot</groupId>
@@ -224,7 +263,7 @@
           </annotationProcessorPaths>
         </configuration>
       </plugin>
-      <!-- suspend functions are tested in Kotlin; there is none in what users get -->
+      <!-- Kotlin is only used to test suspend functions -->
       <plugin>
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-maven-plugin</artifactId>
