@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.lettuce.core.RedisFuture;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -15,8 +17,15 @@ final class Answers {
 
   /** Whether the server answers; opens the connection if necessary. */
   static Mono<String> ping(ReconnectingConnection reconnecting) {
+    return send(reconnecting, redis -> redis.ping());
+  }
+
+  /** Sends a command other than a script, opening the connection if necessary. Has no timeout. */
+  static <A> Mono<A> send(
+      ReconnectingConnection reconnecting,
+      Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
     return opened(reconnecting)
-        .flatMap(connection -> of(connection.send(redis -> redis.ping())))
+        .flatMap(connection -> of(connection.send(command)))
         .onErrorMap(ErrorMapping::ofCall);
   }
 
@@ -61,7 +70,8 @@ final class Answers {
   /** After a cancellation a failure is dropped; Reactor would report it as a dropped error. */
   private static <T> Mono<T> of(CompletableFuture<T> future) {
     return Mono.fromFuture(
-            () -> future.handle((value, e) -> e == null ? Mono.just(value) : Mono.<T>error(e)),
+            () ->
+                future.handle((value, e) -> e == null ? Mono.justOrEmpty(value) : Mono.<T>error(e)),
             true)
         .flatMap(Function.identity());
   }

@@ -74,6 +74,11 @@ final class ClusterTopology implements Topology {
   }
 
   @Override
+  public Flux<ReconnectingConnection> primaries() {
+    return owners().concatMap(RedisNode::primaries);
+  }
+
+  @Override
   public Mono<StoreHealth> health() {
     return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::both);
   }

@@ -107,6 +107,11 @@ final class RedisNode implements Topology {
   }
 
   @Override
+  public Flux<ReconnectingConnection> primaries() {
+    return Flux.just(work);
+  }
+
+  @Override
   public Mono<StoreHealth> health() {
     return health(factory.topology());
   }

@@ -5,6 +5,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.function.UnaryOperator;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** The servers of a store, and the connections to the one that has a key. */
@@ -48,6 +49,19 @@ interface Topology {
    * @param replicated whether grants wait for replicas
    */
   Mono<Void> warmUp(boolean replicated);
+
+  /** The main connection to each primary, for commands without a key; see {@link Answers#send}. */
+  Flux<ReconnectingConnection> primaries();
+
+  /** Emits a description of the new primary after calls have moved to it. Never fails. */
+  default Flux<String> primaryChanges() {
+    return Flux.never();
+  }
+
+  /** Describes the unsafe settings that the primaries reveal. Never fails. */
+  default Flux<String> warnings() {
+    return primaries().flatMap(EvictionPolicy::warning).distinct().onErrorComplete();
+  }
 
   /** That all servers answer, or a failure. */
   Mono<StoreHealth> health();
