@@ -3,6 +3,7 @@ package io.monolock;
 
 import io.monolock.engine.StoreLockerBuilder;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.Collection;
@@ -1019,6 +1020,33 @@ public interface ReactiveLocker {
   }
 
   /**
+   * Lists the keys that start with a prefix and are locked by any process, in no particular order.
+   * A multi-key lock appears once per key. Owner tokens and auxiliary keys are never included.
+   *
+   * <p>The store is read in batches as the subscriber requests elements, and cancellation stops the
+   * scan. The listing is not atomic: a key that stays locked throughout is emitted at least once,
+   * and a key that is locked or released meanwhile may be omitted. On Redis the cost grows with the
+   * size of the whole database, so use this method for diagnostics rather than in a request path.
+   *
+   * <p>Choose a prefix that only locks use. An application value that resembles a lock would be
+   * listed, with part of its content as metadata.
+   *
+   * @param prefix literal text, not a pattern, and without the store's own key prefix
+   * @return the locked keys, or a {@link LockStoreException} if the store fails or cannot list
+   *     locks
+   * @throws IllegalArgumentException if the prefix is null, or if it is empty and the store has no
+   *     key prefix that separates its locks from application data
+   */
+  default Flux<LockInfo> list(String prefix) {
+    return Flux.error(unsupported(this, "list"));
+  }
+
+  private static UnsupportedOperationException unsupported(Object implementation, String method) {
+    return new UnsupportedOperationException(
+        implementation.getClass().getName() + " does not implement " + method);
+  }
+
+  /**
    * Frees a key, whichever holder it has; for operators. Its holder notices that as any theft:
    * {@link LockLostException} at its next refresh. Until then two may believe that they hold it.
    *
@@ -1058,6 +1086,15 @@ public interface ReactiveLocker {
   /** Builds a {@link ReactiveLocker}. Not safe for use by several threads. */
   @CanIgnoreReturnValue
   interface Builder {
+
+    /** The default of {@link #maxWaiters}. */
+    int DEFAULT_MAX_WAITERS = 250_000;
+
+    /** The default of {@link #maxAwaitedKeySets}. */
+    int DEFAULT_MAX_AWAITED_KEY_SETS = 25_000;
+
+    /** The default of {@link #maxRequestBytes}: 4 MiB. */
+    int DEFAULT_MAX_REQUEST_BYTES = 4 * 1_024 * 1_024;
 
     /**
      * The options of calls that name none; a call with only a ttl changes that one. Default: {@link
@@ -1138,6 +1175,97 @@ public interface ReactiveLocker {
      * @throws IllegalArgumentException when it is out of range
      */
     Builder turn(Duration longest);
+
+    /**
+     * Limits the number of acquisitions that wait in this locker at the same time, across all keys.
+     * An acquisition that would have to wait beyond the limit fails immediately with a transient
+     * {@link LockStoreException} whose {@link LockStoreException#isLimitExceeded} is true. Held
+     * locks, single attempts and acquisitions that succeed without waiting do not count.
+     *
+     * @param limit 1 or more; the default is {@value #DEFAULT_MAX_WAITERS}
+     * @return this builder
+     * @throws IllegalArgumentException if the limit is not positive
+     */
+    default Builder maxWaiters(int limit) {
+      throw unsupported(this, "maxWaiters");
+    }
+
+    /**
+     * Limits the number of distinct key sets that this locker waits for at the same time. Each has
+     * its own local wait queue and sends its own retries to the store, so it costs much more than
+     * another waiter for the same keys. An acquisition beyond the limit fails as described for
+     * {@link #maxWaiters}.
+     *
+     * @param limit 1 or more; the default is {@value #DEFAULT_MAX_AWAITED_KEY_SETS}
+     * @return this builder
+     * @throws IllegalArgumentException if the limit is not positive
+     */
+    default Builder maxAwaitedKeySets(int limit) {
+      throw unsupported(this, "maxAwaitedKeySets");
+    }
+
+    /**
+     * Limits the total size of the keys and metadata of one lock request, in UTF-8 bytes. A larger
+     * request throws {@link IllegalArgumentException} before anything is sent.
+     *
+     * @param limit 1 or more; the default is {@value #DEFAULT_MAX_REQUEST_BYTES}
+     * @return this builder
+     * @throws IllegalArgumentException if the limit is not positive
+     */
+    default Builder maxRequestBytes(int limit) {
+      throw unsupported(this, "maxRequestBytes");
+    }
+
+    /**
+     * Calls {@code turn(Duration.ZERO)} if the value is zero, and logs a warning. Other values have
+     * no effect, because consecutive handoffs are limited by time only.
+     *
+     * @param most 0 to 4,096
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
+     * @deprecated Use {@link #turn}.
+     */
+    @Deprecated
+    default Builder handOvers(int most) {
+      DeprecatedSettings.checkAndWarn(
+          "handOvers", most, 0, 4_096, most == 0 ? "sets turn to zero" : "has no effect");
+      return most == 0 ? turn(Duration.ZERO) : this;
+    }
+
+    /**
+     * Calls {@link #turn} with the same value, and logs a warning.
+     *
+     * @param longest 0 to 1 hour
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
+     * @deprecated Use {@link #turn}.
+     */
+    @Deprecated
+    default Builder handOverTime(Duration longest) {
+      DeprecatedSettings.checkAndWarn(
+          "handOverTime",
+          longest,
+          Duration.ZERO,
+          Duration.ofHours(1),
+          "sets turn to the same value");
+      return turn(longest);
+    }
+
+    /**
+     * Logs a warning and has no other effect.
+     *
+     * @param pause 0 to 1 second
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
+     * @deprecated Use {@link #turn}, from which the locker derives how long it yields to other
+     *     processes.
+     */
+    @Deprecated
+    default Builder stepBack(Duration pause) {
+      DeprecatedSettings.checkAndWarn(
+          "stepBack", pause, Duration.ZERO, Duration.ofSeconds(1), "has no effect");
+      return this;
+    }
 
     /**
      * Builds the locker. Nothing is sent yet.

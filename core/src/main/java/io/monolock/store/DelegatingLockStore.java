@@ -85,6 +85,11 @@ public abstract class DelegatingLockStore implements LockStore {
   }
 
   @Override
+  public Flux<LockInfo> list(String prefix) {
+    return store.list(prefix);
+  }
+
+  @Override
   public Mono<Boolean> forceRelease(String key) {
     return store.forceRelease(key);
   }
@@ -92,6 +97,16 @@ public abstract class DelegatingLockStore implements LockStore {
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
     return store.wakeUps(keys);
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return store.primaryChanges();
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    return store.warnings();
   }
 
   @Override

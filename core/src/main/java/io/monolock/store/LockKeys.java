@@ -212,6 +212,19 @@ public final class LockKeys {
   }
 
   /**
+   * Computes the total size of the keys.
+   *
+   * @return the sum of the keys' lengths in UTF-8 bytes
+   */
+  public int sizeInBytes() {
+    int bytes = 0;
+    for (String key : sorted) {
+      bytes += utf8Length(key);
+    }
+    return bytes;
+  }
+
+  /**
    * Whether some key is among both.
    *
    * @param others other keys

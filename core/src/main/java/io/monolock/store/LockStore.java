@@ -261,6 +261,29 @@ public interface LockStore {
   }
 
   /**
+   * Lists the locked keys that start with a prefix, in no particular order. Implementations read in
+   * batches as the subscriber requests elements, and omit owner tokens, auxiliary keys and values
+   * that are recognizable as application data.
+   *
+   * <p>The listing is not atomic. A key that stays locked throughout is emitted at least once; a
+   * key that is locked or released meanwhile may be omitted.
+   *
+   * @param prefix literal text, not a pattern, and without the store's own key prefix
+   * @return the locked keys; by default a {@link StoreFailure} with reason {@code MISUSE}
+   * @throws IllegalArgumentException if the prefix is empty and the store has no key prefix that
+   *     separates its locks from application data
+   */
+  default Flux<LockInfo> list(String prefix) {
+    return Flux.error(
+        new StoreFailure(
+            StoreProblem.Reason.MISUSE,
+            false,
+            getClass().getName()
+                + " cannot list locks; use inspect(key) or implement LockStore.list",
+            null));
+  }
+
+  /**
    * Frees a key whatever its token, and all that share it. A value that is no lock, but data of an
    * application, is left alone and is a {@link StoreFailure} of reason {@code MISUSE}: a list or a
    * hash, or a text that neither has a time to live nor begins with a token.
@@ -287,6 +310,32 @@ public interface LockStore {
    */
   default Flux<LockKeys> wakeUps(LockKeys keys) {
     return Flux.never();
+  }
+
+  /**
+   * Signals that the store has switched to another primary server, which may lack recently granted
+   * locks. The locker then verifies its held locks without waiting for their next refresh.
+   *
+   * <p>The stream is hot and never fails. Subscribing opens no connection. An element is emitted
+   * after the switch, on any thread; subscribers must request unbounded demand and must not block.
+   *
+   * @return a description of each new primary for logging, such as {@code host:port}, without
+   *     credentials; by default never emits
+   */
+  default Flux<String> primaryChanges() {
+    return Flux.never();
+  }
+
+  /**
+   * Checks the server for settings that make locks unsafe, such as a {@code maxmemory-policy} that
+   * evicts keys. Each subscription runs the check again. Settings that the server does not reveal
+   * are skipped.
+   *
+   * @return one message per unsafe setting with its value and the fix, or a {@link StoreFailure} if
+   *     the server is unreachable; by default empty
+   */
+  default Flux<String> warnings() {
+    return Flux.empty();
   }
 
   /**
