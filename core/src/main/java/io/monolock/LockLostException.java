@@ -5,29 +5,32 @@ import io.monolock.store.LockKeys;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The lock is no longer held: stop the work that it protects. */
+/** The lock is no longer held. Stop the work that it protects.. */
 public final class LockLostException extends LockException {
 
   /** How a lock came to be lost. */
   public enum Reason {
     /** Its deadline passed without a refresh: none was asked for, or it came too late. */
-    EXPIRED("its ttl ended"),
+    EXPIRED(
+        "it expired before it was refreshed; check for long pauses, increase the TTL or keep the lock alive"),
     /**
      * The store says that a key is no longer ours: another holder has it, or it was deleted,
      * evicted, or lost in a fail-over.
      */
-    TAKEN("a key is gone or another's"),
+    TAKEN(
+        "a key was deleted or acquired by another holder; check for a force release, eviction or failover"),
     /** Its deadline passed while the store could not be reached to refresh it. */
-    UNREACHABLE("the store could not be reached to refresh it"),
+    UNREACHABLE(
+        "it expired while the store was unreachable; check the connection or increase the TTL"),
     /**
      * Its deadline passed while the store answered that it does not refresh it; the cause says why:
      * the user or the command is refused, the server is read-only, a hash slot is half moved.
      */
-    REFUSED("the store refused to refresh it"),
+    REFUSED("it expired because the store rejected refreshes; see the cause"),
     /** Its deadline passed because {@link LockOptions#maxHold} allows no more refresh. */
-    MAX_HOLD("it was held for as long as maxHold allows"),
+    MAX_HOLD("it reached its maximum hold time; increase maxHold if the work takes longer"),
     /** This handle was released. */
-    RELEASED("it was released");
+    RELEASED("the handle was released");
 
     /** Its words in the message. */
     private final String text;
@@ -60,11 +63,13 @@ public final class LockLostException extends LockException {
   public LockLostException(Set<String> keys, Reason reason, @Nullable LockStoreException cause) {
     super(
         keys,
-        "the lock on "
+        "Lost the lock on "
             + LockKeys.shown(keys)
-            + " is lost, "
+            + " ("
+            + reason
+            + "): "
             + reason.text
-            + ": stop the work that it protects",
+            + ". Stop the work that it protects.",
         cause,
         true);
     this.reason = reason;

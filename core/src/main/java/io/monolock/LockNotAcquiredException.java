@@ -66,7 +66,7 @@ public final class LockNotAcquiredException extends LockException {
   public static LockNotAcquiredException cancelled(
       Set<String> keys, int attempts, Duration waited) {
     String message =
-        "the subscriber cancelled while it waited for "
+        "The subscription was cancelled while waiting for the lock on "
             + LockKeys.shown(keys)
             + ", after "
             + waited.toMillis()
@@ -77,21 +77,23 @@ public final class LockNotAcquiredException extends LockException {
   private static String message(
       Set<String> keys, int attempts, Duration waited, @Nullable Duration retryAfter) {
     if (attempts == 0 && (waited.toMillis() == 0 || retryAfter == null)) {
-      return "others wait for "
+      return "Could not acquire the lock on "
           + LockKeys.shown(keys)
-          + " in this locker already: try later, or wait, too";
+          + ": other callers in this process are ahead in the queue. Retry later or wait longer (waitAtMost).";
     }
-    return "another holder has "
+    return "Could not acquire the lock on "
         + LockKeys.shown(keys)
-        + ": gave up after "
+        + " after "
         + attempts
         + (attempts == 1 ? " attempt" : " attempts")
         + " in "
         + waited.toMillis()
-        + " ms; "
+        + " ms: "
         + (retryAfter == null
-            ? "a key never expires, so it may be no lock but data of an application: inspect says"
-            : "the present lease ends in " + retryAfter.toMillis() + " ms, try later");
+            ? "a key never expires and may contain application data. Check it with ReactiveLocker.inspect(key)."
+            : "it is held by another caller whose lease expires in "
+                + retryAfter.toMillis()
+                + " ms. Retry later or wait longer (waitAtMost).");
   }
 
   /**

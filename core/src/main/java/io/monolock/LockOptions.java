@@ -7,6 +7,7 @@ import io.monolock.store.Mode;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -106,16 +107,18 @@ public final class LockOptions {
 
   private static String checkedMetadata(String metadata) {
     if (metadata == null) {
-      throw new IllegalArgumentException("metadata must be a string, was null");
+      throw new IllegalArgumentException(
+          "metadata must not be null; use an empty string for no metadata");
     }
     if (!StandardCharsets.UTF_8.newEncoder().canEncode(metadata)) {
       throw new IllegalArgumentException(
-          "metadata must be valid Unicode, but has an unpaired surrogate: " + metadata);
+          "metadata must be valid Unicode, but has an unpaired surrogate: "
+              + LockKeys.shown(List.of(metadata)));
     }
     int bytes = metadata.getBytes(StandardCharsets.UTF_8).length;
     if (bytes > MAX_METADATA_BYTES) {
       throw new IllegalArgumentException(
-          "metadata must have at most %,d bytes of UTF-8, was %,d"
+          "metadata must not exceed %,d bytes of UTF-8, was %,d"
               .formatted(MAX_METADATA_BYTES, bytes));
     }
     return metadata;

@@ -14,6 +14,9 @@ public final class LockerClosedException extends LockException {
    */
   public LockerClosedException(Set<String> keys) {
     super(
-        keys, "the locker is closed, so nothing is locked for " + LockKeys.shown(keys), null, true);
+        keys,
+        "Cannot complete the operation on " + LockKeys.shown(keys) + ": the locker is closed",
+        null,
+        true);
   }
 }

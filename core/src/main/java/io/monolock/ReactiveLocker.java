@@ -957,16 +957,19 @@ public interface ReactiveLocker {
 
   private static <T> Function<Lock, Mono<T>> future(Supplier<? extends CompletionStage<T>> work) {
     if (work == null) {
-      throw new IllegalArgumentException("the body must not be null");
+      throw new IllegalArgumentException("work must not be null");
     }
     return lock ->
         Mono.fromCompletionStage(
-            () -> Objects.requireNonNull(work.get(), "the body gave null instead of a future"));
+            () ->
+                Objects.requireNonNull(
+                    work.get(), "The work supplier returned null instead of a CompletionStage"));
   }
 
   private static <P> Function<Lock, P> always(P body) {
     if (body == null) {
-      throw new IllegalArgumentException("body must not be null; Mono.empty() does nothing");
+      throw new IllegalArgumentException(
+          "body must not be null; pass an empty Mono or Flux if there is no work");
     }
     return lock -> body;
   }

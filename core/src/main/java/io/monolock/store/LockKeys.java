@@ -51,7 +51,7 @@ public final class LockKeys {
    */
   public static LockKeys of(Collection<? extends @Nullable String> keys) {
     if (keys == null || keys.isEmpty()) {
-      throw new IllegalArgumentException("a lock needs at least one key, was given " + keys);
+      throw new IllegalArgumentException("a lock requires at least one key, but got " + keys);
     }
     if (keys.size() == 1) {
       return of(keys.iterator().next());
@@ -62,7 +62,7 @@ public final class LockKeys {
     }
     if (distinct.size() > MAX_KEYS) {
       throw new IllegalArgumentException(
-          "a lock takes at most " + MAX_KEYS + " keys, was given " + distinct.size());
+          "a lock can have at most " + MAX_KEYS + " keys, but got " + distinct.size());
     }
     return new LockKeys(List.copyOf(distinct), Collections.unmodifiableSet(distinct));
   }
@@ -89,7 +89,7 @@ public final class LockKeys {
     int bytes = utf8Length(key);
     if (bytes > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
-          "a key must have at most %,d bytes of UTF-8, was %,d: \"%s\""
+          "a key must not exceed %,d bytes of UTF-8, was %,d: \"%s\""
               .formatted(MAX_KEY_BYTES, bytes, shown(key)));
     }
     return key;

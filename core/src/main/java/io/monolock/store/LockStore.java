@@ -66,10 +66,8 @@ public interface LockStore {
       return this;
     }
     throw new IllegalArgumentException(
-        "shared(true), permits(n) and fair(true) need a store that keeps several holders and the"
-            + " order of waiters, which "
-            + getClass().getName()
-            + " is not");
+        getClass().getName()
+            + " does not support shared(true), permits(n) or fair(true); use a non-fair exclusive lock or implement LockStore.in(Mode)");
   }
 
   /**
@@ -223,9 +221,8 @@ public interface LockStore {
    */
   default void becomeMember() {
     throw new IllegalArgumentException(
-        "a member of a quorum must tell since when it has forgotten nothing, which "
-            + getClass().getName()
-            + " does not");
+        getClass().getName()
+            + " cannot be a quorum member because it cannot detect data loss; use RedisLockStore or implement LockStore.becomeMember");
   }
 
   /**
@@ -237,7 +234,10 @@ public interface LockStore {
   default Mono<Void> declareNew() {
     return Mono.error(
         new StoreFailure(
-            StoreProblem.Reason.MISUSE, false, "This store is no member of a quorum", null));
+            StoreProblem.Reason.MISUSE,
+            false,
+            "Cannot declare this store new: it is not a quorum member",
+            null));
   }
 
   /**
