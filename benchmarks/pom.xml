@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-benchmarks</artifactId>
   <name>Monolock benchmarks</name>
-  <description>Programs that measure Monolock beside a bare Lettuce loop and Redisson, and write the results down.</description>
+  <description>Benchmarks that compare Monolock with Redisson and raw Lettuce and generate the performance page.</description>
 
   <properties>
     <module.name>io.monolock.benchmarks</module.name>
@@ -35,7 +35,7 @@
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson</artifactId>
-      <version>4.0.0</version>
+      <version>4.8.0</version>
     </dependency>
     <dependency>
       <groupId>org.openjdk.jmh</groupId>

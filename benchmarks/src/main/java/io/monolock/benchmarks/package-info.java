@@ -7,7 +7,8 @@
  * io.monolock.benchmarks.scenario.Scenarios}, which starts client processes ({@link
  * io.monolock.benchmarks.client.ClientMain}) for some {@link
  * io.monolock.benchmarks.contender.Contenders}, and writes what they measured into the {@link
- * io.monolock.benchmarks.report.Document}. The package {@code jmh} measures the same work with JMH.
+ * io.monolock.benchmarks.report.PerformancePage}. The package {@code jmh} measures the same work
+ * with JMH.
  *
  * <p>A new contender goes to the package {@code contender}, a new measurement to {@code scenario},
  * and new work for client processes to {@code client}.

@@ -3,8 +3,8 @@ package io.monolock.benchmarks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.benchmarks.report.Document;
 import io.monolock.benchmarks.report.Drawing;
+import io.monolock.benchmarks.report.PerformancePage;
 import io.monolock.test.CommandLineProgram;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -34,7 +34,7 @@ class BenchmarksTest {
   }
 
   private String results() throws IOException {
-    return Files.readString(folder.resolve("RESULTS.md"));
+    return Files.readString(folder.resolve(PerformancePage.PAGE));
   }
 
   @Test
@@ -42,26 +42,30 @@ class BenchmarksTest {
   void eachScenarioRunsAndIsWrittenToTheResults() throws Exception {
     assertThat(run("--quick", "--out=" + folder)).as("%s%s", out, err).isZero();
     assertThat(results())
-        .contains("## A free key\n", "## One key, many callers in one process\n")
-        .contains("## Many locks that are kept alive\n", "| one process: exclusion broken |")
-        .contains(
-            "![Free key: server CPU for a pair](charts/free-key-server.svg \"server CPU us\")");
+        .doesNotContain("Not measured", "unknown version")
+        .contains("| 2 of 20 keys, 4 x 16 |", "| Monolock shared |", "| Monolock, quorum of 3 |");
+    assertThat(names(charts(folder))).containsExactly("contention.svg", "overhead.svg");
     for (Path chart : charts(folder)) {
-      assertThat(Drawing.of(Files.readString(chart))).as("%s", chart).isNotNull();
+      Drawing.assertReadable(Files.readString(chart));
     }
-    assertThat(names(charts(folder))).isEqualTo(names(charts(Document.module())));
   }
 
   @Test
   void aChosenScenarioRunsAndIsWrittenDown() throws Exception {
-    assertThat(run("--quick", "--only=free-key", "--contenders=acquire", "--out=" + folder))
+    assertThat(
+            run(
+                "--quick",
+                "--only=contention",
+                "--rows=fair_4x16",
+                "--contenders=with_lock",
+                "--out=" + folder))
         .as("%s%s", out, err)
         .isZero();
-    assertThat(results()).contains("## A free key\n");
+    assertThat(results()).contains("| fair, 4 x 16 |").doesNotContain("| fair, 16 x 1 |");
   }
 
   private static List<Path> charts(Path folder) throws IOException {
-    try (Stream<Path> files = Files.list(folder.resolve("charts"))) {
+    try (Stream<Path> files = Files.list(folder.resolve(PerformancePage.CHARTS))) {
       return files.sorted().toList();
     }
   }
@@ -71,27 +75,29 @@ class BenchmarksTest {
   }
 
   @Test
-  void theCommittedChartsShowTheCommittedFigures() throws IOException {
-    Files.copy(Document.module().resolve("RESULTS.md"), folder.resolve("RESULTS.md"));
-    assertThat(run("--charts", "--out=" + folder)).as("%s%s", out, err).isZero();
-    List<Path> committed = charts(Document.module());
-    assertThat(names(charts(folder))).isEqualTo(names(committed));
-    for (Path chart : committed) {
-      assertThat(folder.resolve("charts").resolve(chart.getFileName()))
-          .hasSameTextualContentAs(chart);
+  void theCommittedPageAndChartsShowTheCommittedRounds() throws Exception {
+    Path project = Benchmarks.project();
+    Files.createDirectories(folder.resolve("benchmarks"));
+    Files.copy(project.resolve(Benchmarks.RESULTS), folder.resolve(Benchmarks.RESULTS));
+    assertThat(run("--report", "--out=" + folder)).as("%s%s", out, err).isZero();
+    assertThat(results())
+        .isEqualToNormalizingNewlines(Files.readString(project.resolve(PerformancePage.PAGE)));
+    for (Path chart : charts(folder)) {
+      assertThat(project.resolve(folder.relativize(chart))).hasSameTextualContentAs(chart);
+      Drawing.assertReadable(Files.readString(chart));
     }
   }
 
   @Test
   void anUnknownScenarioIsRefused() {
-    assertThat(run("--only=hot-key,cold-key")).isEqualTo(CommandLineProgram.WRONG_OPTION);
-    assertThat(err.toString()).contains("--only").contains("free-key").contains("cold-key");
+    assertThat(run("--only=refresh,cold-key")).isEqualTo(CommandLineProgram.WRONG_OPTION);
+    assertThat(err.toString()).contains("--only").contains("contention").contains("cold-key");
   }
 
   @Test
   void helpListsTheOptions() {
     assertThat(run("--help")).isZero();
     assertThat(out.toString())
-        .contains("--only", "free-key", "--contenders", "REDISSON", "--quick");
+        .contains("--only", "contention", "--contenders", "REDISSON", "--quick");
   }
 }

@@ -3,7 +3,9 @@ package io.monolock.benchmarks.client;
 
 import io.monolock.benchmarks.contender.Contender;
 import io.monolock.benchmarks.contender.Contenders;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +23,9 @@ public final class ClientSession implements AutoCloseable {
 
   private static final String OK = "ok";
 
-  private final Contender contender;
+  private final Contenders contender;
+  private final String uri;
+  private final Map<Integer, Contender> clients = new HashMap<>();
   private @Nullable Workload workload;
 
   /**
@@ -31,7 +35,13 @@ public final class ClientSession implements AutoCloseable {
    * @param uri the address of the server
    */
   public ClientSession(Contenders contender, String uri) {
-    this.contender = contender.open(uri);
+    this.contender = contender;
+    this.uri = uri;
+    clients.put(0, contender.open(uri));
+  }
+
+  private Contender client(int index) {
+    return clients.computeIfAbsent(index, any -> contender.open(uri));
   }
 
   /**
@@ -59,7 +69,7 @@ public final class ClientSession implements AutoCloseable {
   }
 
   private void start(String name, List<String> words) {
-    Workload started = Workloads.valueOf(name).create(contender, words);
+    Workload started = Workloads.valueOf(name).create(this::client, words);
     started.start();
     workload = started;
   }
@@ -73,6 +83,6 @@ public final class ClientSession implements AutoCloseable {
 
   @Override
   public void close() {
-    contender.close();
+    clients.values().forEach(Contender::close);
   }
 }

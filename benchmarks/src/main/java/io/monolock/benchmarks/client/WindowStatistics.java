@@ -18,7 +18,6 @@ final class WindowStatistics {
   private final Recorder times = new Recorder(DIGITS);
   private final LongAdder operations = new LongAdder();
   private final LongAdder failures = new LongAdder();
-  private final LongAdder passedOver = new LongAdder();
   private final AtomicReference<@Nullable Throwable> firstFailure = new AtomicReference<>();
   private Sample sample = new Sample();
   private ProcessMeter begin = ProcessMeter.read();
@@ -35,16 +34,6 @@ final class WindowStatistics {
     }
   }
 
-  /** A waiter got the lock much later than one that came after it. */
-  void passedOver() {
-    passedOver.increment();
-  }
-
-  /** How often that was so since the window began. */
-  long timesPassedOver() {
-    return passedOver.sum();
-  }
-
   /** All operations, in windows and outside of them. */
   long operations() {
     return operations.sum();
@@ -53,7 +42,6 @@ final class WindowStatistics {
   /** A window begins. */
   void begin() {
     failures.reset();
-    passedOver.reset();
     times.reset();
     begin = ProcessMeter.read();
   }
@@ -65,6 +53,7 @@ final class WindowStatistics {
     long count = histogram.getTotalCount();
     sample =
         new Sample()
+            .with(Metric.SECONDS, used.nanos() / 1e9)
             .with(Metric.OPERATIONS, count)
             .with(Metric.RATE, count * 1e9 / used.nanos())
             .with(Metric.CLIENT_CORES, (double) used.cpuNanos() / used.nanos())
@@ -75,9 +64,7 @@ final class WindowStatistics {
           .with(Metric.BYTES, (double) used.allocatedBytes() / count)
           .with(Metric.P50, histogram.getValueAtPercentile(50) / MICRO)
           .with(Metric.P99, histogram.getValueAtPercentile(99) / MICRO)
-          .with(Metric.MAX, histogram.getMaxValue() / MICRO)
-          .with(Metric.MEAN, histogram.getMean() / MICRO)
-          .with(Metric.MAX_TO_MEAN, histogram.getMaxValue() / histogram.getMean());
+          .with(Metric.MAX, histogram.getMaxValue() / MICRO);
     }
   }
 

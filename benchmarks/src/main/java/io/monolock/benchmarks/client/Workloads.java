@@ -2,52 +2,35 @@
 package io.monolock.benchmarks.client;
 
 import io.monolock.benchmarks.contender.Contender;
-import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.function.IntFunction;
 
-/** All workloads. A new one is a class that implements {@link Workload}, and a line. */
+/** The workloads that a client process can run. */
 public enum Workloads {
-  /** How many in flight, how many keys each. */
-  FREE_KEYS((contender, words) -> new FreeKeys(contender, number(words, 0), number(words, 1))),
-  /** How many waiters, the file of all processes, how long each holds the lock in microseconds. */
-  HOT_KEY(
-      (contender, words) ->
-          new HotKey(
-              contender, number(words, 0), Path.of(words.get(1)), 1_000L * number(words, 2), 1)),
-  /** How many callers, the file of all processes, how many may hold the lock at a time. */
-  SHARED_KEY(
-      (contender, words) ->
-          new HotKey(contender, number(words, 0), Path.of(words.get(1)), 0, number(words, 2))),
-  /** How many callers that hold the lock for a millisecond each, the file of all processes. */
-  READ((contender, words) -> new BriefHolders(contender, number(words, 0), Path.of(words.get(1)))),
-  /** The file of both processes, and whether they pause, or only warm up. */
-  PING_PONG(
-      (contender, words) ->
-          new PingPong(
-              contender,
-              Path.of(words.get(0)),
-              Boolean.parseBoolean(words.get(1)) ? Pause.LONG : Pause.SHORT)),
-  /** No words: one in flight, with pauses as in {@link #PING_PONG}. */
-  PACED((contender, words) -> new PacedCaller(contender)),
-  /** How many waiters, the key. */
-  WAIT((contender, words) -> new WaitingCallers(contender, number(words, 0), words.get(1))),
-  /** How many locks, what their keys begin with, how many keys there are. */
-  KEEP(
-      (contender, words) ->
-          new KeptLocks(contender, number(words, 0), words.get(1), number(words, 2)));
+  /** Arguments: a {@link ContentionPattern} and the hold time. */
+  CONTENTION,
+  /** Argument: the number of callers, each with its own key. */
+  FREE_KEYS,
+  /** Argument: the number of callers of one key. */
+  HOT_KEY,
+  /** Arguments: the number of waiters and the key. */
+  WAIT,
+  /** Arguments: the number of locks, the key prefix and the number of keys. */
+  KEEP;
 
-  private interface Factory {
-    Workload create(Contender contender, List<String> words);
-  }
-
-  private final Factory factory;
-
-  Workloads(Factory factory) {
-    this.factory = factory;
-  }
-
-  Workload create(Contender contender, List<String> words) {
-    return factory.create(contender, words);
+  /** Creates the workload; {@code clients} returns a separate client for each index. */
+  Workload create(IntFunction<Contender> clients, List<String> words) {
+    Contender client = clients.apply(0);
+    return switch (this) {
+      case CONTENTION ->
+          new ContendingInstances(
+              clients, ContentionPattern.valueOf(words.get(0)), Duration.parse(words.get(1)));
+      case FREE_KEYS -> new FreeKeys(client, number(words, 0), 1);
+      case HOT_KEY -> new HotKey(client, number(words, 0));
+      case WAIT -> new WaitingCallers(client, number(words, 0), words.get(1));
+      case KEEP -> new KeptLocks(client, number(words, 0), words.get(1), number(words, 2));
+    };
   }
 
   private static int number(List<String> words, int index) {

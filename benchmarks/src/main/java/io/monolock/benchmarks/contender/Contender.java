@@ -2,6 +2,7 @@
 package io.monolock.benchmarks.contender;
 
 import java.util.List;
+import reactor.core.publisher.Mono;
 
 /** A way to lock, with the connections that it needs, as a program would use it. */
 public interface Contender extends AutoCloseable {
@@ -14,6 +15,19 @@ public interface Contender extends AutoCloseable {
    * @return the caller
    */
   Caller caller(List<String> keys, long owner);
+
+  /**
+   * Runs a body under a lock of the given type. Only lock libraries support this, not baselines.
+   *
+   * @param type the lock type
+   * @param keys the keys, in the same order for all callers
+   * @param owner a number that no other caller of this client has
+   * @param body the work to do while the lock is held
+   * @return completes when the lock has been released
+   */
+  default Mono<?> withLock(LockType type, List<String> keys, long owner, Mono<?> body) {
+    throw new UnsupportedOperationException(getClass().getSimpleName() + " has no lock types");
+  }
 
   /** Closes the connections. */
   @Override

@@ -25,10 +25,7 @@ final class MonolockContender implements Contender {
     ACQUIRE,
     SCOPE,
     FENCED,
-    SHORT_TTL,
-    THREE_TTLS,
     SHARED,
-    PERMITS,
     FAIR
   }
 
@@ -106,15 +103,22 @@ final class MonolockContender implements Contender {
     return switch (style) {
       case ACQUIRE -> new MonolockCaller(locker, keys, OPTIONS);
       case FENCED -> new MonolockCaller(locker, keys, OPTIONS.fenced(true));
-      case SHORT_TTL -> new MonolockCaller(locker, keys, OPTIONS.ttl(Duration.ofMillis(300)));
-      case THREE_TTLS ->
-          new MonolockCaller(locker, keys, OPTIONS.ttl(Duration.ofSeconds(30 + owner % 3)));
       case SHARED -> new MonolockCaller(locker, keys, OPTIONS.shared(true));
-      case PERMITS ->
-          new MonolockCaller(locker, keys, OPTIONS.permits(Contenders.PERMITS_AT_A_TIME));
       case FAIR -> new MonolockCaller(locker, keys, OPTIONS.fair(true));
       case SCOPE -> new ScopeCaller(new MonolockCaller(locker, keys, OPTIONS));
     };
+  }
+
+  @Override
+  public Mono<?> withLock(LockType type, List<String> keys, long owner, Mono<?> body) {
+    LockOptions options =
+        switch (type) {
+          case EXCLUSIVE, WRITE -> OPTIONS;
+          case FAIR -> OPTIONS.fair(true);
+          case PERMIT -> OPTIONS.permits(LockType.PERMITS);
+          case READ -> OPTIONS.shared(true);
+        };
+    return locker.withLock(keys, options, body);
   }
 
   @Override

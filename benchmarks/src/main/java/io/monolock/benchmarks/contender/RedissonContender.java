@@ -2,9 +2,12 @@
 package io.monolock.benchmarks.contender;
 
 import java.util.List;
-import java.util.function.BiFunction;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;
 import org.redisson.api.RLockReactive;
+import org.redisson.api.RPermitExpirableSemaphoreReactive;
 import org.redisson.api.RedissonClient;
 import org.redisson.api.RedissonReactiveClient;
 import org.redisson.config.Config;
@@ -16,12 +19,16 @@ import reactor.core.publisher.Mono;
  */
 final class RedissonContender implements Contender {
 
+  private static final long PERMIT_TTL_SECONDS = 30;
+
   private final RedissonClient client;
   private final RedissonReactiveClient reactive;
-  private final BiFunction<RedissonReactiveClient, String, RLockReactive> lock;
+  private final Map<String, Mono<RPermitExpirableSemaphoreReactive>> semaphores =
+      new ConcurrentHashMap<>();
+  // Each lookup creates a dynamic proxy, so applications keep the objects of their hot keys.
+  private final Map<String, RLockReactive> cachedLocks = new ConcurrentHashMap<>();
 
-  RedissonContender(String uri, BiFunction<RedissonReactiveClient, String, RLockReactive> lock) {
-    this.lock = lock;
+  RedissonContender(String uri) {
     Config config = new Config().setUseScriptCache(true);
     config.useSingleServer().setAddress(uri);
     client = Redisson.create(config);
@@ -30,9 +37,48 @@ final class RedissonContender implements Contender {
 
   @Override
   public Caller caller(List<String> keys, long owner) {
-    RLockReactive[] locks =
-        keys.stream().map(key -> lock.apply(reactive, key)).toArray(RLockReactive[]::new);
+    RLockReactive[] locks = keys.stream().map(reactive::getLock).toArray(RLockReactive[]::new);
     return new RedissonCaller(locks.length == 1 ? locks[0] : reactive.getMultiLock(locks), owner);
+  }
+
+  /** Nests the locks of several keys in key order. */
+  @Override
+  public Mono<?> withLock(LockType type, List<String> keys, long owner, Mono<?> body) {
+    if (keys.isEmpty()) {
+      return body;
+    }
+    String key = keys.get(0);
+    Mono<?> inner = withLock(type, keys.subList(1, keys.size()), owner, body);
+    if (type == LockType.PERMIT) {
+      return withPermit(key, inner);
+    }
+    RLockReactive lock = cachedLocks.computeIfAbsent(type + key, name -> lock(type, key));
+    return Mono.usingWhen(lock.lock(owner).thenReturn(owner), held -> inner, lock::unlock);
+  }
+
+  private RLockReactive lock(LockType type, String key) {
+    return switch (type) {
+      case FAIR -> reactive.getFairLock(key);
+      case READ -> reactive.getReadWriteLock(key).readLock();
+      case WRITE -> reactive.getReadWriteLock(key).writeLock();
+      default -> reactive.getLock(key);
+    };
+  }
+
+  private Mono<?> withPermit(String key, Mono<?> body) {
+    return semaphores
+        .computeIfAbsent(key, this::createSemaphore)
+        .flatMap(
+            semaphore ->
+                Mono.usingWhen(
+                    semaphore.acquire(PERMIT_TTL_SECONDS, TimeUnit.SECONDS),
+                    permit -> body,
+                    semaphore::release));
+  }
+
+  private Mono<RPermitExpirableSemaphoreReactive> createSemaphore(String key) {
+    RPermitExpirableSemaphoreReactive semaphore = reactive.getPermitExpirableSemaphore(key);
+    return semaphore.trySetPermits(LockType.PERMITS).thenReturn(semaphore).cache();
   }
 
   @Override

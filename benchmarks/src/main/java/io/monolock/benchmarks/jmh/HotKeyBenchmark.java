@@ -3,9 +3,6 @@ package io.monolock.benchmarks.jmh;
 
 import io.monolock.benchmarks.client.HotKey;
 import io.monolock.benchmarks.contender.Contenders;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.Fork;
@@ -33,7 +30,6 @@ public class HotKeyBenchmark {
   int waiters;
 
   private BusyContender bench;
-  private Path shared;
 
   /** Connects. */
   @Setup
@@ -41,33 +37,23 @@ public class HotKeyBenchmark {
     bench = new BusyContender(contender);
   }
 
-  /**
-   * Starts the callers.
-   *
-   * @throws IOException when the file cannot be created
-   */
+  /** Starts the callers. */
   @Setup(Level.Iteration)
-  public void begin() throws IOException {
-    shared = Files.createTempFile("monolock-benchmarks-", ".shared");
-    bench.begin(opened -> new HotKey(opened, waiters, shared, 0, 1));
+  public void begin() {
+    bench.begin(opened -> new HotKey(opened, waiters));
   }
 
   /** Locks that go from one caller to the next. */
   @Benchmark
   @OperationsPerInvocation(BusyContender.BATCH)
-  public void handOver() {
+  public void handoff() {
     bench.awaitBatch();
   }
 
-  /**
-   * Stops the callers.
-   *
-   * @throws IOException when the file cannot be deleted
-   */
+  /** Stops the callers. */
   @TearDown(Level.Iteration)
-  public void end() throws IOException {
+  public void end() {
     bench.end();
-    Files.delete(shared);
   }
 
   /** Disconnects. */

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.jmh;
 
-import io.monolock.benchmarks.Circumstances;
-import io.monolock.benchmarks.report.Document;
-import io.monolock.benchmarks.report.Section;
-import io.monolock.benchmarks.scenario.Scenarios;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
 import java.util.Collection;
-import java.util.List;
 import org.openjdk.jmh.profile.GCProfiler;
 import org.openjdk.jmh.results.RunResult;
 import org.openjdk.jmh.runner.Runner;
@@ -20,7 +15,7 @@ import org.openjdk.jmh.runner.options.OptionsBuilder;
 
 /**
  * The main program of {@code benchmarks.jar}: JMH as its own main program runs it, with a server
- * for the run, profilers, and an entry in the file of results.
+ * for the run and profilers.
  */
 public final class JmhRun {
 
@@ -42,11 +37,7 @@ public final class JmhRun {
     } else if (options.shouldList()) {
       new Runner(options).list();
     } else {
-      Document document = new Document(Document.module(), Scenarios.titles());
-      String circumstances = Circumstances.now("benchmarks.jar", List.of(args));
-      for (Section section : JmhReport.sections(run(options))) {
-        document.put(section, circumstances);
-      }
+      run(options);
     }
   }
 

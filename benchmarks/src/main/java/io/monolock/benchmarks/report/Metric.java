@@ -5,56 +5,52 @@ import java.util.Locale;
 
 /** The metrics, with their titles and the digits that are significant. */
 public enum Metric {
+  /** The length of the measurement window. */
+  SECONDS("Window, s", 1),
   /** Operations in the window. */
-  OPERATIONS("operations", 0),
-  /** Operations in each second. */
-  RATE("per second", 0),
-  /** Of the server, for each operation. */
-  SERVER_CPU("server CPU us", 2),
-  /** Of the client, for each operation. */
-  CLIENT_CPU("client CPU us", 2),
-  /** Of {@code total_commands_processed}, calls made in scripts included, for each operation. */
-  COMMANDS("commands", 2),
-  /** Scripts called by clients, for each operation. */
-  SCRIPTS("scripts", 2),
-  /** Allocated by the client, for each operation. */
-  BYTES("bytes", 0),
-  /** The median. */
-  P50("p50 us", 1),
-  /** Exceeded by one in a hundred. */
-  P99("p99 us", 0),
-  /** The longest. */
-  MAX("max us", 0),
-  /** The average. */
-  MEAN("mean us", 1),
-  /** The longest wait in means. */
-  MAX_TO_MEAN("max / mean", 2),
-  /** Waiters that a later one overtook, counted once for each later one. */
-  OVERTAKEN("overtaken", 0),
-  /** Waiters that got the lock later than one whose call began 10 ms after theirs. */
-  PASSED_OVER("passed over", 0),
-  /** Locks with two holders. */
-  VIOLATIONS("exclusion broken", 0),
+  OPERATIONS("Operations", 0),
+  /** Throughput. */
+  RATE("Locks/s", 0),
+  /** The share of the window in which the lock was held. */
+  IN_USE("Lock in use, %", 0),
+  /** The share of all operations that went to the instance with the fewest. */
+  SMALLEST_SHARE("Smallest share, %", 1),
+  /** Server CPU time per operation. */
+  SERVER_CPU("Server CPU per lock, µs", 1),
+  /** Client CPU time per operation. */
+  CLIENT_CPU("Client CPU per lock, µs", 1),
+  /** Redis commands per operation, including those inside scripts. */
+  COMMANDS("Commands per lock", 1),
+  /** Script calls per operation. */
+  SCRIPTS("Scripts per lock", 1),
+  /** Client allocation per operation. */
+  BYTES("Allocation per lock, bytes", 0),
+  /** The median latency. */
+  P50("p50, µs", 0),
+  /** The 99th percentile of the latency. */
+  P99("p99, µs", 0),
+  /** The highest latency. */
+  MAX("Maximum, µs", 0),
+  /** Pairs of waiters in which the later one got the lock first. */
+  OVERTAKEN("Pairs out of FIFO order", 0),
+  /** Acquisitions that overlapped a conflicting holder. */
+  VIOLATIONS("Exclusion violations", 0),
   /** Operations that ended with an error. */
-  FAILURES("failures", 0),
-  /** Commands at the server in each second. */
-  COMMAND_RATE("commands/s", 2),
-  /** Of the server, in cores. */
-  SERVER_CORES("server cores", 3),
-  /** Of all clients together, in cores. */
-  CLIENT_CORES("client cores", 3),
-  /** The share of the process with the fewest operations, in percent. */
-  LEAST_SHARE("least share %", 1),
-  /** The share of the process with the most operations, in percent. */
-  LARGEST_SHARE("largest share %", 1),
-  /** Locks that are held, or callers that wait. */
-  HELD("held or waiting", 0),
+  FAILURES("Failures", 0),
+  /** Redis commands per second, including those inside scripts. */
+  COMMAND_RATE("Commands/s", 0),
+  /** Server CPU load. */
+  SERVER_CORES("Server CPU, cores", 3),
+  /** Client CPU load. */
+  CLIENT_CORES("Client CPU, cores", 3),
+  /** Held locks or waiting callers. */
+  HELD("Held or waiting", 0),
   /** Locks that were lost. */
-  LOST("lost", 0),
-  /** Of the client, for each lock. */
-  HEAP("heap bytes", 0),
-  /** Of the server, for each lock. */
-  MEMORY("server bytes", 0);
+  LOST("Lost locks", 0),
+  /** Retained client heap per lock. */
+  HEAP("Heap per lock, bytes", 0),
+  /** Server memory per lock. */
+  MEMORY("Server memory per lock, bytes", 0);
 
   private final String title;
   private final int digits;

@@ -71,7 +71,7 @@ public final class Sample {
   @Override
   public String toString() {
     return values.entrySet().stream()
-        .map(entry -> entry.getKey().title() + " " + entry.getKey().format(entry.getValue()))
+        .map(entry -> entry.getKey() + " " + entry.getKey().format(entry.getValue()))
         .collect(Collectors.joining(", "));
   }
 }

@@ -4,21 +4,17 @@ package io.monolock.benchmarks.report;
 import java.util.List;
 
 /**
- * The part of the results of one scenario.
+ * The generated part of the performance page for one scenario.
  *
- * @param name the name of the scenario
- * @param title the heading
- * @param text what was done, in a sentence or two
- * @param medians the figures
- * @param rounds the samples of all rounds
- * @param targets the targets of the figures
- * @param charts the charts of the medians
+ * @param charts the charts, which are shown first
+ * @param blocks tables and paragraphs in Markdown
  */
-public record Section(
-    String name,
-    String title,
-    String text,
-    Table medians,
-    Table rounds,
-    List<Target> targets,
-    List<Chart> charts) {}
+public record Section(List<BarChart> charts, List<String> blocks) {
+
+  /** Returns a section with one table per setting and no chart. */
+  public static Section ofTables(Results results, Metric... columns) {
+    return new Section(
+        List.of(),
+        results.settings().stream().map(setting -> results.table(setting, columns)).toList());
+  }
+}

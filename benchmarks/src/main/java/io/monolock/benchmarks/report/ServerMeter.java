@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
  *
  * @param nanos when it was asked
  * @param cpuSeconds of all its threads
- * @param commands {@code total_commands_processed}
+ * @param commands {@code total_commands_processed}, without the PINGs of idle connections
  * @param scripts called by clients
  */
 public record ServerMeter(long nanos, double cpuSeconds, double commands, double scripts) {
@@ -35,7 +35,7 @@ public record ServerMeter(long nanos, double cpuSeconds, double commands, double
     return new ServerMeter(
         System.nanoTime(),
         number.apply("used_cpu_user") + number.apply("used_cpu_sys"),
-        number.apply("total_commands_processed"),
+        number.apply("total_commands_processed") - calls(fields.getOrDefault("cmdstat_ping", "")),
         calls(fields.getOrDefault("cmdstat_evalsha", ""))
             + calls(fields.getOrDefault("cmdstat_eval", "")));
   }

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.report;
 
-import io.monolock.benchmarks.contender.Contenders;
 import io.monolock.benchmarks.report.BarChart.Bar;
-import io.monolock.benchmarks.report.BarChart.Group;
 import java.util.Locale;
 
 /**
- * Draws a chart as SVG: bars from left to right, the contender before each and the value behind it.
- * The picture brings its own background, light or dark as the reader's system is, so that it can be
+ * Draws a chart as SVG: bars from left to right, the label before each and the value behind it. The
+ * picture brings its own background, light or dark as the reader's system is, so that it can be
  * read on any page.
  */
 final class SvgWriter {
@@ -49,12 +47,7 @@ final class SvgWriter {
   /** Draws a chart. The title has a line for each part of it that a colon separates. */
   static String svg(BarChart chart) {
     double highest =
-        chart.groups().stream()
-            .flatMap(group -> group.bars().stream())
-            .mapToDouble(Bar::value)
-            .filter(value -> !Double.isNaN(value))
-            .max()
-            .orElse(0);
+        chart.bars().stream().mapToDouble(Bar::value).filter(Double::isFinite).max().orElse(0);
     SvgWriter writer = new SvgWriter(highest > 0 ? LONGEST_BAR / highest : 0);
     String[] title = chart.title().split(": ", 2);
     writer.head(title[0], TITLE_FONT);
@@ -62,15 +55,10 @@ final class SvgWriter {
       writer.line(MARGIN, "", title[1], FONT);
       writer.y += ROW;
     }
-    chart.groups().forEach(writer::group);
+    writer.y += GAP;
+    chart.bars().forEach(bar -> writer.bar(bar, chart.format()));
     int height = writer.y + MARGIN;
     return FRAME.formatted(WIDTH, height, escaped(chart.title()), writer.shapes);
-  }
-
-  private void group(Group group) {
-    y += GAP;
-    head(group.title(), FONT);
-    group.bars().forEach(this::bar);
   }
 
   private void head(String text, int font) {
@@ -78,10 +66,10 @@ final class SvgWriter {
     y += ROW;
   }
 
-  private void bar(Bar bar) {
-    boolean measured = !Double.isNaN(bar.value());
+  private void bar(Bar bar, String format) {
+    boolean measured = Double.isFinite(bar.value());
     long length = measured ? Math.round(bar.value() * unit) : 0;
-    line(BAR_START - GAP, " text-anchor=\"end\"", bar.contender(), FONT);
+    line(BAR_START - GAP, " text-anchor=\"end\"", bar.label(), FONT);
     shapes.append(
         "<rect class=\"bar\" x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"%s\"/>\n"
             .formatted(
@@ -89,11 +77,11 @@ final class SvgWriter {
                 y + (ROW - BAR_HEIGHT) / 2,
                 length,
                 BAR_HEIGHT,
-                Contenders.titled(bar.contender()).colour()));
+                bar.contender().colour()));
     line(
         BAR_START + length + GAP,
         "",
-        measured ? String.format(Locale.ROOT, "%,.0f", bar.value()) : "no figure",
+        measured ? String.format(Locale.ROOT, format, bar.value()) : "no data",
         FONT);
     y += ROW;
   }

@@ -22,45 +22,12 @@ public final class Table {
   }
 
   /**
-   * Reads the first table of a text.
-   *
-   * @param markdown a text that has one
-   * @return the table
-   */
-  static Table firstOf(String markdown) {
-    List<List<String>> lines =
-        markdown
-            .lines()
-            .dropWhile(line -> !line.startsWith("|"))
-            .takeWhile(line -> line.startsWith("|"))
-            .map(Table::cells)
-            .toList();
-    Table table = new Table(lines.get(0));
-    lines.stream().skip(2).forEach(table::row);
-    return table;
-  }
-
-  private static List<String> cells(String line) {
-    return Stream.of(line.substring(1, line.length() - 1).split("\\|", -1))
-        .map(String::strip)
-        .toList();
-  }
-
-  /**
    * Adds a row.
    *
    * @param cells a text for each column
    */
   public void row(List<String> cells) {
     rows.add(cells);
-  }
-
-  List<String> head() {
-    return head;
-  }
-
-  List<List<String>> rows() {
-    return rows;
   }
 
   /**

@@ -1,29 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.scenario;
 
+import io.monolock.benchmarks.client.Workloads;
 import io.monolock.benchmarks.contender.Contenders;
+import io.monolock.benchmarks.report.Results;
+import io.monolock.benchmarks.report.Round;
 import io.monolock.benchmarks.report.Sample;
 import io.monolock.benchmarks.report.ServerMeter;
 import io.monolock.test.RedisServer;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The equipment of a scenario: a server of its own, client processes, and meters of both. */
+/** Provides a scenario with a Redis server and client processes, and collects its rounds. */
 final class Bench implements AutoCloseable {
+
+  /** How long a new JVM runs at full load before it is measured. */
+  static final Duration JIT_WARM_UP = Duration.ofSeconds(9);
+
+  /** How long callers run before each window, so that queues reach their steady state. */
+  static final Duration RAMP_UP = Duration.ofMillis(400);
 
   private final BenchmarkSettings settings;
   private final PrintWriter out;
   private final RedisServer server = RedisServer.start();
-  private final List<Client> clients = new ArrayList<>();
-  private final List<Path> files = new ArrayList<>();
+  private final List<Client> open = new ArrayList<>();
+  private final List<Round> rounds = new ArrayList<>();
 
   Bench(BenchmarkSettings settings, PrintWriter out) {
     this.settings = settings;
@@ -38,95 +42,96 @@ final class Bench implements AutoCloseable {
     return server;
   }
 
-  /** Starts a client process for each of the selected contenders, all at the same time. */
-  List<Team> teams(Contenders... contenders) {
-    return teams(1, List.of(), contenders);
-  }
-
-  /**
-   * Starts client processes for each of the selected contenders, all at the same time.
-   *
-   * @param size the count of processes for each
-   * @param prefix the words before their command; may be empty
-   */
-  List<Team> teams(int size, List<String> prefix, Contenders... contenders) {
-    List<Team> teams =
+  /** Starts a client process for each of these contenders that the settings include. */
+  List<Client> clients(String uri, Contenders... contenders) {
+    List<Client> clients =
         Stream.of(contenders)
             .filter(settings.contenders()::contains)
             .map(
                 contender ->
-                    new Team(
+                    new Client(
                         contender,
-                        Stream.generate(() -> client(contender, prefix))
-                            .limit(size)
-                            .collect(Collectors.toCollection(ArrayList::new))))
+                        settings.quick()
+                            ? new LocalChannel(contender, uri)
+                            : new ProcessChannel(contender, uri)))
             .toList();
-    teams.forEach(team -> team.clients().forEach(Client::awaitReady));
-    return teams;
+    open.addAll(clients);
+    clients.forEach(Client::awaitReady);
+    return clients;
   }
 
-  /** Starts a client process for a contender on servers of another kind. */
-  Team team(Contenders contender, String uri) {
-    Client client = client(contender, uri, List.of());
-    client.awaitReady();
-    return new Team(contender, List.of(client));
-  }
-
-  private Client client(Contenders contender, List<String> prefix) {
-    return client(contender, server.uri(), prefix);
-  }
-
-  private Client client(Contenders contender, String uri, List<String> prefix) {
-    ClientChannel channel =
-        settings.processes()
-            ? new ProcessChannel(contender, uri, prefix)
-            : new LocalChannel(contender, uri);
-    Client client = new Client(contender, channel);
-    clients.add(client);
-    return client;
-  }
-
-  /** A new file for processes to share. */
-  Path sharedFile() {
-    try {
-      Path file = Files.createTempFile("monolock-benchmarks-", ".shared");
-      files.add(file);
-      return file;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+  /** Runs a workload on each client in turn, without recording it. */
+  void warmUp(List<Client> clients, Duration time, Workloads workload, Object... arguments) {
+    for (Client client : clients) {
+      client.start(workload, arguments);
+      pause(settings.scaled(time));
+      client.stop();
     }
   }
 
-  /** Measures running clients for the time of a window. */
-  Sample watch(List<Client> working, Duration warmUp, Duration window) {
-    pause(warmUp);
-    ServerMeter before = meter();
-    working.forEach(Client::begin);
-    pause(window);
-    working.forEach(Client::end);
-    ServerMeter used = meter().since(before);
-    List<Sample> samples = working.stream().map(Client::sample).toList();
-    return used.addTo(CombinedSample.together(samples));
+  /** Records all rounds of a workload that reaches its steady state quickly. */
+  void measure(
+      List<Client> clients,
+      String setting,
+      Duration window,
+      Workloads workload,
+      Object... arguments) {
+    measure(clients, setting, RAMP_UP, window, workload, arguments);
   }
 
-  private ServerMeter meter() {
-    return ServerMeter.of(String.valueOf(server.commandAsString("INFO", "all")));
+  /** Records all rounds of a workload. The clients alternate, so that drift affects them alike. */
+  void measure(
+      List<Client> clients,
+      String setting,
+      Duration rampUp,
+      Duration window,
+      Workloads workload,
+      Object... arguments) {
+    for (int round = 0; round < settings.rounds(); round++) {
+      for (Client client : clients) {
+        client.start(workload, arguments);
+        add(new Round(setting, client.contender(), sample(client, rampUp, window)));
+        client.stop();
+      }
+    }
   }
 
-  /** The bytes that the server uses. */
+  /** Measures a running client and the server for one window. */
+  Sample sample(Client client, Duration rampUp, Duration window) {
+    pause(settings.scaled(rampUp));
+    client.begin();
+    ServerMeter before = ServerMeter.of(info());
+    pause(settings.windowOr(window));
+    ServerMeter used = ServerMeter.of(info()).since(before);
+    client.end();
+    return used.addTo(client.sample());
+  }
+
+  void add(Round round) {
+    rounds.add(round);
+    out.printf("%s, %s: %s%n", round.setting(), round.contender().title(), round.sample());
+    out.flush();
+  }
+
+  Results results() {
+    return new Results(Environment.describe(info("redis_version")), List.copyOf(rounds));
+  }
+
   long usedMemory() {
-    return String.valueOf(server.commandAsString("INFO", "memory"))
+    return Long.parseLong(info("used_memory"));
+  }
+
+  private String info() {
+    return String.valueOf(server.commandAsString("INFO", "all"));
+  }
+
+  private String info(String field) {
+    return info()
         .lines()
-        .filter(line -> line.startsWith("used_memory:"))
-        .mapToLong(line -> Long.parseLong(line.substring(line.indexOf(':') + 1).strip()))
+        .filter(line -> line.startsWith(field + ":"))
+        .map(line -> line.substring(field.length() + 1))
         .findFirst()
         .orElseThrow();
-  }
-
-  /** Prints the progress. */
-  void say(String format, Object... arguments) {
-    out.printf(format + "%n", arguments);
-    out.flush();
   }
 
   private static void pause(Duration time) {
@@ -138,25 +143,15 @@ final class Bench implements AutoCloseable {
     }
   }
 
-  /** Ends client processes that are no longer needed, and deletes all locks. */
-  void end(List<Team> teams) {
-    for (Team team : teams) {
-      team.clients().parallelStream().forEach(Client::close);
-      clients.removeAll(team.clients());
-    }
-    server.command("FLUSHALL");
+  void closeClients() {
+    open.parallelStream().forEach(Client::close);
+    open.clear();
   }
 
   @Override
   public void close() {
-    clients.parallelStream().forEach(Client::close);
-    server.close();
-    for (Path file : files) {
-      try {
-        Files.deleteIfExists(file);
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
+    try (server) {
+      closeClients();
     }
   }
 }

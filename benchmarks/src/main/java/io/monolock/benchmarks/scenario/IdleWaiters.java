@@ -3,81 +3,40 @@ package io.monolock.benchmarks.scenario;
 
 import static io.monolock.benchmarks.contender.Contenders.ACQUIRE;
 import static io.monolock.benchmarks.contender.Contenders.FAIR;
-import static io.monolock.benchmarks.contender.Contenders.REDISSON;
 
 import io.monolock.benchmarks.client.Workloads;
 import io.monolock.benchmarks.report.Metric;
 import io.monolock.benchmarks.report.Results;
-import io.monolock.benchmarks.report.Sample;
+import io.monolock.benchmarks.report.Round;
 import io.monolock.benchmarks.report.Section;
-import io.monolock.benchmarks.report.Target;
-import java.util.List;
-import java.util.Optional;
+import java.time.Duration;
+import java.util.Locale;
 
-/** The cost of waiting for a lock that another process holds. */
+/** The load on Redis while many callers wait for a lock that is not released. */
 final class IdleWaiters implements Scenario {
 
-  private static final Metric[] COLUMNS = {
-    Metric.HELD,
-    Metric.COMMAND_RATE,
-    Metric.CLIENT_CORES,
-    Metric.SERVER_CORES,
-    Metric.LOST,
-    Metric.FAILURES
-  };
+  private static final int WAITERS = 10_000;
+
+  /** Long enough for the default retry backoff to reach its maximum. */
+  private static final Duration RAMP_UP = Duration.ofSeconds(3);
+
+  private static final Duration WINDOW = Duration.ofSeconds(6);
 
   @Override
-  public Optional<Section> run(Bench bench) {
-    int waiters = bench.settings().idleWaiters();
-    String setting = "" + waiters;
-    List<Team> teams = bench.teams(2, List.of(), ACQUIRE, FAIR, REDISSON);
-    RoundRobin rounds = new RoundRobin(bench);
-    rounds.measure(
-        teams,
-        setting,
-        (team, round) ->
-            watch(bench, team, waiters, "idle:" + team.contender() + ":" + round + ":"));
-    Results results = rounds.results();
-    return Optional.of(
-        new Section(
-            "idle-waiters",
-            "Many waiters for one lock that is kept",
-            "The lock is held and kept alive by another process; commands are those of all clients,"
-                + " cores those of the"
-                + " process of the waiters. Watched for %d s each time."
-                    .formatted(bench.settings().idleWindow().toSeconds()),
-            results.medians("waiters", COLUMNS),
-            results.rounds("waiters", COLUMNS),
-            targets(results, setting),
-            List.of()));
+  public void run(Bench bench) {
+    int waiters = bench.settings().scaled(WAITERS);
+    String setting = String.format(Locale.ROOT, "%,d waiters", waiters);
+    for (Client client : bench.clients(bench.server().uri(), ACQUIRE, FAIR)) {
+      String key = "awaited:" + client.contender();
+      bench.server().command("SET", key, "the-token-of-another-process", "EX", "3600");
+      client.start(Workloads.WAIT, waiters, key);
+      bench.add(new Round(setting, client.contender(), bench.sample(client, RAMP_UP, WINDOW)));
+      client.stop();
+    }
   }
 
-  private static Sample watch(Bench bench, Team team, int waiters, String key) {
-    Client holder = team.clients().get(0);
-    Client waiting = team.clients().get(1);
-    holder.start(Workloads.KEEP, 1, key, 1);
-    waiting.start(Workloads.WAIT, waiters, key + 1);
-    Sample sample =
-        bench.watch(
-            List.of(waiting), bench.settings().firstWarmUp(), bench.settings().idleWindow());
-    waiting.stop();
-    holder.stop();
-    return sample;
-  }
-
-  private static List<Target> targets(Results results, String setting) {
-    return List.of(
-        Target.atMost(
-            setting + " waiters on one held lock: commands/s at Redis",
-            results.median(ACQUIRE, setting, Metric.COMMAND_RATE),
-            5),
-        Target.atMost(
-            setting + " fair waiters on one held lock: commands/s at Redis",
-            results.median(FAIR, setting, Metric.COMMAND_RATE),
-            8),
-        Target.atMost(
-            setting + " waiters on one held lock: cores of the client",
-            results.median(ACQUIRE, setting, Metric.CLIENT_CORES),
-            0.1));
+  @Override
+  public Section present(Results results) {
+    return Section.ofTables(results, Metric.COMMAND_RATE);
   }
 }

@@ -24,14 +24,9 @@ final class ProcessChannel implements ClientChannel {
   private final Writer input;
   private final BufferedReader output;
 
-  /**
-   * Starts a process.
-   *
-   * @param prefix the words before the command, such as {@code taskset}; may be empty
-   */
-  ProcessChannel(Contenders contender, String uri, List<String> prefix) {
+  ProcessChannel(Contenders contender, String uri) {
     this.contender = contender;
-    List<String> command = new ArrayList<>(prefix);
+    List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(JAVA_OPTIONS);
     command.addAll(List.of("-cp", ClassPath.ofThisProgram(), ClientMain.class.getName()));

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.scenario;
 
+import io.monolock.benchmarks.report.Results;
 import io.monolock.benchmarks.report.Section;
-import java.util.Optional;
+import java.io.IOException;
 
-/** One measurement, of all contenders that support it. */
+/** A measurement and its part of the performance page. */
 interface Scenario {
 
-  /**
-   * Measures, and returns the section of the results; empty if it cannot run here, with the reason
-   * printed on the bench.
-   */
-  Optional<Section> run(Bench bench);
+  /** Measures the contenders and adds the rounds to the bench. */
+  void run(Bench bench) throws IOException;
+
+  /** Turns stored results into tables and charts. */
+  Section present(Results results);
 }

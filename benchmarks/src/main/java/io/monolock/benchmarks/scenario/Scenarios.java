@@ -1,73 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.scenario;
 
+import io.monolock.benchmarks.report.Results;
 import io.monolock.benchmarks.report.Section;
+import java.io.IOException;
 import java.io.PrintWriter;
-import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
-import java.util.stream.Stream;
 
-/** All scenarios. A new one is a class that implements {@link Scenario}, and a line here. */
+/** All scenarios, in the order of the performance page. */
 public enum Scenarios {
-  /** Keys without contention. */
-  FREE_KEY(new FreeKey()),
-  /** A key without contention, with client and server on two cores or on one. */
-  ONE_IN_FLIGHT(new OneInFlight()),
-  /** One key for which all callers of a process contend. */
-  HOT_KEY(new OneProcess()),
-  /** One key for which callers of four processes contend. */
-  FOUR_PROCESSES(new FourProcesses()),
-  /** One key for which a lone caller contends with another process. */
-  NEIGHBOURS(new Neighbours()),
-  /** The time of a hand-over between processes. */
-  HAND_OVER(new HandOver()),
-  /** Keys with several holders. */
-  SHARING(new Sharing()),
-  /** One key whose callers are served in the order of arrival over all processes. */
-  TURNS(new Turns()),
-  /** Many callers that wait for a lock that is not released. */
-  IDLE_WAITERS(new IdleWaiters()),
-  /** Many locks that are kept alive. */
-  REFRESHED(new Refreshed()),
-  /** The cost of more than one server. */
-  TOPOLOGIES(new Topologies());
+  CONTENTION,
+  OVERHEAD,
+  REFRESH,
+  WAITERS,
+  TOPOLOGIES;
 
-  private final Scenario scenario;
-
-  Scenarios(Scenario scenario) {
-    this.scenario = scenario;
+  private Scenario create() {
+    return switch (this) {
+      case CONTENTION -> new Contention();
+      case OVERHEAD -> new Overhead();
+      case REFRESH -> new Refresh();
+      case WAITERS -> new IdleWaiters();
+      case TOPOLOGIES -> new Topologies();
+    };
   }
 
-  /**
-   * The name on the command line.
-   *
-   * @return the name
-   */
-  public String title() {
-    return name().toLowerCase(Locale.ROOT).replace('_', '-');
-  }
-
-  /**
-   * The names on the command line.
-   *
-   * @return the names, in the order in which they are run
-   */
-  public static List<String> titles() {
-    return Stream.of(values()).map(Scenarios::title).toList();
-  }
-
-  /**
-   * Measures.
-   *
-   * @param settings the settings
-   * @param out for the progress
-   * @return the section of the results; empty if it cannot be measured here
-   */
-  public Optional<Section> run(BenchmarkSettings settings, PrintWriter out) {
-    out.printf("%n%s%n", title());
+  /** Measures this scenario and prints each round. */
+  public Results run(BenchmarkSettings settings, PrintWriter out) throws IOException {
     try (Bench bench = new Bench(settings, out)) {
-      return scenario.run(bench);
+      create().run(bench);
+      return bench.results();
     }
+  }
+
+  /** Turns results of this scenario into tables and charts. */
+  public Section present(Results results) {
+    return create().present(results);
+  }
+
+  /** Returns the name on the command line, in the results file and on the page. */
+  @Override
+  public String toString() {
+    return name().toLowerCase(Locale.ROOT);
   }
 }

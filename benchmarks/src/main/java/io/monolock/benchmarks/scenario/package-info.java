@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-
 /**
- * The measurements. {@link io.monolock.benchmarks.scenario.Scenarios} lists them; each is a {@code
- * Scenario} that starts {@code Client} processes on a {@code Bench}, measures them in turn with
- * {@code RoundRobin}, and returns a section of the results. {@link
- * io.monolock.benchmarks.scenario.BenchmarkSettings} say how long and how often.
+ * The measurements. Each of the {@link io.monolock.benchmarks.scenario.Scenarios} starts client
+ * processes on a {@code Bench}, measures them in alternating rounds, and presents the stored rounds
+ * as a section of the performance page.
  */
 @NullMarked
 package io.monolock.benchmarks.scenario;

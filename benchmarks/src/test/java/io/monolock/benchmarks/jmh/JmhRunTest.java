@@ -3,9 +3,7 @@ package io.monolock.benchmarks.jmh;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.benchmarks.report.Section;
 import java.util.Collection;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.openjdk.jmh.results.RunResult;
 import org.openjdk.jmh.runner.RunnerException;
@@ -35,12 +33,10 @@ class JmhRunTest {
             .build();
     Collection<RunResult> results = JmhRun.run(options);
     assertThat(results).hasSize(4);
-    List<Section> sections = JmhReport.sections(results);
-    assertThat(sections)
-        .extracting(Section::name)
-        .containsExactly("jmh-FreeKeyBenchmark", "jmh-HotKeyBenchmark");
-    assertThat(sections.get(0).medians().markdown())
-        .contains("server CPU us", "bytes", "| inFlight 64, keys 1 | Redisson RLock |")
-        .doesNotContain("|  |  |");
+    assertThat(results)
+        .allSatisfy(
+            result ->
+                assertThat(result.getSecondaryResults())
+                    .containsKeys("SERVER_CPU", "CLIENT_CPU", "COMMANDS", "BYTES"));
   }
 }

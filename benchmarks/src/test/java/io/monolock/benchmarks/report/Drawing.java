@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.report;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.awt.geom.Rectangle2D;
 import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -38,6 +41,33 @@ public final class Drawing {
             .newDocumentBuilder()
             .parse(new ByteArrayInputStream(svg.getBytes(StandardCharsets.UTF_8)))
             .getDocumentElement());
+  }
+
+  /** Asserts that a chart is legible at half size and that nothing in it overlaps. */
+  public static void assertReadable(String svg) throws Exception {
+    assertThat(svg).startsWith("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+    Drawing drawing = Drawing.of(svg);
+    assertThat(drawing.isSvg()).isTrue();
+    assertThat(drawing.bars()).isNotEmpty();
+    assertThat(drawing.values())
+        .allMatch(value -> value.matches("no data|\\d{1,3}(,\\d{3})*(\\.\\d+)?"));
+    assertThat(drawing.page().getWidth()).isLessThanOrEqualTo(800);
+    assertThat(drawing.texts()).allMatch(text -> number(text.element(), "font-size") >= 22);
+    assertNothingOverlaps(drawing);
+  }
+
+  private static void assertNothingOverlaps(Drawing drawing) {
+    Rectangle2D page = drawing.page();
+    List<Drawing.Shape> placed = new ArrayList<>();
+    Stream.concat(drawing.bars().stream(), drawing.texts().stream())
+        .forEach(
+            shape -> {
+              assertThat(page.contains(shape.box()) || shape.box().isEmpty())
+                  .as("%s is in the picture", shape)
+                  .isTrue();
+              assertThat(placed).as("%s overlaps", shape).noneMatch(shape::overlaps);
+              placed.add(shape);
+            });
   }
 
   boolean isSvg() {

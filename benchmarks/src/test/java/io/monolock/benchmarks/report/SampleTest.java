@@ -4,6 +4,7 @@ package io.monolock.benchmarks.report;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.benchmarks.contender.Contenders;
+import java.util.ArrayList;
 import org.junit.jupiter.api.Test;
 
 class SampleTest {
@@ -19,12 +20,12 @@ class SampleTest {
 
   @Test
   void theMedianOfRoundsIsTheMiddleOne() {
-    Results results = new Results();
+    Results results = new Results("", new ArrayList<>());
     for (double rate : new double[] {30, 10, 20}) {
-      results.add(Contenders.RAW, "1", new Sample().with(Metric.RATE, rate));
+      results.rounds().add(new Round("1", Contenders.RAW, new Sample().with(Metric.RATE, rate)));
     }
     assertThat(results.median(Contenders.RAW, "1", Metric.RATE)).isEqualTo(20);
-    results.add(Contenders.RAW, "1", new Sample().with(Metric.RATE, 40));
+    results.rounds().add(new Round("1", Contenders.RAW, new Sample().with(Metric.RATE, 40)));
     assertThat(results.median(Contenders.RAW, "1", Metric.RATE)).isEqualTo(25);
     assertThat(results.median(Contenders.RAW, "2", Metric.RATE)).isNaN();
   }

@@ -8,21 +8,20 @@ import io.monolock.benchmarks.contender.Contenders;
 import io.monolock.benchmarks.report.Metric;
 import io.monolock.benchmarks.report.Sample;
 import io.monolock.test.RedisServer;
-import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A client in a process of its own; all other tests have clients in this process. */
 class ProcessChannelTest {
 
   @Test
+  @Tag("thorough")
   void aClientProcessExecutesCommands() {
-    List<Integer> processors = Processors.usable();
-    List<String> prefix = processors.isEmpty() ? List.of() : Processors.on(processors.get(0));
     try (RedisServer server = RedisServer.start();
-        ClientChannel channel = new ProcessChannel(Contenders.RAW, server.uri(), prefix)) {
+        ClientChannel channel = new ProcessChannel(Contenders.RAW, server.uri())) {
       Client client = new Client(Contenders.RAW, channel);
       client.awaitReady();
-      client.start(Workloads.FREE_KEYS, 1, 1);
+      client.start(Workloads.FREE_KEYS, 64);
       client.begin();
       // so many that the time of a processor, which is counted in hundredths of a second, shows
       while (commandsOf(server) < 50_000) {

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.benchmarks.scenario;
+
+import static io.monolock.benchmarks.contender.Contenders.PING;
+import static io.monolock.benchmarks.contender.Contenders.REDISSON;
+import static io.monolock.benchmarks.contender.Contenders.WITH_LOCK;
+
+import io.monolock.benchmarks.client.ContentionPattern;
+import io.monolock.benchmarks.client.Workloads;
+import io.monolock.benchmarks.report.BarChart;
+import io.monolock.benchmarks.report.Metric;
+import io.monolock.benchmarks.report.Results;
+import io.monolock.benchmarks.report.Section;
+import io.monolock.benchmarks.report.Table;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.DoubleFunction;
+
+/** Several instances contend for locks, with network latency and work under the lock. */
+final class Contention implements Scenario {
+
+  private static final Duration ONE_WAY_DELAY = Duration.ofNanos(500_000);
+  private static final Duration WARM_UP_PER_ROW = Duration.ofSeconds(2);
+  private static final Duration WINDOW = Duration.ofMillis(2_500);
+  private static final String ROUND_TRIP = "round trip";
+
+  @Override
+  public void run(Bench bench) throws IOException {
+    try (LatencyProxy proxy = new LatencyProxy(bench.server())) {
+      List<Client> libraries = bench.clients(proxy.uri(), WITH_LOCK, REDISSON);
+      // The measured load is too light to get the code compiled, so the warm-up runs at full speed.
+      bench.warmUp(libraries, Bench.JIT_WARM_UP, Workloads.FREE_KEYS, 64);
+      for (ContentionPattern row : bench.settings().rows()) {
+        bench.warmUp(libraries, WARM_UP_PER_ROW, Workloads.CONTENTION, row, Duration.ZERO);
+      }
+      proxy.addDelay(ONE_WAY_DELAY);
+      for (ContentionPattern row : bench.settings().rows()) {
+        bench.measure(
+            libraries, row.title(), rampUp(row), WINDOW, Workloads.CONTENTION, row, row.holdTime());
+      }
+      bench.measure(
+          bench.clients(proxy.uri(), PING),
+          ROUND_TRIP,
+          Duration.ofMillis(500),
+          Workloads.FREE_KEYS,
+          1);
+      bench.closeClients();
+    }
+  }
+
+  /** In a mixed row nearly all callers start as readers, and waiting writers build up slowly. */
+  private static Duration rampUp(ContentionPattern row) {
+    return row == ContentionPattern.MOSTLY_READERS_4X16 ? Duration.ofSeconds(2) : Bench.RAMP_UP;
+  }
+
+  @Override
+  public Section present(Results results) {
+    Table table =
+        new Table(
+            List.of(
+                "Instances x callers",
+                "Throughput ratio",
+                Metric.RATE.title(),
+                Metric.IN_USE.title(),
+                Metric.COMMANDS.title(),
+                "p99 wait, ms",
+                Metric.SMALLEST_SHARE.title()));
+    List<BarChart.Bar> bars = new ArrayList<>();
+    bars.add(new BarChart.Bar(REDISSON.title(), REDISSON, 1));
+    for (String row : results.settings()) {
+      if (row.equals(ROUND_TRIP)) {
+        continue;
+      }
+      double ratio =
+          results.median(WITH_LOCK, row, Metric.RATE) / results.median(REDISSON, row, Metric.RATE);
+      bars.add(new BarChart.Bar(row, WITH_LOCK, ratio));
+      table.row(
+          List.of(
+              row,
+              format("%.2f", ratio),
+              both(results, row, Metric.RATE),
+              both(results, row, Metric.IN_USE),
+              both(results, row, Metric.COMMANDS),
+              both(results, row, Metric.P99, micros -> format("%,.0f", micros / 1_000)),
+              both(results, row, Metric.SMALLEST_SHARE)));
+    }
+    String title =
+        "Monolock's throughput relative to Redisson: 0.5 ms each way, held for 2 ms (permits 10 ms)";
+    double roundTrip = results.median(PING, ROUND_TRIP, Metric.P50) / 1_000;
+    return new Section(
+        List.of(new BarChart("contention", title, "%.2f", bars)),
+        List.of(
+            table.markdown(), format("A `PING` through the proxy took %.2f ms (p50).", roundTrip)));
+  }
+
+  private static String both(Results results, String row, Metric metric) {
+    return both(results, row, metric, metric::format);
+  }
+
+  private static String both(
+      Results results, String row, Metric metric, DoubleFunction<String> format) {
+    return format.apply(results.median(WITH_LOCK, row, metric))
+        + " / "
+        + format.apply(results.median(REDISSON, row, metric));
+  }
+
+  private static String format(String format, double value) {
+    return Double.isFinite(value) ? String.format(Locale.ROOT, format, value) : "";
+  }
+}
