@@ -6,7 +6,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** Methods of a type return what they were called on; the opposite of {@link CheckReturnValue}. */
+/** Exempts fluent methods that return {@code this} from {@link CheckReturnValue}. */
 @Retention(RetentionPolicy.CLASS)
 @Target({ElementType.TYPE, ElementType.METHOD})
 @interface CanIgnoreReturnValue {}

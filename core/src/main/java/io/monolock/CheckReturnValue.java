@@ -7,8 +7,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * What the methods of a type return has to be used: a Mono that is not subscribed locks nothing.
- * ErrorProne knows the annotation by its simple name, so that no dependency is needed.
+ * Marks results that must be used, because a {@code Mono} does nothing until it is subscribed to.
+ * Error Prone matches the annotation by its simple name, so no dependency is needed.
  */
 @Retention(RetentionPolicy.CLASS)
 @Target({ElementType.TYPE, ElementType.METHOD})

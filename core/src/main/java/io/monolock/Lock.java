@@ -10,169 +10,166 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * A handle of a lock that was acquired: a lease on one or several keys that ends at its deadline
- * unless it is extended or kept alive.
+ * A handle to an acquired lock: a lease on one or more keys that expires unless it is extended or
+ * kept alive.
  *
- * <p>The deadline counts from just before the store was asked, less 1 % of the ttl and 2 ms, so
- * that the store never frees the keys before this handle stops trusting them. Past its deadline a
- * handle is lost for good; no late answer brings it back. Instances are safe for use by any number
- * of threads; signals arrive on the locker's {@code publishOn} scheduler.
+ * <p>The handle's <em>deadline</em> is the TTL measured from just before the request was sent,
+ * minus a clock drift margin of 1% and 2 ms. The handle therefore becomes invalid before the keys
+ * expire in the store. Once the deadline has passed, the lock is permanently lost, even if a late
+ * refresh succeeds.
+ *
+ * <p>Handles are thread-safe. Signals are emitted on the locker's {@code publishOn} scheduler.
  */
 @CheckReturnValue
 public interface Lock {
 
   /**
-   * What is locked.
+   * Returns the locked keys.
    *
-   * @return the keys, distinct and sorted; immutable
+   * @return an immutable, sorted set
    */
   Set<String> keys();
 
   /**
-   * What proves ownership in the store. Any process that knows it can {@linkplain
-   * ReactiveLocker#attach go on} with this lock, so keep it secret. {@code toString} never prints
-   * it whole.
+   * Returns the owner token, which proves ownership to the store. Keep it secret: any process that
+   * knows it can {@linkplain ReactiveLocker#attach attach} to this lock. {@code toString} prints
+   * only its first four characters.
    *
-   * <p>It is new for every lease. A locker passes a lease on from one caller to the next without a
-   * command, if both want the same; asking for the token while the lock is held switches that off
-   * for its lease, as user code knows the token then. First asked for after the end of the lock, it
-   * is a token that was never in the store.
+   * <p>Reading the token prevents the locker from reusing this lease for the next local caller, so
+   * the handoff needs a store call. Read it while the lock is held: if a generated token is first
+   * read after the lock has ended, the result is a random token that was never stored.
    *
    * @return 22 characters of {@code [A-Za-z0-9_-]}
    */
   String token();
 
   /**
-   * What is stored behind the token.
+   * Returns the metadata from the lock's options.
    *
-   * @return the metadata of the options, {@code ""} when none
+   * @return the metadata, or an empty string
    */
   String metadata();
 
   /**
-   * A number that is higher for every later acquisition of any of the keys. A resource that refuses
-   * numbers below the highest it has seen is safe even from a holder that was paused past its
-   * deadline.
+   * Returns the fencing token, which increases with each exclusive acquisition of any of the keys.
+   * A resource that rejects tokens lower than the highest it has seen is safe even from a holder
+   * that was paused past its deadline.
    *
-   * @return the number, present with {@link LockOptions#fenced}
+   * <p>Concurrent readers of a shared lock have the same token. It is higher than that of the
+   * previous exclusive holder and lower than that of the next.
+   *
+   * @return the token if {@link LockOptions#fenced(boolean)} is set, otherwise empty
    */
   OptionalLong fencingToken();
 
   /**
-   * Whether it is held exclusively, shared or as one of some permits.
+   * Returns whether this is an exclusive lock, a shared lock or a permit.
    *
-   * @return the mode, as the options said
+   * @return the mode selected by the options
    */
   LockMode mode();
 
   /**
-   * How long this handle may still be trusted: local, monotonic, without a round trip.
+   * Returns the time until the deadline, using the local monotonic clock and no store call.
    *
-   * @return the time to the deadline; zero from the moment that {@link #release()} is subscribed,
-   *     once the lock is lost, and past the deadline
+   * @return the remaining time; zero after the deadline, after a loss, or once {@link #release()}
+   *     is subscribed to
    */
   Duration remaining();
 
   /**
-   * Whether this handle may still be trusted. Exact: it does not wait for a timer.
+   * Checks locally whether the lock is still held. Expiry is detected immediately, but a key
+   * deleted from the store goes unnoticed until the next refresh.
    *
-   * @return whether {@link #remaining()} is more than zero
+   * @return {@code true} if {@link #remaining()} is positive
    */
   boolean isValid();
 
   /**
-   * Asks the store how long the keys still are ours.
+   * Reads the remaining TTL from the store.
    *
-   * <p>Outcomes: the shortest time to live among the keys; zero when they are no longer held;
-   * {@link LockStoreException} when the store is in trouble. Cancelled, the answer is dropped.
-   *
-   * @return the time to live, in whole milliseconds
+   * @return the shortest TTL among the keys in whole milliseconds, zero if the lock is no longer
+   *     held, or a {@link LockStoreException}
    */
   Mono<Duration> ttl();
 
   /**
-   * Holds the keys for at least a ttl from now on; never shortens.
+   * Extends the lease so that it lasts at least the given TTL from now. It never shortens the
+   * lease.
    *
-   * <p>Outcomes: completion; {@link LockLostException} when the keys are no longer ours or the
-   * deadline is past; {@link LockStoreException} when the store is in trouble, and then the lock is
-   * held as long as it was, or longer. Cancelled, it may or may not have been extended.
+   * <p>The result fails with {@link LockLostException} if the lock is no longer held. After a
+   * {@link LockStoreException} or a cancellation, the extension may or may not have been applied,
+   * and the previous deadline remains valid.
    *
    * @param ttl 10 ms to 365 days, rounded up to whole milliseconds
-   * @return completes when the keys are held
-   * @throws IllegalArgumentException when the ttl is out of range
+   * @return a {@code Mono} that completes when the lease is extended
+   * @throws IllegalArgumentException if the TTL is out of range
    */
   Mono<Void> extend(Duration ttl);
 
   /**
-   * Holds some of the keys for at least a ttl from now on; never shortens. The deadline of this
-   * handle, which stands for all of its keys, stays where it is, unless these are all.
+   * Extends the lease on a subset of the keys, like {@link #extend(Duration)}. The handle's
+   * deadline moves only if all its keys are included.
    *
-   * <p>Outcomes and cancel as for {@link #extend(Duration)}.
-   *
-   * @param keys at least one of {@link #keys()}, and no other
+   * @param keys a non-empty subset of {@link #keys()}
    * @param ttl 10 ms to 365 days, rounded up to whole milliseconds
-   * @return completes when these keys are held
-   * @throws IllegalArgumentException when a key is not locked by this lock, or the ttl is out of
-   *     range
+   * @return a {@code Mono} that completes when these keys are extended
+   * @throws IllegalArgumentException if a key is not part of this lock, or the TTL is out of range
    */
   Mono<Void> extend(Collection<String> keys, Duration ttl);
 
   /**
-   * Frees the keys, or with {@link LockOptions#holdAtLeast} has them freed when that time is over.
-   * Never touches another holder's lock.
+   * Releases the lock. With {@link LockOptions#holdAtLeast(Duration)}, the keys stay locked until
+   * that time has elapsed. Another holder's lock is never affected. If only some keys were lost,
+   * the others are released in the background.
    *
-   * <p>Outcomes:
+   * <p>The result fails with {@link LockStoreException} if the store does not confirm the release
+   * within the command timeout. The locker keeps retrying in the background until the store
+   * responds or the TTL expires.
    *
-   * <ul>
-   *   <li>true: the keys are free through us;
-   *   <li>false: the lock was no longer ours; if only some of its keys were not, the others are
-   *       freed in the background;
-   *   <li>{@link LockStoreException} when the store was in trouble for the whole command time-out.
-   *       Release goes on in the background until it is answered or the ttl is over.
-   * </ul>
+   * <p>Repeated calls report the outcome of the first. Cancellation does not stop the release.
    *
-   * <p>A repeat gives the first outcome. Cancelling the returned Mono does not stop the release.
-   *
-   * @return whether the keys are free through us
+   * @return a {@code Mono} that emits {@code true} if the lock was released, or {@code false} if it
+   *     was no longer held
    */
   Mono<Boolean> release();
 
   /**
-   * Keeps the lock alive while subscribed: refreshes it at about a third of its ttl (unless {@link
-   * LockOptions#autoRefresh} is off) and signals its loss. Race your work against it:
+   * Refreshes the lock while subscribed, and signals its loss. Refreshes run about every third of
+   * the TTL unless {@link LockOptions#autoRefresh(boolean)} is disabled. Race the work against the
+   * result:
    *
    * <pre>{@code
    * Mono<Report> report = work.or(lock.keepAlive());
    * }</pre>
    *
-   * <p>Outcomes: never a value, never completion; {@link LockLostException} at the deadline even if
-   * the store never answers, at the next refresh when the keys are gone or another's, and with
-   * reason {@code RELEASED} once this handle is released. Cancelled, refreshing stops.
+   * <p>A {@link LockLostException} is signalled when a refresh finds a key missing or taken, at the
+   * deadline even if the store never responds, and with reason {@code RELEASED} when the handle is
+   * released. Cancellation stops the refreshes but does not release the lock.
    *
-   * @param <T> the type of the work that it is raced against
-   * @return never a value; an error when the lock is lost
+   * @param <T> the result type of the work
+   * @return a {@code Mono} that never emits or completes, and fails when the lock is lost
    */
   <T> Mono<T> keepAlive();
 
   /**
-   * Runs a body as long as this lock is held, and keeps it alive meanwhile. The lock is not
-   * released at the end.
+   * Runs a body while this lock is held, and keeps the lock alive meanwhile. It does not release
+   * the lock afterwards.
    *
    * <pre>{@code
    * Mono<Report> report = lock.whileHeld(work);
    * }</pre>
    *
-   * <p>Outcomes: what the body signals before the deadline; {@link LockLostException} when the lock
-   * is lost, with reason {@code RELEASED} once this handle is released. The body is cancelled at
-   * that moment, and not subscribed if the lock is over already. An error of the body itself stays,
-   * with the loss suppressed.
+   * <p>If the lock is lost or released, the body is cancelled and the result fails with {@link
+   * LockLostException}. If that has already happened, the body does not start. An error from the
+   * body takes precedence, with the loss as a suppressed exception.
    *
-   * <p>Cancelled, the body is cancelled; with {@link LockOptions#finishOnCancel} it runs on to its
-   * end, and the lock is kept alive as long, unless it is released.
+   * <p>Cancellation cancels the body. With {@link LockOptions#finishOnCancel(boolean)}, the body
+   * continues instead, and the lock is kept alive until the body finishes or the lock is released.
    *
-   * @param body what may run only under the lock; subscribed on the caller's thread
-   * @param <T> type of its value
-   * @return the body's outcome, or the loss as an error
+   * @param body the work, subscribed to on the subscriber's thread
+   * @param <T> the result type
+   * @return the result of the body
    */
   default <T> Mono<T> whileHeld(Mono<T> body) {
     // the value comes with the end: an operator below may take it for that, and release the lock
@@ -180,12 +177,11 @@ public interface Lock {
   }
 
   /**
-   * Like {@link #whileHeld} for a body of many elements; each of them is checked against the
-   * deadline.
+   * Runs a multi-valued body like {@link #whileHeld}, checking each element against the deadline.
    *
-   * @param body what may run only under the lock; subscribed on the caller's thread
-   * @param <T> type of its elements
-   * @return the body's elements and its end, or the loss as an error
+   * @param body the work, subscribed to on the subscriber's thread
+   * @param <T> the element type
+   * @return the elements of the body
    */
   <T> Flux<T> whileHeldMany(Publisher<T> body);
 }

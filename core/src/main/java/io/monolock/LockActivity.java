@@ -6,15 +6,14 @@ import java.time.Duration;
 import java.util.Set;
 
 /**
- * One lock that a caller waits for, holds or releases, as {@link ReactiveLocker#activity} shows it.
+ * A snapshot of one acquisition in this process, as returned by {@link ReactiveLocker#activity}.
  *
- * @param id identifies the acquisition, as in calls of a {@link LockObserver}
+ * @param id the acquisition ID, as passed to a {@link LockObserver}
  * @param keys the keys, sorted
- * @param state what is going on
- * @param age since it was asked for, while it is waited for; then since it was granted
- * @param remaining how long it may still be trusted without a refresh, {@link Lock#remaining()};
- *     zero unless it is held
- * @param mode whether it is exclusive or shared
+ * @param state the state of the acquisition
+ * @param age the time spent waiting so far or, once acquired, the time since the grant
+ * @param remaining the value of {@link Lock#remaining()}; zero unless the lock is held
+ * @param mode the lock mode
  */
 public record LockActivity(
     long id, Set<String> keys, State state, Duration age, Duration remaining, LockMode mode) {
@@ -35,17 +34,17 @@ public record LockActivity(
     this(id, keys, state, age, remaining, LockMode.EXCLUSIVE);
   }
 
-  /** What is going on. */
+  /** The state of an acquisition. */
   public enum State {
-    /** A caller waits for it. */
+    /** The caller is waiting for the lock. */
     WAITING,
-    /** A caller has it. */
+    /** The caller holds the lock. */
     HELD,
-    /** It was given back, and the store has not confirmed that yet. */
+    /** The release has started, but the store has not confirmed it yet. */
     RELEASING
   }
 
-  /** In one line, whatever the keys are. */
+  /** Returns a single-line description with the keys shortened and escaped. */
   @Override
   public String toString() {
     return "LockActivity[id=%d, keys=%s, state=%s, age=%s, remaining=%s, mode=%s]"

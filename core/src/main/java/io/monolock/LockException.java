@@ -5,13 +5,20 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The root of all errors that a locker signals. There is one subclass for each decision of the
- * caller: try later, stop the work, look at Redis, we are stopping.
+ * The base class of the errors that a locker signals. Each subclass calls for a different response:
+ *
+ * <ul>
+ *   <li>{@link LockNotAcquiredException}: the lock is busy; retry later.
+ *   <li>{@link LockLostException}: the lock is no longer held; stop the work.
+ *   <li>{@link LockStoreException}: the store failed or the locker is overloaded; retry if the
+ *       error is transient.
+ *   <li>{@link LockerClosedException}: the locker is shutting down.
+ * </ul>
  */
 public abstract sealed class LockException extends RuntimeException
     permits LockNotAcquiredException, LockLostException, LockStoreException, LockerClosedException {
 
-  /** What was to be locked, or was. */
+  /** The keys of the affected lock. */
   private final Set<String> keys;
 
   LockException(
@@ -21,9 +28,9 @@ public abstract sealed class LockException extends RuntimeException
   }
 
   /**
-   * What was to be locked, or was.
+   * Returns the keys of the affected lock.
    *
-   * @return the keys, distinct and sorted; immutable
+   * @return an immutable, sorted set
    */
   public final Set<String> keys() {
     return keys;

@@ -5,34 +5,40 @@ import io.monolock.store.LockKeys;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The lock is no longer held. Stop the work that it protects.. */
+/**
+ * Signals that a lock is no longer held. Another caller may hold it now, so the work that it
+ * protects must stop.
+ */
 public final class LockLostException extends LockException {
 
-  /** How a lock came to be lost. */
+  /** The reason why a lock was lost. */
   public enum Reason {
-    /** Its deadline passed without a refresh: none was asked for, or it came too late. */
+    /**
+     * The deadline passed because the lock was not kept alive, or because a refresh ran too late,
+     * for example after a long garbage collection pause.
+     */
     EXPIRED(
         "it expired before it was refreshed; check for long pauses, increase the TTL or keep the lock alive"),
     /**
-     * The store says that a key is no longer ours: another holder has it, or it was deleted,
-     * evicted, or lost in a fail-over.
+     * The store reported that the holder no longer owns a key. The key was deleted, evicted, lost
+     * in a failover or acquired by another holder.
      */
     TAKEN(
         "a key was deleted or acquired by another holder; check for a force release, eviction or failover"),
-    /** Its deadline passed while the store could not be reached to refresh it. */
+    /** The deadline passed while the store was unreachable. */
     UNREACHABLE(
         "it expired while the store was unreachable; check the connection or increase the TTL"),
     /**
-     * Its deadline passed while the store answered that it does not refresh it; the cause says why:
-     * the user or the command is refused, the server is read-only, a hash slot is half moved.
+     * The deadline passed while the store rejected refreshes. The cause has the details, such as a
+     * missing permission, a read-only server or a partly migrated hash slot.
      */
     REFUSED("it expired because the store rejected refreshes; see the cause"),
-    /** Its deadline passed because {@link LockOptions#maxHold} allows no more refresh. */
+    /** The lock reached {@link LockOptions#maxHold()} and was not refreshed further. */
     MAX_HOLD("it reached its maximum hold time; increase maxHold if the work takes longer"),
-    /** This handle was released. */
+    /** This handle, or another handle with the same owner token, was released. */
     RELEASED("the handle was released");
 
-    /** Its words in the message. */
+    /** The explanation used in the exception message. */
     private final String text;
 
     Reason(String text) {
@@ -40,25 +46,25 @@ public final class LockLostException extends LockException {
     }
   }
 
-  /** How the lock came to be lost. */
+  /** The reason for the loss. */
   private final Reason reason;
 
   /**
-   * For tests of code that handles it, and for lockers that wrap another one.
+   * Creates an exception without a cause, for tests and locker decorators.
    *
    * @param keys the keys of the lock
-   * @param reason how it came to be lost
+   * @param reason the reason for the loss
    */
   public LockLostException(Set<String> keys, Reason reason) {
     this(keys, reason, null);
   }
 
   /**
-   * As {@link #LockLostException(Set, Reason)}, with what the last refresh failed with.
+   * Creates an exception with the error of the last refresh as its cause.
    *
    * @param keys the keys of the lock
-   * @param reason how it came to be lost
-   * @param cause why it could not be refreshed, null for any other reason
+   * @param reason the reason for the loss
+   * @param cause the refresh error, or null if no refresh failed
    */
   public LockLostException(Set<String> keys, Reason reason, @Nullable LockStoreException cause) {
     super(
@@ -76,7 +82,7 @@ public final class LockLostException extends LockException {
   }
 
   /**
-   * How the lock came to be lost.
+   * Returns why the lock was lost.
    *
    * @return the reason
    */

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-/** How many may hold the keys of a lock at one time. */
+/** The type of a lock, by the number of concurrent holders it allows. */
 public enum LockMode {
-  /** One. */
+  /** One holder at a time: a mutex or write lock. */
   EXCLUSIVE,
-  /** Any number: {@link LockOptions#shared}. */
+  /** Any number of holders: a read lock. See {@link LockOptions#shared(boolean)}. */
   SHARED,
-  /** Up to a number: {@link LockOptions#permits}. */
+  /** A limited number of holders: a semaphore. See {@link LockOptions#permits(int)}. */
   PERMIT;
 
   /**
-   * The mode of locks with these options.
+   * Returns the mode that the options select.
    *
    * @param options the options
-   * @return their mode
+   * @return the lock mode
    */
   public static LockMode of(LockOptions options) {
     if (options.shared()) {

@@ -8,33 +8,35 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Another holder has the lock: try later. An expected outcome, so it carries no stack trace.
+ * Signals that a lock was still busy when waiting ended. This is an expected outcome, so the
+ * exception has no stack trace.
  *
- * <p>A {@link LockOptions#retry retry} spec sees it as the failure of an attempt.
+ * <p>The {@linkplain LockOptions#retry() retry spec} also receives this exception for each attempt
+ * that finds the lock busy.
  */
 public final class LockNotAcquiredException extends LockException {
 
-  /** How often the store was asked. */
+  /** The number of attempts sent to the store. */
   private final int attempts;
 
-  /** How long the caller waited. */
+  /** The time spent waiting. */
   private final Duration waited;
 
-  /** What was left of the holder's ttl, null when unlimited. */
+  /** The holder's remaining TTL, or null if unlimited or unknown. */
   private final @Nullable Duration retryAfter;
 
   /** Whether the subscriber cancelled. */
   private final boolean cancelled;
 
   /**
-   * For tests of code that handles it, and for lockers that wrap another one.
+   * Creates an exception, for tests and locker decorators.
    *
-   * @param keys the keys that were to be locked
-   * @param attempts how often the store was asked; 0 with less than a millisecond of waiting, or
-   *     without {@code retryAfter}, says that others in the same locker go first
-   * @param waited from the subscription to the end of waiting
-   * @param retryAfter what is left of the holder's ttl; null when a key never expires, or was not
-   *     asked for
+   * @param keys the requested keys
+   * @param attempts the number of attempts sent to the store; zero if the caller was queued behind
+   *     other local callers
+   * @param waited the time from subscription until waiting ended
+   * @param retryAfter the holder's remaining TTL; null if a key has no TTL or the store was not
+   *     queried
    */
   public LockNotAcquiredException(
       Set<String> keys, int attempts, Duration waited, @Nullable Duration retryAfter) {
@@ -56,12 +58,12 @@ public final class LockNotAcquiredException extends LockException {
   }
 
   /**
-   * The error that a {@link LockObserver} is given when the subscriber cancelled while it waited.
+   * Creates the exception that a {@link LockObserver} receives when a waiting subscriber cancels.
    *
-   * @param keys the keys that were to be locked
-   * @param attempts how often the store was asked
-   * @param waited from the subscription to its cancellation
-   * @return an error of which {@link #isCancelled} is true
+   * @param keys the requested keys
+   * @param attempts the number of attempts sent to the store
+   * @param waited the time from subscription to cancellation
+   * @return an exception whose {@link #isCancelled} is true
    */
   public static LockNotAcquiredException cancelled(
       Set<String> keys, int attempts, Duration waited) {
@@ -97,38 +99,38 @@ public final class LockNotAcquiredException extends LockException {
   }
 
   /**
-   * How often the store was asked.
+   * Returns the number of attempts sent to the store.
    *
-   * @return the number of commands sent, without the repeat that makes a store send wake-ups
+   * @return the count, excluding the extra attempt that registers for wake-up notifications
    */
   public int attempts() {
     return attempts;
   }
 
   /**
-   * How long the caller waited.
+   * Returns how long the caller waited.
    *
-   * @return from the subscription to the end of waiting
+   * @return the time from subscription until waiting ended
    */
   public Duration waited() {
     return waited;
   }
 
   /**
-   * When it may be worth trying again: a hint, as the holder may free the keys earlier or prolong
-   * its lease.
+   * Returns a hint for when to retry. The holder may release the lock earlier or extend its lease.
    *
-   * @return what was left of the holder's ttl; empty when a key never expires, or when nothing was
-   *     sent as others in the same locker go first
+   * @return the holder's remaining TTL; empty if a key has no TTL, or if the store was not queried
+   *     because other local callers were ahead
    */
   public Optional<Duration> retryAfter() {
     return Optional.ofNullable(retryAfter);
   }
 
   /**
-   * Whether the subscriber cancelled while it waited. Only a {@link LockObserver} ever sees that.
+   * Returns whether waiting ended because the subscriber cancelled. Only a {@link LockObserver}
+   * receives such an exception.
    *
-   * @return true if no subscriber was given this error
+   * @return {@code true} for a cancellation
    */
   public boolean isCancelled() {
     return cancelled;

@@ -6,113 +6,115 @@ import java.util.Set;
 import reactor.util.context.ContextView;
 
 /**
- * Is called with what happens to the locks of a locker: for metrics, logs and tests.
+ * Receives the lock events of a locker, for metrics, logging and tests.
  *
- * <p>All methods do nothing by default. They are called on the locker's {@code publishOn}
- * scheduler, one after the other for one {@code id}, and must not block. What they throw is logged
- * and goes no further. An {@code id} stands for one acquisition within this process. An observer
- * that is far too slow hears nothing of some acquisitions; of each other one it hears the end.
+ * <p>All methods are optional. They run on the locker's {@code publishOn} scheduler, sequentially
+ * for each acquisition, and must not block. Exceptions are logged and otherwise ignored. An
+ * acquisition ID is unique within the process.
+ *
+ * <p>If an observer falls far behind, the locker drops all events of new acquisitions, as well as
+ * refresh and abandonment events. An observer that received the start of an acquisition always
+ * receives its end.
  */
 public interface LockObserver {
 
   /**
-   * A lock is asked for. The first call for every acquisition; {@link ReactiveLocker#attach} is
-   * none.
+   * Called first for every acquisition. It is not called for {@link ReactiveLocker#attach}.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param context what the subscriber has in its Context, a trace for example
+   * @param context the subscriber's Reactor context, which may carry a trace
    */
   default void asked(long id, Set<String> keys, ContextView context) {}
 
   /**
-   * The same, with what was asked for; calls {@link #asked(long, Set, ContextView)} by default. The
-   * locker calls this one, so an observer that passes events on to another one overrides it.
+   * Called first for every acquisition, with its options. The locker calls this overload, which by
+   * default calls {@link #asked(long, Set, ContextView)}. An observer that delegates to another
+   * must override this one.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param options the options; {@link LockMode#of} says in which mode the lock is asked for
-   * @param context what the subscriber has in its Context, a trace for example
+   * @param options the lock options; {@link LockMode#of} derives the mode
+   * @param context the subscriber's Reactor context, which may carry a trace
    */
   default void asked(long id, Set<String> keys, LockOptions options, ContextView context) {
     asked(id, keys, context);
   }
 
   /**
-   * A caller has to wait for a lock. At most once for each acquisition, and before its end: after
-   * its first attempt failed, or at once behind other waiters.
+   * Called at most once per acquisition, when its first attempt fails or it is queued behind other
+   * waiters.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
    */
   default void waiting(long id, Set<String> keys) {}
 
   /**
-   * A lock was acquired and is about to be delivered.
+   * Called when a lock has been acquired and is about to be emitted.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param waited from the subscription to the grant
-   * @param attempts how many commands were sent for it; 0 if the lock was handed over to it
+   * @param waited the time from subscription to grant
+   * @param attempts the number of attempts sent to the store; zero if the caller only received a
+   *     handoff
    */
   default void acquired(long id, Set<String> keys, Duration waited, int attempts) {}
 
   /**
-   * An acquisition ended without a lock; also when it was cancelled while waiting.
+   * Called when an acquisition ends without a lock, including by cancellation.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param waited from the subscription to the end
-   * @param attempts how many commands were sent for it
-   * @param reason the error that the subscriber gets; when it has cancelled, a {@link
-   *     LockNotAcquiredException} that says so
+   * @param waited the time since subscription
+   * @param attempts the number of attempts sent to the store
+   * @param reason the error; for a cancellation, see {@link LockNotAcquiredException#isCancelled}
    */
   default void notAcquired(
       long id, Set<String> keys, Duration waited, int attempts, Throwable reason) {}
 
   /**
-   * The lease of a lock was prolonged by a refresh.
+   * Called when a refresh has extended the lease.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
    */
   default void refreshed(long id, Set<String> keys) {}
 
   /**
-   * A refresh failed and is tried again until the deadline.
+   * Called when a refresh fails. The locker retries until the deadline.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param reason why it failed
+   * @param reason the error
    */
   default void refreshFailed(long id, Set<String> keys, Throwable reason) {}
 
   /**
-   * A lock was lost before it was released: its keys are gone or another's, or it reached its
-   * deadline.
+   * Called when a lock expires or loses a key before it is released.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param reason how
+   * @param reason the reason for the loss
    */
   default void lost(long id, Set<String> keys, LockLostException.Reason reason) {}
 
   /**
-   * A release has ended.
+   * Called when a release has finished.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
-   * @param held from the grant to the call of release
-   * @param wasOurs whether the keys were still ours; false too when the store did not answer until
-   *     their ttl was over
+   * @param held the time from the grant to the start of the release
+   * @param wasOurs {@code true} if the lock was still held; {@code false} if it was not, or if the
+   *     store did not respond before the TTL expired
    */
   default void released(long id, Set<String> keys, Duration held, boolean wasOurs) {}
 
   /**
-   * A lock was granted but not delivered, as its subscriber had cancelled or given up. It is freed
-   * in the background.
+   * Called when a lock is granted after its subscriber has cancelled or timed out. The locker
+   * releases it in the background.
    *
-   * @param id identifies the acquisition
+   * @param id the acquisition ID
    * @param keys the keys, sorted
    */
   default void abandoned(long id, Set<String> keys) {}

@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
 import reactor.util.retry.Retry;
 
 /**
- * How a lock is waited for, held and freed. Immutable, and meant to be kept and reused as a
- * template: every method with an argument returns a new instance.
+ * Options for acquiring, holding and releasing a lock. Instances are immutable and reusable: each
+ * setter returns a modified copy.
  *
- * <p>All durations are rounded up to whole milliseconds. What breaks a rule is an {@link
- * IllegalArgumentException} that names the rule and the value.
+ * <p>Durations are rounded up to whole milliseconds. Invalid values throw {@link
+ * IllegalArgumentException}.
  */
 public final class LockOptions {
 
-  /** The number of {@link #permits} that stands for any number: what is {@link #shared}. */
+  /** The value of {@link #permits(int)} that allows any number of holders, as for a shared lock. */
   public static final int UNLIMITED = Mode.UNLIMITED;
 
   private static final int MOST_PERMITS = 1_000_000;
@@ -77,7 +77,7 @@ public final class LockOptions {
     return permits;
   }
 
-  /** A copy that differs in what the change says, checked as a whole. */
+  /** Returns a validated copy with the change applied. */
   private LockOptions with(Consumer<Draft> change) {
     Draft draft = new Draft(this);
     change.accept(draft);
@@ -125,297 +125,298 @@ public final class LockOptions {
   }
 
   /**
-   * Options with this ttl and the defaults of all others.
+   * Creates options with the given TTL and defaults for everything else.
    *
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @return new options
-   * @throws IllegalArgumentException when the ttl is out of range
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @return the options
+   * @throws IllegalArgumentException if the TTL is out of range
    */
   public static LockOptions of(Duration ttl) {
     return new LockOptions(new Draft(ttl));
   }
 
   /**
-   * How long the lock lives in the store unless it is refreshed: the longest time that others wait
-   * for a holder that has died. No default; 10 ms to 365 days.
+   * Sets the lease duration: how long the lock lasts without a refresh. It also bounds how long a
+   * crashed holder blocks other callers.
    *
-   * @param ttl the time to live
-   * @return new options
-   * @throws IllegalArgumentException when it is out of range
+   * @param ttl 10 ms to 365 days
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions ttl(Duration ttl) {
     return with(draft -> draft.ttl = ttl);
   }
 
   /**
-   * How attempts are spaced, and when a waiter gives up before {@link #waitAtMost}. Of the waiters
-   * for the same keys in a locker only the first one makes attempts; for the others only {@link
-   * #waitAtMost} counts. Default: {@code Retry.backoff(Long.MAX_VALUE, 50 ms).maxBackoff(1
-   * s).jitter(0.5)}.
+   * Sets the retry spec, which spaces attempts and can end waiting before {@link
+   * #waitAtMost(Duration)}. The default retries indefinitely with exponential backoff from 50 ms to
+   * 1 second and a jitter factor of 0.5.
    *
-   * <p>The spec sees each failed attempt: {@link LockNotAcquiredException} when another holder has
-   * a key, {@link LockStoreException} when the store is in passing trouble. Further attempts may be
-   * made earlier than the spec says: when the store sends a wake-up because a key may be free, when
-   * the holder's ttl ends, and at least once a second while others stand behind. They do not count
-   * as the spec's. A spec without any delay is given one of 1 ms. Delays that the spec would take
-   * on {@code Schedulers.parallel()} are measured by the locker's timer.
+   * <p>The spec receives a {@link LockNotAcquiredException} if the lock is busy, and a {@link
+   * LockStoreException} for a transient store error. It applies only while a caller is querying the
+   * store; a caller further back in the local wait queue is limited by {@code waitAtMost} alone.
    *
-   * @param retry any {@link Retry}; it is shared by all acquisitions with these options
-   * @return new options
-   * @throws IllegalArgumentException when it is null
+   * <p>The locker makes extra attempts that the spec does not count: after a wake-up notification,
+   * when the holder's lease expires, and at least once a second while other callers are queued
+   * behind this one. A spec without a delay gets a delay of 1 ms. Delays that would run on {@code
+   * Schedulers.parallel()} use the locker's timer.
+   *
+   * @param retry the spec, shared by all acquisitions that use these options
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the spec is null
    */
   public LockOptions retry(Retry retry) {
     return with(draft -> draft.retry = retry);
   }
 
   /**
-   * How long an acquisition waits at most, from its subscription on. Default 10 s; zero is a single
-   * attempt; 0 to 365 days.
+   * Sets the acquisition timeout, measured from subscription.
    *
-   * @param limit the time
-   * @return new options
-   * @throws IllegalArgumentException when it is out of range
+   * @param limit 0 to 365 days; the default is 10 seconds, and zero makes a single attempt
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions waitAtMost(Duration limit) {
     return with(draft -> draft.waitAtMost = limit);
   }
 
   /**
-   * Whether {@code withLock}, {@code withLockMany} and {@code keepAlive} refresh the lock. Default
-   * true; when false the lock ends at its ttl, unless it is extended by hand.
+   * Sets whether the lease is refreshed automatically while a body runs or {@link Lock#keepAlive}
+   * is subscribed. Otherwise the lock expires after its TTL unless {@link Lock#extend(Duration)} is
+   * called.
    *
-   * @param on whether to refresh
-   * @return new options
+   * @param on whether to refresh; the default is {@code true}
+   * @return a copy with this setting
    */
   public LockOptions autoRefresh(boolean on) {
     return with(draft -> draft.autoRefresh = on);
   }
 
   /**
-   * How long refreshes may hold a lock in all: none carries the deadline past this, counted from
-   * the grant. Default 24 h; 10 ms to 365 days. A first ttl that is longer stays as it is.
+   * Limits how long automatic refreshes can keep a lock, measured from the grant. A longer initial
+   * TTL is not shortened.
    *
-   * @param limit the time
-   * @return new options
-   * @throws IllegalArgumentException when it is out of range
+   * @param limit 10 ms to 365 days; the default is 24 hours
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions maxHold(Duration limit) {
     return with(draft -> draft.maxHold = limit);
   }
 
   /**
-   * Whether the lock gets a {@linkplain Lock#fencingToken() fencing token}. Default false. It costs
-   * one more key for each key, which lives for 24 h.
+   * Sets whether the lock gets a {@linkplain Lock#fencingToken() fencing token}. Redis then keeps
+   * one auxiliary key per lock key for 24 hours.
    *
-   * @param on whether to ask for a fencing token
-   * @return new options
+   * @param on whether to request a fencing token; the default is {@code false}
+   * @return a copy with this setting
    */
   public LockOptions fenced(boolean on) {
     return with(draft -> draft.fenced = on);
   }
 
   /**
-   * What is stored behind the token, for people who look at Redis. Default {@code ""}; up to 64 KiB
-   * of UTF-8.
+   * Sets text that is stored with the lock, such as the application and host name. {@link
+   * ReactiveLocker#inspect} and {@link ReactiveLocker#list} show it, so do not include secrets.
    *
-   * @param metadata any text
-   * @return new options
-   * @throws IllegalArgumentException when it is null, too long or has unpaired surrogates
+   * @param metadata up to 64 KiB in UTF-8; the default is empty
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the text is null, too long or contains an unpaired
+   *     surrogate
    */
   public LockOptions metadata(String metadata) {
     return with(draft -> draft.metadata = metadata);
   }
 
   /**
-   * A token of the caller's, for locks that outlive a process: acquiring with it again re-enters,
-   * also with more keys or other metadata. Default: a new random token for each lease; 22
-   * characters of {@code [A-Za-z0-9_-]}. All handles of one token count as one: any of them frees
-   * the keys. An acquisition that is cancelled frees what it has taken, unless the token had some
-   * of its keys before: then those that it has newly taken end by their ttl. A release whose answer
-   * was lost may take effect later, and then also frees what was acquired with the same token in
-   * between; new tokens do not have that problem.
+   * Sets the owner token, for locks that outlive a process. By default each lease gets a random
+   * token.
    *
-   * @param token the token
-   * @return new options
-   * @throws IllegalArgumentException when it is not 22 of these characters
+   * <p>Acquiring with the same token re-enters the lock, even with additional keys or different
+   * metadata. There is no hold count: any handle with the token releases the keys.
+   *
+   * <p>A cancelled acquisition releases its keys, unless the token already owned some of them; the
+   * newly acquired keys are then left to expire. A release that is delayed in the network can also
+   * release a later acquisition with the same token. Random tokens avoid both problems.
+   *
+   * @param token exactly 22 characters of {@code [A-Za-z0-9_-]}
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the token has another format
    */
   public LockOptions token(String token) {
     return with(draft -> draft.token = checkedToken(token));
   }
 
   /**
-   * How long the keys stay taken at least, counted from the grant, even if the lock is released
-   * earlier: the release then sets their ttl to what is left, longer or shorter. Default zero,
-   * which frees them at once; 0 to 365 days. With it a job runs once a period though the clocks of
-   * its instances differ.
+   * Sets the minimum time that the keys stay locked, measured from the grant. An earlier release
+   * sets their TTL to the rest of this time instead of deleting them. Use it to keep a short
+   * scheduled job from running again on an instance whose clock is behind.
    *
-   * @param minimum the time
-   * @return new options
-   * @throws IllegalArgumentException when it is out of range
+   * @param minimum 0 to 365 days; the default is zero
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions holdAtLeast(Duration minimum) {
     return with(draft -> draft.holdAtLeast = minimum);
   }
 
   /**
-   * What becomes of the body of a cancelled scope. Default false: the body is cancelled and the
-   * lock released at once. True: the body runs on under the lock to its end (a Flux with unbounded
-   * demand, its elements dropped), then the lock is released.
+   * Sets whether a body runs to completion after its subscriber cancels. If enabled, the lock is
+   * held until the body finishes, and a {@code Flux} body is drained with unbounded demand.
+   * Otherwise the body is cancelled and the lock is released immediately. Losing the lock cancels
+   * the body in both cases.
    *
-   * @param on whether the body runs to its end
-   * @return new options
+   * @param on whether to let the body finish; the default is {@code false}
+   * @return a copy with this setting
    */
   public LockOptions finishOnCancel(boolean on) {
     return with(draft -> draft.finishOnCancel = on);
   }
 
   /**
-   * Whether any number of callers may hold the keys at one time, as readers do. Default false. True
-   * is the same as {@code permits(UNLIMITED)}, false the same as {@code permits(1)}.
+   * Selects a shared (read) lock, which any number of callers can hold concurrently. {@code
+   * shared(true)} is equivalent to {@code permits(UNLIMITED)}, and {@code shared(false)} to {@code
+   * permits(1)}.
    *
-   * <p>A shared lock and an exclusive one on the same key exclude each other, whichever client the
-   * exclusive one is of. A token that shares a key cannot take it exclusively, nor the other way
-   * round: that is a {@link LockStoreException} of reason {@code MISUSE}, at once. Release it,
-   * acquire it the other way, and look again at what it protects.
+   * <p>Shared and exclusive locks on the same key exclude each other. A lock cannot be upgraded or
+   * downgraded: requesting the other mode with the same owner token fails with a {@link
+   * LockStoreException} with reason {@code MISUSE}. Release the lock, acquire it in the other mode
+   * and read the protected state again.
    *
-   * <p>{@link #fenced} and shared is for one key. All that share it at one time have one number,
-   * above that of the exclusive holder before and below that of the next one.
+   * <p>A shared lock can be fenced only if it has a single key. See {@link Lock#fencingToken()}.
    *
-   * @param on whether the keys are shared
-   * @return new options
+   * @param on whether the lock is shared; the default is {@code false}
+   * @return a copy with this setting
    */
   public LockOptions shared(boolean on) {
     return permits(on ? UNLIMITED : 1);
   }
 
   /**
-   * How many callers may hold the keys at one time, each one permit, over all processes: a
-   * semaphore. Default 1, which is an exclusive lock; 1 to 1,000,000, or {@link #UNLIMITED}, which
-   * is a {@linkplain #shared shared} one. The permit of a caller that has died returns after its
-   * ttl.
+   * Selects a semaphore that admits the given number of holders across all processes. Each
+   * acquisition takes one permit. A crashed holder's permit expires after its TTL.
    *
-   * <p>The number belongs to the caller, not to the key: a permit is granted while fewer than this
-   * number hold the key, holders without a limit included. So a deployment that changes it needs no
-   * ceremony; while callers with different numbers run, the larger one is the limit. An exclusive
-   * lock on the same key waits for all holders, and keeps all out. A limited number of holders
-   * cannot be {@linkplain #fenced fenced}.
+   * <p>The limit is not stored: a permit is granted if the key has fewer holders, including
+   * readers, than this caller's limit. While callers use different limits, as in a rolling deploy,
+   * the largest one bounds the number of holders. An exclusive lock on the same key excludes all
+   * permit holders. Permits cannot be fenced.
    *
-   * @param atMost how many hold the keys at one time
-   * @return new options
-   * @throws IllegalArgumentException when it is out of range
+   * @param atMost 1 to 1,000,000, or {@link #UNLIMITED}; the default of 1 is an exclusive lock
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions permits(int atMost) {
     return with(draft -> draft.permits = atMost);
   }
 
   /**
-   * Whether exclusive locks are granted in the order of arrival over all processes. Default false:
-   * each process serves its own callers in order, and processes get their turns by luck. Locks that
-   * are {@linkplain #shared shared} or {@linkplain #permits permits} always keep the order.
+   * Sets whether an exclusive lock is granted in FIFO order across processes. Otherwise each locker
+   * serves its own callers in order, and processes compete in no guaranteed order. Shared locks and
+   * permits are always fair.
    *
-   * <p>It holds among those that ask so: one that does not may overtake. A waiter that has died is
-   * passed over after 3 s. It costs up to one command for each lock that is handed on. A quorum
-   * refuses it.
+   * <p>A caller that does not request fairness can overtake the queue. A crashed waiter is skipped
+   * after about 3 seconds. Fairness costs up to one extra store call per handoff, and a quorum
+   * store rejects it.
    *
-   * @param on whether to keep the order
-   * @return new options
+   * @param on whether the lock is fair; the default is {@code false}
+   * @return a copy with this setting
    */
   public LockOptions fair(boolean on) {
     return with(draft -> draft.fair = on);
   }
 
   /**
-   * How long the lock lives without a refresh.
+   * Returns the lease duration.
    *
-   * @return 10 ms to 365 days, whole milliseconds
+   * @return the value of {@link #ttl(Duration)}
    */
   public Duration ttl() {
     return ttl;
   }
 
   /**
-   * How attempts are spaced.
+   * Returns the retry spec.
    *
-   * @return the spec
+   * @return the value of {@link #retry(Retry)}
    */
   public Retry retry() {
     return retry;
   }
 
   /**
-   * How long an acquisition waits at most.
+   * Returns the acquisition timeout.
    *
-   * @return the time, zero for a single attempt
+   * @return the timeout, or zero for a single attempt
    */
   public Duration waitAtMost() {
     return waitAtMost;
   }
 
   /**
-   * Whether scopes and {@code keepAlive} refresh the lock.
+   * Returns whether the lease is refreshed automatically.
    *
-   * @return whether they do
+   * @return the value of {@link #autoRefresh(boolean)}
    */
   public boolean autoRefresh() {
     return autoRefresh;
   }
 
   /**
-   * How long refreshes may hold a lock in all.
+   * Returns the maximum hold time.
    *
-   * @return the time from the grant
+   * @return the value of {@link #maxHold(Duration)}
    */
   public Duration maxHold() {
     return maxHold;
   }
 
   /**
-   * Whether the lock gets a fencing token.
+   * Returns whether the lock gets a fencing token.
    *
-   * @return whether it does
+   * @return the value of {@link #fenced(boolean)}
    */
   public boolean fenced() {
     return fenced;
   }
 
   /**
-   * What is stored behind the token.
+   * Returns the text stored with the lock.
    *
-   * @return the metadata, {@code ""} when none
+   * @return the metadata, or an empty string
    */
   public String metadata() {
     return metadata;
   }
 
   /**
-   * The token of the caller's.
+   * Returns the caller-supplied owner token.
    *
-   * @return the token, empty when each subscription gets a new one
+   * @return the token, or empty if the locker generates one
    */
   public Optional<String> token() {
     return Optional.ofNullable(token);
   }
 
   /**
-   * How long the keys stay taken at least.
+   * Returns the minimum hold time.
    *
-   * @return the time from the grant
+   * @return the value of {@link #holdAtLeast(Duration)}
    */
   public Duration holdAtLeast() {
     return holdAtLeast;
   }
 
   /**
-   * Whether the body of a cancelled scope runs to its end.
+   * Returns whether a body runs to completion after cancellation.
    *
-   * @return whether it does
+   * @return the value of {@link #finishOnCancel(boolean)}
    */
   public boolean finishOnCancel() {
     return finishOnCancel;
   }
 
   /**
-   * Whether any number of callers may hold the keys at one time.
+   * Returns whether the lock is shared.
    *
    * @return whether {@link #permits()} is {@link #UNLIMITED}
    */
@@ -424,7 +425,7 @@ public final class LockOptions {
   }
 
   /**
-   * How many callers may hold the keys at one time.
+   * Returns the maximum number of concurrent holders.
    *
    * @return 1 for an exclusive lock, {@link #UNLIMITED} for a shared one
    */
@@ -433,9 +434,9 @@ public final class LockOptions {
   }
 
   /**
-   * Whether exclusive locks are granted in the order of arrival over all processes.
+   * Returns whether an exclusive lock is granted in FIFO order across processes.
    *
-   * @return whether they are
+   * @return the value of {@link #fair(boolean)}
    */
   public boolean fair() {
     return fair;
@@ -458,7 +459,7 @@ public final class LockOptions {
             fair);
   }
 
-  /** All options while they are being set, unchecked; the only place that copies them. */
+  /** A mutable copy of the options, validated by the constructor. */
   private static final class Draft {
     Duration ttl;
     Retry retry = DEFAULT_RETRY;

@@ -7,27 +7,29 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The store could not do what it was asked: look at Redis. The driver's own exception is the cause.
+ * Signals that a store operation failed, or that the locker rejected it {@linkplain
+ * #isLimitExceeded because of overload}. It does not indicate whether the lock is busy. The cause
+ * is the driver's exception, if there is one.
  */
 public final class LockStoreException extends LockException implements StoreProblem {
 
-  /** Why the store could not do it. */
+  /** The category of the failure. */
   private final Reason reason;
 
-  /** Whether it is worth trying again. */
+  /** Whether a retry may succeed. */
   private final boolean isTransient;
 
   /** Whether a limit of the locker caused the failure. */
   private final boolean isLimitExceeded;
 
   /**
-   * For tests of code that handles it, and for lockers that wrap another one.
+   * Creates an exception, for tests and locker decorators.
    *
-   * @param keys the keys that were to be locked, or are
-   * @param reason why the store could not do what it was asked
+   * @param keys the keys of the affected lock
+   * @param reason the category of the failure
    * @param isTransient whether the same call may succeed later
-   * @param message what could not be done, and what to do about it
-   * @param cause the driver's own exception, or null
+   * @param message the failed operation and the fix
+   * @param cause the driver's exception, or null
    */
   public LockStoreException(
       Set<String> keys,
@@ -80,7 +82,7 @@ public final class LockStoreException extends LockException implements StoreProb
   }
 
   /**
-   * Why the store could not do what it was asked.
+   * Returns the category of the failure.
    *
    * @return the reason
    */
@@ -90,9 +92,9 @@ public final class LockStoreException extends LockException implements StoreProb
   }
 
   /**
-   * Whether the same call may succeed later.
+   * Returns whether the same call may succeed later.
    *
-   * @return true if it is worth trying again
+   * @return {@code true} if the call can be retried
    */
   @Override
   public boolean isTransient() {

@@ -4,13 +4,13 @@ package io.monolock;
 import io.monolock.store.LockKeys;
 import java.util.Set;
 
-/** The locker is closed or closing: this process is stopping, nothing more is locked by it. */
+/** Signals that an operation was rejected or cancelled because the locker is closing or closed. */
 public final class LockerClosedException extends LockException {
 
   /**
-   * For tests of code that handles it, and for lockers that wrap another one.
+   * Creates an exception, for tests and locker decorators.
    *
-   * @param keys the keys that were to be locked
+   * @param keys the keys of the affected lock
    */
   public LockerClosedException(Set<String> keys) {
     super(

@@ -19,62 +19,51 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
 /**
- * Hands out distributed locks without ever blocking a thread.
+ * Acquires distributed locks without blocking a thread. Instances are thread-safe; create one per
+ * store and share it.
  *
- * <p>The front door is {@link #withLock(String, Duration, Mono)}:
+ * <p>Most code should use {@link #withLock(String, Duration, Mono)}, which acquires the lock,
+ * refreshes it while the work runs and releases it afterwards:
  *
  * <pre>{@code
  * Mono<Receipt> receipt = locker.withLock("order:42", Duration.ofSeconds(30), charge);
  * }</pre>
  *
- * <p>Every way to lock has the same forms:
- *
  * <table>
- *   <caption>Which call for which task</caption>
- *   <tr><th>task</th><th>call</th><th>what to lock</th><th>how</th><th>what to run</th></tr>
- *   <tr><td>run something, waiting for the lock</td><td>{@code withLock}</td>
- *     <td rowspan="6">a key or a collection of keys</td>
- *     <td rowspan="6">nothing: the locker's defaults; a {@code Duration}: with this ttl;
- *     {@code LockOptions}</td><td>a Mono, or a function from the lock to one</td></tr>
- *   <tr><td>the same with many elements</td><td>{@code withLockMany}</td>
- *     <td>a Flux, or a function from the lock to a Publisher</td></tr>
- *   <tr><td>run something that gives a future</td><td>{@code withLockFuture}</td>
- *     <td>a supplier of a {@code CompletionStage}</td></tr>
- *   <tr><td>run something, unless another holder has the lock</td><td>{@code tryWithLock}</td>
- *     <td>a Mono, or a function from the lock to one</td></tr>
- *   <tr><td>take a lock, waiting for it</td><td>{@code acquire}</td><td></td></tr>
- *   <tr><td>take a lock, unless another holder has it</td><td>{@code tryAcquire}</td><td></td></tr>
+ *   <caption>Choosing a method</caption>
+ *   <tr><th>Task</th><th>Waits for the lock</th><th>Makes one attempt</th></tr>
+ *   <tr><td>Run a {@code Mono}</td><td>{@code withLock}</td><td>{@code tryWithLock}</td></tr>
+ *   <tr><td>Run a {@code Flux}</td><td>{@code withLockMany}</td><td></td></tr>
+ *   <tr><td>Run a {@code CompletionStage}</td><td>{@code withLockFuture}</td><td></td></tr>
+ *   <tr><td>Manage a lock manually</td><td>{@code acquire}</td><td>{@code tryAcquire}</td></tr>
  * </table>
  *
- * <p>What holds for every method:
+ * <p>Each method accepts one key or a collection of keys, optionally followed by a TTL or {@link
+ * LockOptions}. These rules apply to all of them:
  *
  * <ul>
- *   <li>Nothing happens until the returned Mono or Flux is subscribed, and each subscription is a
- *       new acquisition, which excludes all others. Two flows never share a lock because they share
- *       a thread; a lock may be taken on one thread and released on another.
- *   <li>Bad input is an {@link IllegalArgumentException} at the call, before anything is sent: no
- *       keys, more than 1,024, one that is null, empty, over 64 KiB of UTF-8 or with unpaired
- *       surrogates. Duplicates count once.
- *   <li>Several keys are taken together or not at all.
- *   <li>Every Mono ends by the locker's own time limits, even if the store never answers.
- *   <li>Signals arrive on the scheduler given to {@link Builder#publishOn}, never on a thread of
- *       the store's driver.
- *   <li>After {@link #close()} everything ends with {@link LockerClosedException}.
+ *   <li>Nothing happens until the result is subscribed to. Each subscription is a separate
+ *       acquisition. Locks are not reentrant and are not tied to a thread.
+ *   <li>Multiple keys are acquired atomically: all or none. Duplicates count once.
+ *   <li>Invalid arguments throw {@link IllegalArgumentException} before anything is sent. A lock
+ *       has 1 to 1,024 keys, and each key is non-empty, valid Unicode of at most 64 KiB in UTF-8.
+ *       See also {@link Builder#maxRequestBytes}.
+ *   <li>The locker enforces its own timeouts, even if the store never responds.
+ *   <li>The locker emits its signals on the {@link Builder#publishOn} scheduler.
+ *   <li>After {@link #close()}, calls fail with {@link LockerClosedException}.
  * </ul>
  *
- * <p>Not promised: a lock is a lease. It cannot stop a process that was paused past its deadline
- * from acting when it wakes, nor a body that ignores its cancellation. Where that matters, check
- * {@link Lock#fencingToken()} at the resource.
- *
- * <p>Instances are safe for use by any number of threads.
+ * <p>A lock is a lease. It cannot stop a process that resumes after a pause longer than the TTL, or
+ * work that ignores cancellation. If that would corrupt data, check {@link Lock#fencingToken()} at
+ * the protected resource.
  */
 @CheckReturnValue
 public interface ReactiveLocker {
 
   /**
-   * A locker with the default settings.
+   * Creates a locker with the default settings.
    *
-   * @param store where the locks are kept; it belongs to this locker from now on
+   * @param store the lock store, which the locker owns and closes
    * @return a new locker
    */
   static ReactiveLocker create(LockStore store) {
@@ -82,9 +71,9 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Starts to build a locker.
+   * Creates a builder for a locker.
    *
-   * @param store where the locks are kept; it belongs to the locker that is built
+   * @param store the lock store, which the locker owns and closes
    * @return a new builder
    */
   static Builder builder(LockStore store) {
@@ -92,283 +81,277 @@ public interface ReactiveLocker {
   }
 
   /**
-   * The options of calls that name none; a call with only a ttl changes that one.
+   * Returns the options for calls that specify none. Overloads that take a TTL replace only the
+   * TTL.
    *
-   * @return the options given to {@link Builder#defaults}; unless it says otherwise those of {@link
-   *     LockOptions#of}
+   * @return the options set with {@link Builder#defaults}, or the standard options with a TTL of 30
+   *     seconds
    */
   default LockOptions defaults() {
     return LockOptions.of(Duration.ofSeconds(30));
   }
 
   /**
-   * Makes one attempt to take the keys.
+   * Makes one attempt to lock all keys.
    *
-   * <p>Outcomes:
+   * <p>The result is empty if another caller holds a key or is ahead in the queue: a waiter for the
+   * same keys in this locker, or, for fair, shared and permit locks, a waiter in any process. A
+   * store error is signalled as {@link LockStoreException} and never as an empty result.
    *
-   * <ul>
-   *   <li>the lock;
-   *   <li>empty when another holder has a key, or others wait for the same keys in this locker; in
-   *       the second case the store is not asked. With an {@linkplain LockOptions#fair order} over
-   *       all processes, also when a caller of another one has to go first;
-   *   <li>{@link LockStoreException} at once when the store is in trouble.
-   * </ul>
+   * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as
+   * described for {@link #acquire(Collection, LockOptions)}.
    *
-   * <p>Cancelled before the lock is delivered, the keys are freed in the background. Once delivered
-   * the lock is the subscriber's to release; an operator that loses it on the way leaves it to its
-   * ttl. {@link #withLock(Collection, LockOptions, Function)} has no such gap.
-   *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to hold the lock; those about waiting do not count
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   Mono<Lock> tryAcquire(Collection<String> keys, LockOptions options);
 
   /**
-   * Makes one attempt to take a key, as {@link #tryAcquire(Collection, LockOptions)} does, with the
-   * locker's default options.
+   * Makes one attempt to lock one key, using the default options. See {@link
+   * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> tryAcquire(String key) {
     return tryAcquire(Collections.singletonList(key), defaults());
   }
 
   /**
-   * Makes one attempt to take the keys, as {@link #tryAcquire(Collection, LockOptions)} does, with
-   * the locker's default options.
+   * Makes one attempt to lock all keys, using the default options. See {@link
+   * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> tryAcquire(Collection<String> keys) {
     return tryAcquire(keys, defaults());
   }
 
   /**
-   * Makes one attempt to take a key, as {@link #tryAcquire(Collection, LockOptions)} does, with the
-   * locker's default options.
+   * Makes one attempt to lock one key, using the default options with the given TTL. See {@link
+   * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> tryAcquire(String key, Duration ttl) {
     return tryAcquire(Collections.singletonList(key), defaults().ttl(ttl));
   }
 
   /**
-   * Makes one attempt to take the keys, as {@link #tryAcquire(Collection, LockOptions)} does, with
-   * the locker's default options.
+   * Makes one attempt to lock all keys, using the default options with the given TTL. See {@link
+   * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> tryAcquire(Collection<String> keys, Duration ttl) {
     return tryAcquire(keys, defaults().ttl(ttl));
   }
 
   /**
-   * Makes one attempt to take a key, as {@link #tryAcquire(Collection, LockOptions)} does.
+   * Makes one attempt to lock one key. See {@link #tryAcquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @param options how to hold the lock; those about waiting do not count
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @return the lock, or an empty {@code Mono} if it is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> tryAcquire(String key, LockOptions options) {
     return tryAcquire(Collections.singletonList(key), options);
   }
 
   /**
-   * Takes the keys, waiting for them as the options say.
+   * Waits for and acquires a lock on all keys. The subscriber must release it. It is refreshed only
+   * while {@link Lock#keepAlive}, {@link Lock#whileHeld} or {@link Lock#whileHeldMany} is
+   * subscribed.
    *
-   * <p>Outcomes:
+   * <p>The result is never empty. It can fail with:
    *
    * <ul>
-   *   <li>the lock;
-   *   <li>{@link LockNotAcquiredException} when waiting ended and another holder has a key;
-   *   <li>{@link LockStoreException} when the store was in trouble to the end, or at once when
-   *       waiting cannot help;
-   *   <li>an error of its own that the {@linkplain LockOptions#retry retry} spec throws or signals.
+   *   <li>{@link LockNotAcquiredException} if the lock is still busy when waiting ends;
+   *   <li>{@link LockStoreException} if a store error is permanent or lasts until waiting ends, or
+   *       if the locker has {@linkplain Builder#maxWaiters too many waiters};
+   *   <li>any error raised by the {@linkplain LockOptions#retry(reactor.util.retry.Retry) retry
+   *       spec}.
    * </ul>
    *
-   * <p>Waiters for the same keys in this locker stand in a line, first come first served. Only the
-   * first one asks the store; a lock that is released here is handed to it. Other sets of keys are
-   * other lines, even if they overlap. An acquisition with a {@linkplain LockOptions#token token}
-   * of the user's never stands in a line.
+   * <p>Callers of this locker that wait for the same keys are served in FIFO order. For an
+   * exclusive lock, only the first waiter queries the store, and a lock released in this locker can
+   * be handed off to it directly. Acquisitions with a {@linkplain LockOptions#token(String)
+   * caller-supplied token} bypass this local queue.
    *
-   * <p>Cancelled before the lock is delivered, waiting ends and the keys are freed in the
-   * background, or handed to the next waiter. Once delivered the lock is the subscriber's to
-   * release; an operator that loses it on the way leaves it to its ttl, and a warning names its
-   * keys. {@link #withLock(Collection, LockOptions, Function)} has no such gap.
+   * <p>If the subscription is cancelled before the lock is emitted, waiting stops and any acquired
+   * keys are released in the background. After that point, an operator can leak the handle: the
+   * keys then stay locked until the TTL expires, and a warning is logged. {@link
+   * #withLock(Collection, LockOptions, Function)} cannot leak a handle.
    *
-   * <p>Cancelled in the wrong moment, these lose it: {@code flatMap}, {@code switchMap}, {@code
-   * filterWhen}, {@code zip}, {@code zipWhen}, {@code delayElement}, {@code publishOn}, {@code
-   * timeout}, {@code share}, {@code takeUntilOther}, and {@code firstWithSignal} when another
-   * source is first. {@code then} always does. {@code cache} gives one lock to all subscribers and
-   * keeps it when all have cancelled. {@code map} and {@code doOnNext} hand it on, and {@code
-   * flatMap(Lock::release)} frees it in any case.
+   * <p>These operators may discard the handle if cancellation races with the emission: {@code
+   * flatMap}, {@code switchMap}, {@code filterWhen}, {@code zip}, {@code zipWhen}, {@code
+   * delayElement}, {@code publishOn}, {@code timeout}, {@code share}, {@code takeUntilOther}, and
+   * {@code firstWithSignal} if another source wins. {@code then} always discards it. {@code cache}
+   * shares one handle among all subscribers and retains it after they cancel. {@code map}, {@code
+   * doOnNext} and {@code flatMap(Lock::release)} are safe.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to wait for and hold the lock
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   Mono<Lock> acquire(Collection<String> keys, LockOptions options);
 
   /**
-   * Takes a key, as {@link #acquire(Collection, LockOptions)} does, with the locker's default
-   * options.
+   * Waits for and acquires a lock on one key, using the default options. See {@link
+   * #acquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> acquire(String key) {
     return acquire(Collections.singletonList(key), defaults());
   }
 
   /**
-   * Takes the keys, as {@link #acquire(Collection, LockOptions)} does, with the locker's default
-   * options.
+   * Waits for and acquires a lock on all keys, using the default options. See {@link
+   * #acquire(Collection, LockOptions)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> acquire(Collection<String> keys) {
     return acquire(keys, defaults());
   }
 
   /**
-   * Takes a key, as {@link #acquire(Collection, LockOptions)} does, with the locker's default
-   * options.
+   * Waits for and acquires a lock on one key, using the default options with the given TTL. See
+   * {@link #acquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> acquire(String key, Duration ttl) {
     return acquire(Collections.singletonList(key), defaults().ttl(ttl));
   }
 
   /**
-   * Takes the keys, as {@link #acquire(Collection, LockOptions)} does, with the locker's default
-   * options.
+   * Waits for and acquires a lock on all keys, using the default options with the given TTL. See
+   * {@link #acquire(Collection, LockOptions)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> acquire(Collection<String> keys, Duration ttl) {
     return acquire(keys, defaults().ttl(ttl));
   }
 
   /**
-   * Takes a key, as {@link #acquire(Collection, LockOptions)} does.
+   * Waits for and acquires a lock on one key. See {@link #acquire(Collection, LockOptions)}.
    *
-   * @param key the key
-   * @param options how to wait for and hold the lock
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @return the lock, which the subscriber must release
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default Mono<Lock> acquire(String key, LockOptions options) {
     return acquire(Collections.singletonList(key), options);
   }
 
   /**
-   * Runs a body under a lock: takes the keys, runs the body, keeps the lock alive meanwhile, and
-   * frees it whatever becomes of the body.
-   *
-   * <p>Outcomes:
+   * Runs a body while holding a lock on all keys. The lock is refreshed while the body runs and is
+   * released when the body completes, fails or is cancelled.
    *
    * <ul>
-   *   <li>the body's own: its value, its completion without one, or its error, once the keys are
-   *       free; trouble with freeing them delays it by at most 1 s and never replaces it;
-   *   <li>{@link LockLostException} as soon as the lock is lost: the body is cancelled, and a value
-   *       or completion that it signals past the deadline does not count. Its own error past the
-   *       deadline stays, with the loss suppressed;
-   *   <li>the errors of {@link #acquire(Collection, LockOptions)}; then the body never ran.
+   *   <li>The body's value, completion or error is signalled after the release. A slow or failed
+   *       release delays it by at most one second and never replaces it.
+   *   <li>If the lock is lost, the body is cancelled and the result fails with {@link
+   *       LockLostException}. A value or completion after the deadline is discarded. An error from
+   *       the body after the deadline is kept, with the loss as a suppressed exception.
+   *   <li>If the acquisition fails as described for {@link #acquire(Collection, LockOptions)}, the
+   *       body does not run.
    * </ul>
    *
-   * <p>Cancelled while waiting, waiting ends and nothing is left behind. Cancelled while the body
-   * runs, the body is cancelled and the keys are freed at once, or at its end with {@link
-   * LockOptions#finishOnCancel}. Cancelled after it, nothing happens.
+   * <p>Cancellation while waiting stops the acquisition. Cancellation while the body runs cancels
+   * the body and then releases the lock, unless {@link LockOptions#finishOnCancel(boolean)} is set.
    *
-   * <p>The body is called and subscribed on the scheduler of {@link Builder#publishOn}, and is
-   * cancelled there.
+   * <p>The body is created, subscribed to and cancelled on the {@link Builder#publishOn} scheduler,
+   * so it must not block.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to wait for and hold the lock
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   <T> Mono<T> withLock(
       Collection<String> keys, LockOptions options, Function<? super Lock, ? extends Mono<T>> body);
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does, with
-   * the locker's default options.
+   * Runs a body while holding a lock on one key, using the default options. See {@link
+   * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(String key, Mono<T> body) {
     return withLock(Collections.singletonList(key), defaults(), always(body));
   }
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does, with
-   * the locker's default options.
+   * Runs a body while holding a lock on one key, using the default options. See {@link
+   * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(String key, Function<? super Lock, ? extends Mono<T>> body) {
     return withLock(Collections.singletonList(key), defaults(), body);
   }
 
   /**
-   * Runs a body under a lock on several keys, as {@link #withLock(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a body while holding a lock on all keys, using the default options. See {@link
+   * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(Collection<String> keys, Mono<T> body) {
     return withLock(keys, defaults(), always(body));
   }
 
   /**
-   * Runs a body under a lock on several keys, as {@link #withLock(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a body while holding a lock on all keys, using the default options. See {@link
+   * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(
       Collection<String> keys, Function<? super Lock, ? extends Mono<T>> body) {
@@ -376,30 +359,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does, with
-   * the locker's default options.
+   * Runs a body while holding a lock on one key, using the default options with the given TTL. See
+   * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(String key, Duration ttl, Mono<T> body) {
     return withLock(Collections.singletonList(key), defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does, with
-   * the locker's default options.
+   * Runs a body while holding a lock on one key, using the default options with the given TTL. See
+   * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(
       String key, Duration ttl, Function<? super Lock, ? extends Mono<T>> body) {
@@ -407,30 +390,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock on several keys, as {@link #withLock(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a body while holding a lock on all keys, using the default options with the given TTL. See
+   * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(Collection<String> keys, Duration ttl, Mono<T> body) {
     return withLock(keys, defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body under a lock on several keys, as {@link #withLock(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a body while holding a lock on all keys, using the default options with the given TTL. See
+   * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(
       Collection<String> keys, Duration ttl, Function<? super Lock, ? extends Mono<T>> body) {
@@ -438,28 +421,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does.
+   * Runs a body while holding a lock on one key. See {@link #withLock(Collection, LockOptions,
+   * Function)}.
    *
-   * @param key the key
-   * @param options how to wait for and hold the lock
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(String key, LockOptions options, Mono<T> body) {
     return withLock(Collections.singletonList(key), options, always(body));
   }
 
   /**
-   * Runs a body under a lock, as {@link #withLock(Collection, LockOptions, Function)} does.
+   * Runs a body while holding a lock on one key. See {@link #withLock(Collection, LockOptions,
+   * Function)}.
    *
-   * @param key the key
-   * @param options how to wait for and hold the lock
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(
       String key, LockOptions options, Function<? super Lock, ? extends Mono<T>> body) {
@@ -467,38 +452,38 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock on several keys, as {@link #withLock(Collection, LockOptions,
-   * Function)} does.
+   * Runs a body while holding a lock on all keys. See {@link #withLock(Collection, LockOptions,
+   * Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to wait for and hold the lock
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLock(Collection<String> keys, LockOptions options, Mono<T> body) {
     return withLock(keys, options, always(body));
   }
 
   /**
-   * Runs work that gives a future under a lock on the keys, as {@link #withLock(Collection,
-   * LockOptions, Function)} does. The work starts when the keys are held, once for each
-   * subscription, and they are freed when its future has ended.
+   * Runs future-based work while holding a lock on all keys, like {@link #withLock(Collection,
+   * LockOptions, Function)}. The lock is released when the future completes. A null value results
+   * in an empty {@code Mono}.
    *
-   * <p>A value of null completes empty. When the subscriber cancels, or the lock is lost, the
-   * future is cancelled, which most futures do not tell the work behind them: {@link
-   * LockOptions#finishOnCancel} keeps the lock until that has ended after a cancel.
+   * <p>The future is cancelled if the subscriber cancels or the lock is lost, but cancelling a
+   * future usually does not stop its work. Set {@link LockOptions#finishOnCancel(boolean)} to keep
+   * the lock until the work finishes after a cancellation.
    *
-   * <p>It has a name of its own since Kotlin could not tell {@code withLock("a") { ... }} with a
-   * supplier from the one with a function of the lock.
+   * <p>This method is not an overload of {@code withLock} because a Kotlin lambda would match both
+   * the supplier and the function.
    *
-   * @param <T> the type of the result
-   * @param keys the keys, 1 to 1,024
-   * @param options how to hold the lock, and how long to wait for it
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, LockOptions options, Supplier<? extends CompletionStage<T>> work) {
@@ -506,28 +491,28 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs work that gives a future under a lock on a key, as {@link #withLockFuture(Collection,
-   * LockOptions, Supplier)} does, with the locker's default options.
+   * Runs future-based work while holding a lock on one key, using the default options. See {@link
+   * #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param <T> the type of the result
-   * @param key the key
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(String key, Supplier<? extends CompletionStage<T>> work) {
     return withLock(Collections.singletonList(key), defaults(), future(work));
   }
 
   /**
-   * Runs work that gives a future under a lock on the keys, as {@link #withLockFuture(Collection,
-   * LockOptions, Supplier)} does, with the locker's default options.
+   * Runs future-based work while holding a lock on all keys, using the default options. See {@link
+   * #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param <T> the type of the result
-   * @param keys the keys, 1 to 1,024
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, Supplier<? extends CompletionStage<T>> work) {
@@ -535,16 +520,15 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs work that gives a future under a lock on a key, as {@link #withLockFuture(Collection,
-   * LockOptions, Supplier)} does, with the locker's default options but for the ttl.
+   * Runs future-based work while holding a lock on one key, using the default options with the
+   * given TTL. See {@link #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param <T> the type of the result
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when the key breaks a rule, the ttl is out of range, or an
-   *     argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(
       String key, Duration ttl, Supplier<? extends CompletionStage<T>> work) {
@@ -552,16 +536,15 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs work that gives a future under a lock on the keys, as {@link #withLockFuture(Collection,
-   * LockOptions, Supplier)} does, with the locker's default options but for the ttl.
+   * Runs future-based work while holding a lock on all keys, using the default options with the
+   * given TTL. See {@link #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param <T> the type of the result
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when a key breaks a rule, the ttl is out of range, or an
-   *     argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, Duration ttl, Supplier<? extends CompletionStage<T>> work) {
@@ -569,15 +552,15 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs work that gives a future under a lock on a key, as {@link #withLockFuture(Collection,
-   * LockOptions, Supplier)} does.
+   * Runs future-based work while holding a lock on one key. See {@link #withLockFuture(Collection,
+   * LockOptions, Supplier)}.
    *
-   * @param <T> the type of the result
-   * @param key the key
-   * @param options how to hold the lock, and how long to wait for it
-   * @param work starts the work
-   * @return the value of the future
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @param work starts the work; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the future
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(
       String key, LockOptions options, Supplier<? extends CompletionStage<T>> work) {
@@ -585,76 +568,74 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, if the keys can be taken at once: as {@link #withLock(Collection,
-   * LockOptions, Function)}, but with one attempt as {@link #tryAcquire(Collection, LockOptions)}
-   * makes it.
+   * Runs a body if all keys can be locked without waiting. It makes one attempt like {@link
+   * #tryAcquire(Collection, LockOptions)}, then behaves like {@link #withLock(Collection,
+   * LockOptions, Function)}.
    *
-   * <p>Outcomes: empty when another holder has a key, or others wait for the same keys in this
-   * locker; then the body never ran. {@link LockStoreException} at once when the store is in
-   * trouble. Else those of {@code withLock}. A body that may be empty itself has to tell the
-   * difference, with {@code thenReturn} for example.
+   * <p>If the lock is busy, the body does not run and the result is empty. To distinguish this from
+   * an empty body, make the body emit a value, for example with {@code thenReturn}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to hold the lock; those about waiting do not count
-   * @param body given the lock, what to run under it; called at most once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   <T> Mono<T> tryWithLock(
       Collection<String> keys, LockOptions options, Function<? super Lock, ? extends Mono<T>> body);
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if one key can be locked without waiting, using the default options. See {@link
+   * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(String key, Mono<T> body) {
     return tryWithLock(Collections.singletonList(key), defaults(), always(body));
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if one key can be locked without waiting, using the default options. See {@link
+   * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(String key, Function<? super Lock, ? extends Mono<T>> body) {
     return tryWithLock(Collections.singletonList(key), defaults(), body);
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once on several keys, as {@link
-   * #tryWithLock(Collection, LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if all keys can be locked without waiting, using the default options. See {@link
+   * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(Collection<String> keys, Mono<T> body) {
     return tryWithLock(keys, defaults(), always(body));
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once on several keys, as {@link
-   * #tryWithLock(Collection, LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if all keys can be locked without waiting, using the default options. See {@link
+   * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(
       Collection<String> keys, Function<? super Lock, ? extends Mono<T>> body) {
@@ -662,30 +643,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if one key can be locked without waiting, using the default options with the given
+   * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(String key, Duration ttl, Mono<T> body) {
     return tryWithLock(Collections.singletonList(key), defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if one key can be locked without waiting, using the default options with the given
+   * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(
       String key, Duration ttl, Function<? super Lock, ? extends Mono<T>> body) {
@@ -693,30 +674,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once on several keys, as {@link
-   * #tryWithLock(Collection, LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if all keys can be locked without waiting, using the default options with the given
+   * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(Collection<String> keys, Duration ttl, Mono<T> body) {
     return tryWithLock(keys, defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once on several keys, as {@link
-   * #tryWithLock(Collection, LockOptions, Function)} does, with the locker's default options.
+   * Runs a body if all keys can be locked without waiting, using the default options with the given
+   * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(
       Collection<String> keys, Duration ttl, Function<? super Lock, ? extends Mono<T>> body) {
@@ -724,30 +705,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does.
+   * Runs a body if one key can be locked without waiting. See {@link #tryWithLock(Collection,
+   * LockOptions, Function)}.
    *
-   * @param key the key
-   * @param options how to hold the lock; those about waiting do not count
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(String key, LockOptions options, Mono<T> body) {
     return tryWithLock(Collections.singletonList(key), options, always(body));
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once, as {@link #tryWithLock(Collection,
-   * LockOptions, Function)} does.
+   * Runs a body if one key can be locked without waiting. See {@link #tryWithLock(Collection,
+   * LockOptions, Function)}.
    *
-   * @param key the key
-   * @param options how to hold the lock; those about waiting do not count
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(
       String key, LockOptions options, Function<? super Lock, ? extends Mono<T>> body) {
@@ -755,34 +736,34 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body under a lock, if that can be taken at once on several keys, as {@link
-   * #tryWithLock(Collection, LockOptions, Function)} does.
+   * Runs a body if all keys can be locked without waiting. See {@link #tryWithLock(Collection,
+   * LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to hold the lock; those about waiting do not count
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's value
-   * @return the body's outcome, or empty
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the result type
+   * @return the result of the body, or an empty {@code Mono} if the lock is busy
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> tryWithLock(Collection<String> keys, LockOptions options, Mono<T> body) {
     return tryWithLock(keys, options, always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock. As {@link #withLock(Collection, LockOptions,
-   * Function)}, for a Flux: elements are passed on as they come, on the body's own thread, each
-   * checked against the deadline; completion follows once the keys are free.
+   * Runs a multi-valued body while holding a lock on all keys, like {@link #withLock(Collection,
+   * LockOptions, Function)}. Each element is checked against the deadline and emitted on the body's
+   * thread. Completion is signalled after the release.
    *
-   * <p>With {@link LockOptions#finishOnCancel} a cancelled body runs to its end with unbounded
-   * demand, its elements dropped.
+   * <p>With {@link LockOptions#finishOnCancel(boolean)}, a cancelled body runs to completion with
+   * unbounded demand and its elements are discarded.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to wait for and hold the lock
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   <T> Flux<T> withLockMany(
       Collection<String> keys,
@@ -790,28 +771,28 @@ public interface ReactiveLocker {
       Function<? super Lock, ? extends Publisher<T>> body);
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on one key, using the default options. See {@link
+   * #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(String key, Flux<T> body) {
     return withLockMany(Collections.singletonList(key), defaults(), always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on one key, using the default options. See {@link
+   * #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(
       String key, Function<? super Lock, ? extends Publisher<T>> body) {
@@ -819,28 +800,28 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body of many elements under a lock on several keys, as {@link #withLockMany(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on all keys, using the default options. See
+   * {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(Collection<String> keys, Flux<T> body) {
     return withLockMany(keys, defaults(), always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock on several keys, as {@link #withLockMany(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on all keys, using the default options. See
+   * {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(
       Collection<String> keys, Function<? super Lock, ? extends Publisher<T>> body) {
@@ -848,30 +829,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on one key, using the default options with the
+   * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(String key, Duration ttl, Flux<T> body) {
     return withLockMany(Collections.singletonList(key), defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on one key, using the default options with the
+   * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(
       String key, Duration ttl, Function<? super Lock, ? extends Publisher<T>> body) {
@@ -879,30 +860,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body of many elements under a lock on several keys, as {@link #withLockMany(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on all keys, using the default options with the
+   * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(Collection<String> keys, Duration ttl, Flux<T> body) {
     return withLockMany(keys, defaults().ttl(ttl), always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock on several keys, as {@link #withLockMany(Collection,
-   * LockOptions, Function)} does, with the locker's default options.
+   * Runs a multi-valued body while holding a lock on all keys, using the default options with the
+   * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param ttl the lease duration, 10 ms to 365 days
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(
       Collection<String> keys, Duration ttl, Function<? super Lock, ? extends Publisher<T>> body) {
@@ -910,30 +891,30 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does.
+   * Runs a multi-valued body while holding a lock on one key. See {@link #withLockMany(Collection,
+   * LockOptions, Function)}.
    *
-   * @param key the key
-   * @param options how to wait for and hold the lock
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(String key, LockOptions options, Flux<T> body) {
     return withLockMany(Collections.singletonList(key), options, always(body));
   }
 
   /**
-   * Runs a body of many elements under a lock, as {@link #withLockMany(Collection, LockOptions,
-   * Function)} does.
+   * Runs a multi-valued body while holding a lock on one key. See {@link #withLockMany(Collection,
+   * LockOptions, Function)}.
    *
-   * @param key the key
-   * @param options how to wait for and hold the lock
-   * @param body given the lock, what to run under it; called once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when the key breaks a rule, or an argument is null
+   * @param key the key to lock
+   * @param options the lock options
+   * @param body creates the work from the lock handle; called once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(
       String key, LockOptions options, Function<? super Lock, ? extends Publisher<T>> body) {
@@ -941,15 +922,15 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Runs a body of many elements under a lock on several keys, as {@link #withLockMany(Collection,
-   * LockOptions, Function)} does.
+   * Runs a multi-valued body while holding a lock on all keys. See {@link #withLockMany(Collection,
+   * LockOptions, Function)}.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param options how to wait for and hold the lock
-   * @param body what to run under the lock; subscribed once for each subscription
-   * @param <T> the type of the body's elements
-   * @return the body's elements and its end
-   * @throws IllegalArgumentException when a key breaks a rule, or an argument is null
+   * @param keys 1 to 1,024 keys, locked atomically
+   * @param options the lock options
+   * @param body the work; subscribed once per acquired lock
+   * @param <T> the element type
+   * @return the elements of the body
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Flux<T> withLockMany(Collection<String> keys, LockOptions options, Flux<T> body) {
     return withLockMany(keys, options, always(body));
@@ -975,48 +956,45 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Goes on with a lock whose token is known: after a restart, or handed over by another process.
+   * Resumes an existing lock from its owner token, for example after a restart or in another
+   * process. The lease is extended to at least the TTL in the options.
    *
-   * <p>Outcomes: the lock, with at least the ttl of the options from now; empty unless every key
-   * still carries the token; {@link LockStoreException} when the store is in trouble. With {@link
-   * LockOptions#fenced} the lock has the fencing token of the acquisition it goes on with, and
-   * takes the metadata of the options. Only the caller can make sure that the former owner has
-   * stopped: handles of one token count as one.
+   * <p>If the options are {@linkplain LockOptions#fenced(boolean) fenced}, the handle has the
+   * fencing token of the original acquisition, and the stored metadata is replaced by that of the
+   * options.
    *
-   * <p>Cancelled, the keys stay as they are until their ttl ends.
+   * <p>Handles with the same token do not exclude each other, so the caller must ensure that the
+   * previous owner has stopped. Cancellation does not release the keys.
    *
-   * @param keys the keys, 1 to 1,024
-   * @param token the token of the lock, 22 characters
-   * @param options how to hold the lock; those about waiting and its token do not count
-   * @return the lock, or empty
-   * @throws IllegalArgumentException when a key or the token breaks a rule
+   * @param keys the 1 to 1,024 keys of the lock
+   * @param token the 22-character token from {@link Lock#token()}
+   * @param options the lock options; {@code retry}, {@code waitAtMost} and {@code token} are
+   *     ignored
+   * @return the lock, an empty {@code Mono} if the token no longer owns every key, or a {@link
+   *     LockStoreException}
+   * @throws IllegalArgumentException if an argument is null or invalid
    */
   Mono<Lock> attach(Collection<String> keys, String token, LockOptions options);
 
   /**
-   * Asks the store for the holder of a key.
-   *
-   * <p>Outcomes: the holder; empty when the key is free; {@link LockStoreException} when the store
-   * is in trouble. Cancelled, the answer is dropped.
+   * Reads the current holder of a key from the store. For a shared key, this is the holder whose
+   * lease expires last.
    *
    * @param key the key
-   * @return the holder, or empty
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @return the holder, an empty {@code Mono} if the key is free, or a {@link LockStoreException}
+   * @throws IllegalArgumentException if the key is invalid
    */
   Mono<Holder> inspect(String key);
 
   /**
-   * All holders of a key: one of a key that is held exclusively, each of a key that is {@linkplain
-   * LockOptions#shared shared} or held by {@linkplain LockOptions#permits permits}. How many there
-   * are is a hint that ages at once.
-   *
-   * <p>Outcomes: the holders, the one whose lease ends last first, at most 1,000; empty when the
-   * key is free; {@link LockStoreException} when the store is in trouble. On a quorum it is the one
-   * that {@link #inspect} shows. Cancelled, it has no effect. It signals as {@link #inspect} does.
+   * Reads all current holders of a key from the store: the exclusive holder, or each reader or
+   * permit holder. The result is a snapshot for diagnostics. A quorum store reports only the holder
+   * that {@link #inspect} returns.
    *
    * @param key the key
-   * @return the holders; {@link #inspect} is the first of them
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @return up to 1,000 holders, latest expiry first, or a {@link LockStoreException}; empty if the
+   *     key is free
+   * @throws IllegalArgumentException if the key is invalid
    */
   default Flux<Holder> holders(String key) {
     return inspect(key).flux();
@@ -1050,43 +1028,44 @@ public interface ReactiveLocker {
   }
 
   /**
-   * Frees a key, whichever holder it has; for operators. Its holder notices that as any theft:
-   * {@link LockLostException} at its next refresh. Until then two may believe that they hold it.
+   * Releases a key regardless of who holds it. This is an administrative operation that breaks
+   * mutual exclusion: the previous holder keeps working until its next refresh fails with {@link
+   * LockLostException}.
    *
-   * <p>Outcomes: true if it was held, false if it was free; {@link LockStoreException} when the
-   * store is in trouble, or when the key holds something that cannot be a lock. Cancelled, the key
-   * may or may not be freed.
+   * <p>If the subscription is cancelled, the key may or may not be released.
    *
    * @param key the key
-   * @return whether the key was held
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @return {@code true} if the key was held, {@code false} if it was free, or a {@link
+   *     LockStoreException} if the store fails or the key contains application data
+   * @throws IllegalArgumentException if the key is invalid
    */
   Mono<Boolean> forceRelease(String key);
 
   /**
-   * What callers of this locker wait for, hold and release at this moment, oldest first. Answers at
-   * once, from what the locker knows; the store is not asked.
+   * Returns the locks that callers of this locker are waiting for, holding or releasing, oldest
+   * first. It does not query the store; use {@link #list} to include other processes.
    *
-   * @return a snapshot, immutable; empty from a locker that keeps no account
+   * @return an immutable snapshot; empty if the implementation does not track activity
    */
   default List<LockActivity> activity() {
     return List.of();
   }
 
   /**
-   * Ends all work of this locker and closes its store.
+   * Shuts down this locker and closes its store. Shutdown starts on the first subscription and
+   * cannot be cancelled; later subscriptions wait for the same shutdown.
    *
-   * <p>From the first subscription on, no lock is granted any more and waiters end with {@link
-   * LockerClosedException}; scopes are cancelled with the same error, those with {@link
-   * LockOptions#finishOnCancel} after they ended or after the {@linkplain Builder#closeTimeout time
-   * for closing}; every open lock is released; then the store is closed. A repeat gives the first
-   * outcome; cancelling it does not stop the closing.
+   * <p>Waiters and new calls fail with {@link LockerClosedException}. Running bodies are cancelled
+   * and their subscribers receive the same error, except that bodies with {@link
+   * LockOptions#finishOnCancel(boolean)} get until the {@link Builder#closeTimeout} to finish. All
+   * locks are then released.
    *
-   * @return completes when all is done, at the latest soon after the time for closing
+   * @return a {@code Mono} that completes after shutdown, within the close timeout plus one second
+   *     for final releases and one command timeout for closing the store
    */
   Mono<Void> close();
 
-  /** Builds a {@link ReactiveLocker}. Not safe for use by several threads. */
+  /** Configures a {@link ReactiveLocker}. Builders are not thread-safe. */
   @CanIgnoreReturnValue
   interface Builder {
 
@@ -1100,82 +1079,83 @@ public interface ReactiveLocker {
     int DEFAULT_MAX_REQUEST_BYTES = 4 * 1_024 * 1_024;
 
     /**
-     * The options of calls that name none; a call with only a ttl changes that one. Default: {@link
-     * LockOptions#of} with a ttl of 30 s.
+     * Sets the options for calls that specify none. The default is {@link LockOptions#of} with a
+     * TTL of 30 seconds.
      *
-     * @param options the options
-     * @return this
+     * @param options the default options
+     * @return this builder
      */
     Builder defaults(LockOptions options);
 
     /**
-     * Called with what happens to locks. Default: none.
+     * Sets the observer that receives lock events, replacing any previous one. By default there is
+     * none.
      *
      * @param observer the observer
-     * @return this
+     * @return this builder
      */
     Builder observer(LockObserver observer);
 
     /**
-     * Clock and timer of waiting, refresh and deadlines. No code of users runs on it. Default: one
-     * daemon thread of the locker's own, {@code monolock-timer}. A scheduler given here stays the
-     * caller's; tests give a {@code VirtualTimeScheduler}.
+     * Sets the clock and timer for waiting, refreshes and deadlines. By default the locker starts
+     * one daemon thread named {@code monolock-timer}. Tests can pass a {@code
+     * VirtualTimeScheduler}.
      *
-     * @param timer a scheduler that can delay
-     * @return this
+     * @param timer a scheduler that supports delayed tasks; the locker does not dispose it
+     * @return this builder
      */
     Builder timer(Scheduler timer);
 
     /**
-     * Where every signal, callback, call of the observer and cancellation of a body happens.
-     * Default: {@code Schedulers.parallel()}.
+     * Sets the scheduler that emits signals, calls the observer, and starts and cancels bodies. The
+     * default is {@code Schedulers.parallel()}.
      *
-     * <p>A scheduler that has no room is tried again until it has. One that is disposed, or has had
-     * none for 10 s, as when the pool beneath it was shut down, is replaced by a thread of the
-     * library's own. With {@code Schedulers.immediate()} signals arrive on the threads of the store
-     * and of the timer, which saves the hop to another thread: only for callers that never block,
-     * neither in a signal nor in a body. A signal that another one causes comes after it, so a
-     * {@code block()} within a signal never ends there.
+     * <p>Rejected tasks are resubmitted. If the scheduler is disposed or rejects tasks for 10
+     * seconds, the locker falls back to an internal thread.
      *
-     * @param scheduler the scheduler; it stays the caller's
-     * @return this
+     * <p>{@code Schedulers.immediate()} saves a thread switch by running signals on the store's I/O
+     * threads and the timer thread. Use it only if subscribers and bodies never block. A signal
+     * triggered by another signal runs after that one returns, so a nested {@code block()} would
+     * deadlock.
+     *
+     * @param scheduler the scheduler; the locker does not dispose it
+     * @return this builder
      */
     Builder publishOn(Scheduler scheduler);
 
     /**
-     * How long the locker waits for one call to the store, at most; the ttl or what is left of
-     * {@link LockOptions#waitAtMost} may end it earlier. Default 2 s, 1 ms to 1 hour. A call that
-     * had to wait until its connection was open has all of this time from then on; one for which
-     * none is open by then fails.
+     * Sets the timeout of one store call. The TTL or the rest of {@link
+     * LockOptions#waitAtMost(Duration)} can shorten it. A call waits up to this long for a
+     * connection, and then gets the full timeout for the response.
      *
-     * @param timeout the time
-     * @return this
-     * @throws IllegalArgumentException when it is out of range
+     * @param timeout 1 ms to 1 hour; the default is 2 seconds
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
      */
     Builder commandTimeout(Duration timeout);
 
     /**
-     * How long {@link ReactiveLocker#close()} waits for scopes that finish and for releases, at
-     * most. Default 5 s, 0 to 1 hour.
+     * Sets how long {@link ReactiveLocker#close()} waits for releases and for bodies that use
+     * {@link LockOptions#finishOnCancel(boolean)}.
      *
-     * @param budget the time
-     * @return this
-     * @throws IllegalArgumentException when it is out of range
+     * @param budget 0 to 1 hour; the default is 5 seconds
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
      */
     Builder closeTimeout(Duration budget);
 
     /**
-     * How long this locker keeps keys among its own callers, one after the other, before it frees
-     * them for real so that another process gets its turn. As long as no other process comes, each
-     * turn may last this long; after one came, turns begin at 5 ms and double while none does.
-     * After a turn this locker leaves the keys to others for a tenth of it, at least 3 ms, and for
-     * up to 20 ms while others come. Longer turns favour the rate, shorter ones favour fairness
-     * between processes. Default 100 ms, so that other processes wait for a moment that people
-     * hardly notice; 0 to 1 hour, 0 to free the keys after every caller.
+     * Sets the maximum time slice during which this locker hands a lock from one local caller to
+     * the next. After each slice, it releases the lock in the store and briefly yields to other
+     * processes. The locker shortens its slices while other processes compete for the lock. A
+     * running body is never interrupted.
      *
-     * @param longest the time
-     * @return this
-     * @throws IllegalArgumentException when it is out of range
+     * <p>A longer turn favors throughput; a shorter one favors fairness between processes.
+     *
+     * @param longest 0 to 1 hour; the default is 100 ms, and zero releases the lock after every
+     *     caller
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
      */
     Builder turn(Duration longest);
 
@@ -1271,7 +1251,7 @@ public interface ReactiveLocker {
     }
 
     /**
-     * Builds the locker. Nothing is sent yet.
+     * Builds the locker without contacting the store.
      *
      * @return a new locker
      */

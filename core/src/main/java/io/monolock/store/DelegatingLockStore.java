@@ -6,23 +6,23 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * A store that forwards its calls to another one, except those that a subclass changes: to measure
- * calls, to refuse some, or to make some fail in a test.
+ * A base class for store decorators, for example to measure calls or inject faults in tests.
  *
- * <p>What a subclass changes is changed everywhere, as calls that {@link LockStore} makes of other
- * ones are not forwarded: a transfer is a release and an acquisition of this object, one in the
- * order of arrival is one without a turn, and there is only the exclusive mode. Override them to
- * have what the other store has: {@code return new Measured(store.in(mode))}.
+ * <p>Methods that would bypass a subclass's overrides are not forwarded and keep the defaults of
+ * {@link LockStore}: {@code transfer} calls this object's {@code release} and {@code acquire}, the
+ * queued {@code acquire} ignores its {@link Turn}, and {@link #in} supports only non-fair exclusive
+ * locks. Override these methods to retain the delegate's features, for example with {@code return
+ * new Measured(store.in(mode))}.
  */
 public abstract class DelegatingLockStore implements LockStore {
 
-  /** The store that gets the calls. */
+  /** The delegate. */
   protected final LockStore store;
 
   /**
-   * A store in front of another one.
+   * Creates a decorator.
    *
-   * @param store the store that gets the calls
+   * @param store the delegate
    */
   protected DelegatingLockStore(LockStore store) {
     this.store = store;

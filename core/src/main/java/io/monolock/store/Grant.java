@@ -5,51 +5,50 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
 
-/** The answer to an acquisition: granted or busy. */
+/** The result of an acquisition attempt: {@link Granted} or {@link Busy}. */
 public sealed interface Grant {
 
   /**
-   * How long a holder may rely on keys that were granted for a ttl, counted from before the command
-   * was sent. It is less than the ttl, as the clock of the server may run faster than the local
-   * one: by 1 % and 2 ms.
+   * Computes how long a holder can rely on a grant, measured from before the request was sent. The
+   * margin allows for a server clock that runs faster than the local clock.
    *
-   * @param ttl the ttl asked for
-   * @return 99 % of the ttl, less 2 ms; negative for a ttl of less than about 2 ms
+   * @param ttl the requested TTL
+   * @return 99% of the TTL minus 2 ms; negative for a TTL below about 2 ms
    */
   static Duration trustedFor(Duration ttl) {
     return ttl.minusNanos(ttl.toNanos() / 100 + 2_000_000);
   }
 
   /**
-   * All keys carry the token now, and live for at least the ttl asked for.
+   * The token now owns all keys, for at least the requested TTL.
    *
-   * @param fresh true if none of the keys carried the token before; false if at least one did
-   * @param fencingToken the fencing number of this acquisition, present when it was asked for
-   * @param incarnation of the server that granted, as it was in the same step; present when the
-   *     store is a {@linkplain LockStore#becomeMember() member} of a quorum
-   * @param awaited whether other waiters had places in the queues of the keys in the same step;
-   *     false where the store does not tell
+   * @param fresh whether the token owned none of the keys before
+   * @param fencingToken the fencing token, if requested
+   * @param incarnation the server's incarnation, read atomically with the grant; present for a
+   *     {@linkplain LockStore#becomeMember() quorum member}
+   * @param awaited whether other waiters were queued for the keys at the time of the grant; {@code
+   *     false} if unknown
    */
   record Granted(
       boolean fresh, OptionalLong fencingToken, Optional<Incarnation> incarnation, boolean awaited)
       implements Grant {
 
     /**
-     * A grant of which the store does not tell whether others wait.
+     * Creates a grant without information about other waiters.
      *
-     * @param fresh true if none of the keys carried the token before
-     * @param fencingToken the fencing number, if one was asked for
-     * @param incarnation of the server that granted, if the store is a member of a quorum
+     * @param fresh whether the token owned none of the keys before
+     * @param fencingToken the fencing token, if requested
+     * @param incarnation the server's incarnation, if the store is a quorum member
      */
     public Granted(boolean fresh, OptionalLong fencingToken, Optional<Incarnation> incarnation) {
       this(fresh, fencingToken, incarnation, false);
     }
 
     /**
-     * A grant of a store that is no member of a quorum.
+     * Creates a grant from a store that is not a quorum member.
      *
-     * @param fresh true if none of the keys carried the token before
-     * @param fencingToken the fencing number, if one was asked for
+     * @param fresh whether the token owned none of the keys before
+     * @param fencingToken the fencing token, if requested
      */
     public Granted(boolean fresh, OptionalLong fencingToken) {
       this(fresh, fencingToken, Optional.empty());
@@ -57,23 +56,21 @@ public sealed interface Grant {
   }
 
   /**
-   * Another holder has at least one of the keys, or a waiter that comes first waits for one; no key
-   * was taken.
+   * No key was acquired, because at least one is held by another token or reserved for an earlier
+   * waiter.
    *
-   * @param remaining how long until the keys may be had, if their holders release nothing: the
-   *     longest time to live of the keys of other holders; of a key with no permit left, until the
-   *     first permit lapses; behind other waiters, at least until their places end; empty when one
-   *     of these keys never expires
-   * @param ahead how many waiters have to be served before, as far as the store keeps them in order
-   * @param shared whether a key is held by holders that share it
+   * @param remaining the time until the keys can become available without a release: the longest
+   *     TTL of the conflicting keys, the earliest permit expiry of a full semaphore, or at least
+   *     the expiry of earlier queue entries; empty if a conflicting key has no TTL
+   * @param ahead the number of earlier waiters, as far as the store tracks them
+   * @param shared whether readers or permit holders hold one of the keys
    */
   record Busy(Optional<Duration> remaining, int ahead, boolean shared) implements Grant {
 
     /**
-     * Another holder has at least one of the keys for itself.
+     * Creates the result for keys that another token holds exclusively.
      *
-     * @param remaining the longest time to live of the keys of other holders, empty when one of
-     *     these keys never expires
+     * @param remaining the longest TTL of the conflicting keys; empty if one has no TTL
      */
     public Busy(Optional<Duration> remaining) {
       this(remaining, 0, false);

@@ -5,35 +5,35 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * The holder of a key, as an observer may see it. The token is never part of it.
+ * A snapshot of one holder of a key. It does not include the owner token.
  *
- * <p>Tokens of other clients may be longer than {@value LockStore#TOKEN_LENGTH} characters. Those
- * that begin with 32 hexadecimal digits or dashes, such as a UUID, and 32 bytes in base64 are known
- * as such, and have no metadata. What follows the first {@value LockStore#TOKEN_LENGTH} characters
- * of any other token counts as metadata.
+ * <p>Other lock clients may use tokens longer than {@value LockStore#TOKEN_LENGTH} characters. A
+ * value that starts with 32 hexadecimal digits or dashes (such as a UUID), or consists of 32
+ * Base64-encoded bytes, is recognized as such a token and has no metadata. For other tokens, the
+ * text after the first {@value LockStore#TOKEN_LENGTH} characters is reported as metadata.
  *
  * @param key the key
- * @param metadata what the holder stored behind its token, {@code ""} when nothing; empty when the
- *     value is not that of a lock of this layout
- * @param remaining how long the key still lives, empty for a key that never expires
- * @param isLock whether it is a lock, of this library or of another client, and not data of an
- *     application: a text that has a time to live or begins with a token
+ * @param metadata the holder's metadata, possibly {@code ""}; absent if the value is not in
+ *     Monolock's format
+ * @param remaining the remaining TTL; empty if the key never expires
+ * @param isLock whether the value looks like a lock of Monolock or another client, rather than
+ *     application data
  */
 public record Holder(
     String key, Optional<String> metadata, Optional<Duration> remaining, boolean isLock) {
 
   /**
-   * A holder of which only this is known: it is a lock if it has metadata or a time to live.
+   * Creates a holder that counts as a lock if it has metadata or a TTL.
    *
    * @param key the key
-   * @param metadata what the holder stored behind its token
-   * @param remaining how long the key still lives
+   * @param metadata the holder's metadata, if the value is in Monolock's format
+   * @param remaining the remaining TTL, if the key has one
    */
   public Holder(String key, Optional<String> metadata, Optional<Duration> remaining) {
     this(key, metadata, remaining, metadata.isPresent() || remaining.isPresent());
   }
 
-  /** In one line, whatever others have written. */
+  /** Returns a single-line description with control characters escaped. */
   @Override
   public String toString() {
     return "Holder[key=%s, metadata=%s, remaining=%s, isLock=%s]"

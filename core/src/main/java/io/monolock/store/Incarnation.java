@@ -4,9 +4,10 @@ package io.monolock.store;
 import java.time.Duration;
 
 /**
- * The server behind a store, and since when it has forgotten nothing.
+ * Identifies a server and how long it has retained its data. A quorum uses this to exclude members
+ * that recently lost locks.
  *
- * @param server equal for two stores that keep their locks in the same place
- * @param age for how long it has forgotten nothing, on its own clock
+ * @param server an identifier that is equal for stores backed by the same server
+ * @param age the time since the last possible data loss, on the server's clock
  */
 public record Incarnation(String server, Duration age) {}

@@ -10,27 +10,25 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of one lock: distinct, sorted and checked. They are taken together or not at all.
- *
- * <p>Two instances are equal when they have the same keys, in whatever order and however often
- * these were given.
+ * The validated, sorted and distinct keys of one lock. Instances are immutable, and are equal if
+ * they contain the same keys.
  */
 public final class LockKeys {
 
-  /** How many keys one lock may have: {@value}. */
+  /** The maximum number of keys in one lock: {@value}. */
   public static final int MAX_KEYS = 1_024;
 
-  /** How many bytes of UTF-8 one key may have: {@value}. */
+  /** The maximum length of one key in UTF-8 bytes: {@value}. */
   public static final int MAX_KEY_BYTES = 64 * 1_024;
 
-  /** So that a message is no longer than a few screens, whatever was to be locked. */
+  /** Bounds the length of messages that list keys. */
   private static final int MOST_SHOWN = 16;
 
   private static final int LONGEST_SHOWN = 256;
 
   private final List<String> sorted;
 
-  /** The same as a set, null for a single key. */
+  /** The keys as a set, or null if created from a single key. */
   private final @Nullable Set<String> several;
 
   private final int hash;
@@ -42,12 +40,12 @@ public final class LockKeys {
   }
 
   /**
-   * The keys of a lock.
+   * Validates and sorts the keys of a lock.
    *
    * @param keys at least one and at most {@value #MAX_KEYS} keys; duplicates count once
    * @return the distinct keys, sorted
-   * @throws IllegalArgumentException when there are no keys or too many, or one of them is null,
-   *     empty, longer than {@value #MAX_KEY_BYTES} bytes of UTF-8 or not valid Unicode
+   * @throws IllegalArgumentException if there are no keys or too many, or if a key is null, empty,
+   *     longer than {@value #MAX_KEY_BYTES} UTF-8 bytes or not valid Unicode
    */
   public static LockKeys of(Collection<? extends @Nullable String> keys) {
     if (keys == null || keys.isEmpty()) {
@@ -68,11 +66,11 @@ public final class LockKeys {
   }
 
   /**
-   * The key of a lock that has only one.
+   * Validates the key of a single-key lock.
    *
    * @param key the key, not empty
-   * @return a set of this one key
-   * @throws IllegalArgumentException as {@link #of(Collection)} does
+   * @return an instance with that key
+   * @throws IllegalArgumentException if the key is invalid; see {@link #of(Collection)}
    */
   public static LockKeys of(@Nullable String key) {
     String only = checked(key);
@@ -126,10 +124,11 @@ public final class LockKeys {
   }
 
   /**
-   * Keys as a message or a log shows them: the first sixteen, up to 256 characters of each.
+   * Formats keys for an exception or log message, showing at most 16 keys and 256 characters of
+   * each.
    *
-   * @param keys any keys
-   * @return the keys, with what would break the line escaped
+   * @param keys the keys, which need not be valid
+   * @return a single line with control characters escaped
    */
   public static String shown(Collection<String> keys) {
     StringBuilder text = new StringBuilder("[");
@@ -148,11 +147,11 @@ public final class LockKeys {
   }
 
   /**
-   * A text as a message or a log shows it: characters that control how a line is shown, line breaks
-   * among them, are escaped as in Java.
+   * Escapes line breaks and other control and formatting characters in Java syntax, so that text is
+   * safe to log.
    *
    * @param text any text
-   * @return the text in one line
+   * @return the text on a single line
    */
   public static String escaped(String text) {
     if (text.chars().noneMatch(LockKeys::isControl)) {
@@ -185,25 +184,25 @@ public final class LockKeys {
   }
 
   /**
-   * The keys in a fixed order, for a store.
+   * Returns the keys as a list.
    *
-   * @return the distinct keys, sorted; immutable
+   * @return an immutable, sorted list
    */
   public List<String> asList() {
     return sorted;
   }
 
   /**
-   * The keys as users see them.
+   * Returns the keys as a set.
    *
-   * @return the distinct keys, iterated in their sorted order; immutable
+   * @return an immutable set that iterates in sorted order
    */
   public Set<String> asSet() {
     return several != null ? several : Set.of(sorted.get(0));
   }
 
   /**
-   * How many keys there are.
+   * Returns the number of keys.
    *
    * @return 1 to {@value #MAX_KEYS}
    */
@@ -225,10 +224,10 @@ public final class LockKeys {
   }
 
   /**
-   * Whether some key is among both.
+   * Checks whether two locks have a key in common.
    *
-   * @param others other keys
-   * @return true if they have a key in common
+   * @param others the keys of the other lock
+   * @return {@code true} if the key sets intersect
    */
   public boolean overlaps(LockKeys others) {
     return equals(others) || !Collections.disjoint(asSet(), others.asSet());

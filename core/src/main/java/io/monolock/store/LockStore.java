@@ -6,60 +6,58 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * The interface to implement for a place that keeps locks.
+ * A storage backend for locks. Implementations must be thread-safe.
  *
- * <p>A call does nothing until it is subscribed. Then it
+ * <p>Unless its documentation says otherwise, each operation:
  *
  * <ul>
- *   <li>is atomic: it reads and checks everything before its first write;
- *   <li>emits exactly one value, or fails with {@link StoreFailure} (only {@link #inspect} and
- *       {@link #health} may be empty, {@link #declareNew} and {@link #leave} are, and {@link
- *       #holders} are any number);
- *   <li>is safe to repeat with the same token, as when there was no answer;
- *   <li>never blocks the thread that subscribes.
+ *   <li>does nothing until it is subscribed to, and never blocks the subscribing thread;
+ *   <li>is atomic, and performs all checks before its first write;
+ *   <li>emits exactly one value (none for {@code Mono<Void>}), or fails with {@link StoreFailure};
+ *   <li>is safe to repeat with the same token after a lost response.
  * </ul>
  *
- * <p>A cancelled call may still take effect. The engine never cancels an acquisition or a release;
- * it waits for the answer in the background, and releases a grant whose caller has gone.
+ * <p>A cancelled operation may still take effect. The locker therefore does not cancel an
+ * acquisition or release when its caller leaves: it awaits the response and releases any unwanted
+ * grant.
  *
- * <p>A token has exactly {@value #TOKEN_LENGTH} characters, so that no token is a prefix of
+ * <p>Owner tokens have exactly {@value #TOKEN_LENGTH} characters, so no token is a prefix of
  * another. Each {@code ttl} and {@code keepFor} is in whole milliseconds. A store belongs to one
  * locker, which closes it.
  */
 public interface LockStore {
 
-  /** How many characters a token has: {@value}. */
+  /** The length of an owner token in characters: {@value}. */
   int TOKEN_LENGTH = 22;
 
-  /** How many {@link #holders} of a key are shown at most: {@value}. */
+  /** The maximum number of elements that {@link #holders} emits: {@value}. */
   int MOST_HOLDERS = 1_000;
 
   /**
-   * Refuses keys that this store can never take together, and locks that may live longer than it
-   * allows. Called when a lock is assembled; sends nothing.
+   * Rejects a request that this store can never grant, such as keys in different hash slots. It is
+   * called at assembly time and must not perform I/O. By default all requests are accepted.
    *
    * @param keys the keys of one lock
-   * @param longest how long its keys are to live at a time: the ttl, or for how long the lock is to
-   *     be held at least, whichever is longer
-   * @param fenced whether a fencing number will be asked for
-   * @throws IllegalArgumentException saying the rule and the keys or the time
+   * @param longest the longer of the TTL and the minimum hold time
+   * @param fenced whether a fencing token will be requested
+   * @throws IllegalArgumentException if the request is unsupported; the message names the limit and
+   *     the value
    */
   default void check(LockKeys keys, Duration longest, boolean fenced) {}
 
   /**
-   * The same place, with each call in this mode: {@link #acquire} and {@link #transfer} grant as
-   * the mode says, and {@link #extend}, {@link #release} and {@link #remaining} are about what was
-   * granted in this mode. Calls that are about no token are the same in all modes. Closing a view
-   * is closing the store. Called when a lock is assembled; sends nothing.
+   * Returns a view of this store for a lock mode. The view's {@code acquire}, {@code transfer},
+   * {@code extend}, {@code release} and {@code remaining} apply to locks of that mode. Operations
+   * without a token, including {@code close}, act on the underlying store. It is called at assembly
+   * time and must not perform I/O.
    *
-   * <p>Holders that share keys, by permits or without a limit, have a time to live each. The keys
-   * are held until the last of them has ended; meanwhile no call in the exclusive mode gets them. A
-   * token that has a key in one of the two ways and asks for it in the other is a {@link
-   * StoreFailure} of reason {@code MISUSE}, and nothing is changed.
+   * <p>Each reader or permit holder has its own TTL, and a key cannot be acquired exclusively until
+   * the last one has released it or expired. If a token holds a key exclusively and requests it
+   * shared, or the reverse, the operation changes nothing and fails with reason {@code MISUSE}.
    *
-   * @param mode how many may hold the keys at one time
-   * @return this store in that mode; by default itself for {@link Mode#EXCLUSIVE}
-   * @throws IllegalArgumentException if this store does not have the mode; by default for any other
+   * @param mode the holder limit and fairness
+   * @return the view; by default this store for {@link Mode#EXCLUSIVE}
+   * @throws IllegalArgumentException if the mode is unsupported, as all others are by default
    */
   default LockStore in(Mode mode) {
     if (mode.equals(Mode.EXCLUSIVE)) {
@@ -71,36 +69,36 @@ public interface LockStore {
   }
 
   /**
-   * Takes all keys or none. Keys that already carry this token count as free; they are written
-   * again, and their time to live is never shortened.
+   * Acquires all keys or none. Keys that the token already owns count as free: their metadata is
+   * replaced, and their TTL is never shortened.
    *
    * @param keys the keys
-   * @param token the token of the new holder
-   * @param metadata stored behind the token, may be empty
-   * @param ttl how long the keys live from now on at least, 1 ms or more
-   * @param fenced whether to issue a fencing number: above every number issued before for any of
-   *     the keys; the same number again if this very acquisition is repeated
+   * @param token the owner token of the new holder
+   * @param metadata text stored with the token; may be empty
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token, which must exceed all earlier ones for any of
+   *     the keys; a repeat of the same acquisition returns the same fencing token
    * @return granted or busy
    */
   Mono<Grant> acquire(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced);
 
   /**
-   * An acquisition by a waiter that keeps its place in the order of arrival, over all processes. As
-   * long as the answer is busy, the token has a place in the queue of each key, by the time it has
-   * waited. Calls in a {@linkplain #in mode} that keeps the order are refused while a waiter has a
-   * place before them that excludes them; those without a turn come last, and take no place.
+   * Acquires all keys, or queues the token for them in FIFO order across processes. The queue
+   * position is derived from the time already waited. In a fair or shared {@linkplain #in mode}, an
+   * attempt is busy while a conflicting waiter is ahead of it. An attempt without a {@link Turn}
+   * ranks last and is not queued.
    *
-   * <p>A place is kept for about 3 s; so a waiter repeats this call at least once a second, and one
-   * that has died is passed over. A place that was lost is taken again where it was. It ends with a
-   * grant, or when the waiter gives it up with {@link #leave}.
+   * <p>A queue entry expires after about 3 seconds so that crashed waiters are skipped; live
+   * waiters renew it by repeating this call. An expired entry is recreated at its original
+   * position. A grant or {@link #leave} removes it.
    *
    * @param keys the keys
-   * @param token the token of the new holder
-   * @param metadata stored behind the token, may be empty
-   * @param ttl how long the keys live from now on at least, 1 ms or more
-   * @param fenced whether to issue a fencing number
-   * @param turn for how long it has waited
-   * @return granted or busy; by default that of an acquisition without a turn
+   * @param token the owner token of the new holder
+   * @param metadata text stored with the token; may be empty
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token
+   * @param turn the waiter's queueing information
+   * @return granted or busy; the default implementation ignores the turn
    */
   default Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
@@ -108,61 +106,63 @@ public interface LockStore {
   }
 
   /**
-   * Gives up the places that a token has in the queues of the keys. What it holds stays.
+   * Removes a token from the wait queues of the keys. Locks that it holds are unaffected.
    *
    * @param keys the keys
-   * @param token the token of a waiter
-   * @return completes when it has none; by default at once, as there are no queues
+   * @param token the waiter's owner token
+   * @return a {@code Mono} that completes after the removal; by default immediately
    */
   default Mono<Void> leave(LockKeys keys, String token) {
     return Mono.empty();
   }
 
   /**
-   * Extends the time to live of all keys if every one still carries the token.
+   * Extends the TTL of all keys if the token owns all of them. A longer TTL is left unchanged.
    *
    * @param keys the keys
-   * @param token the token of the holder
-   * @param ttl how long the keys live from now on at least, 1 ms or more; never shortens
-   * @return true if done; false, with nothing changed, if a key does not carry the token
+   * @param token the owner token of the holder
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
+   *     every key
    */
   Mono<Boolean> extend(LockKeys keys, String token, Duration ttl);
 
   /**
-   * Frees all keys if every one still carries the token.
+   * Releases all keys if the token owns all of them.
    *
    * @param keys the keys
-   * @param token the token of the holder
-   * @param keepFor when more than zero, the keys are not freed but live for this long from now,
-   *     longer or shorter than they would have
-   * @return true if done; false, with nothing changed, if a key does not carry the token
+   * @param token the owner token of the holder
+   * @param keepFor zero to delete the keys; otherwise their new TTL, which may be shorter or longer
+   *     than the current one
+   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
+   *     every key
    */
   Mono<Boolean> release(LockKeys keys, String token, Duration keepFor);
 
   /**
-   * How long all keys still carry the token.
+   * Reads the remaining TTL of a lock.
    *
    * @param keys the keys
-   * @param token the token of the holder
-   * @return the shortest time to live among the keys; zero if a key does not carry the token
+   * @param token the owner token of the holder
+   * @return the shortest TTL among the keys, or zero if the token does not own every key
    */
   Mono<Duration> remaining(LockKeys keys, String token);
 
   /**
-   * Frees the keys of one token and takes them for another. By default a release, then an
-   * acquisition; a store that can do both in one step does.
+   * Releases the keys of one token and acquires them for another. The default implementation makes
+   * two calls; override it if the store can do both atomically.
    *
-   * <p>When it is repeated and the keys carry the second token already, it answers granted. When
-   * the keys were freed but the acquisition failed for a while, the transfer is {@linkplain
-   * StoreFailure#isInDoubt in doubt}, as half of it took effect.
+   * <p>If the next holder already owns the keys, as in a repeated transfer, the result is a grant.
+   * If the release succeeds and the acquisition fails with a transient error, the failure is
+   * {@linkplain StoreFailure#isInDoubt in doubt}.
    *
    * @param keys the keys
-   * @param from the token of the present holder
-   * @param to the token of the next holder
-   * @param metadata stored behind the second token
-   * @param ttl how long the keys live from now on, 1 ms or more
-   * @param fenced whether to issue a fencing number for the second token
-   * @return whether the first token released them, and what the second one got
+   * @param from the owner token of the current holder
+   * @param to the owner token of the next holder
+   * @param metadata text stored with the new token
+   * @param ttl the new TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token for the next holder
+   * @return the results of the release and the acquisition
    */
   default Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
@@ -171,19 +171,18 @@ public interface LockStore {
   }
 
   /**
-   * A transfer to a waiter, in the order of arrival: if another one has a place before it that
-   * excludes it, the keys are only freed, and it gets the place that the time it has waited
-   * deserves.
+   * Transfers the keys while respecting the wait queue. If a conflicting waiter is ahead of the
+   * next holder, the keys are only released and the next holder is queued. The default
+   * implementation calls {@code release} and then the queued {@code acquire}.
    *
    * @param keys the keys
-   * @param from the token of the present holder
-   * @param to the token of the next holder
-   * @param metadata stored behind the second token
-   * @param ttl how long the keys live from now on, 1 ms or more
-   * @param fenced whether to issue a fencing number for the second token
-   * @param next for how long the next holder has waited
-   * @return whether the first token released them, and what the second one got; by default that of
-   *     a release and an acquisition with this turn
+   * @param from the owner token of the current holder
+   * @param to the owner token of the next holder
+   * @param metadata text stored with the new token
+   * @param ttl the new TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token for the next holder
+   * @param next the next holder's queueing information
+   * @return the results of the release and the acquisition
    */
   default Mono<Transfer> transfer(
       LockKeys keys,
@@ -198,26 +197,25 @@ public interface LockStore {
   }
 
   /**
-   * Makes sure that later fencing numbers of the keys are above the given number. Needed by stores
-   * that are members of a quorum.
+   * Raises the fencing counters of the keys so that later fencing tokens exceed a value. Only
+   * quorum members need this operation.
    *
    * @param keys the keys
-   * @param token the token of the holder
-   * @param number the number that the holder got from another member
-   * @return true if the stored number of every key is at least this now; false, with nothing
-   *     changed, if a key does not carry the token; by default false, as without fencing numbers
-   *     there is nothing to raise
+   * @param token the owner token of the holder
+   * @param number the fencing token that another member issued
+   * @return {@code true} if every counter is now at least that value; {@code false}, with nothing
+   *     changed, if the token does not own every key; by default {@code false}
    */
   default Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
     return Mono.just(false);
   }
 
   /**
-   * Makes this store a member of a quorum, where a server that has forgotten locks must not help to
-   * grant them again: from now on, each grant of {@link #acquire} says of which {@link Incarnation}
-   * the server was in the very step that granted. Called when the quorum is built; sends nothing.
+   * Configures this store as a quorum member. Every later grant must include the server's {@link
+   * Incarnation}, read atomically with the grant, so that a server that lost locks cannot vote to
+   * grant them again. It is called when the quorum is built and must not perform I/O.
    *
-   * @throws IllegalArgumentException if this store cannot tell; by default it cannot
+   * @throws IllegalArgumentException if the store cannot detect data loss, which is the default
    */
   default void becomeMember() {
     throw new IllegalArgumentException(
@@ -226,10 +224,11 @@ public interface LockStore {
   }
 
   /**
-   * Makes the server count as one that has forgotten nothing, as there was nothing to forget: for a
-   * member of a quorum in which no process holds a lock.
+   * Marks a quorum member as having lost no data, so that it can vote immediately. This is safe
+   * only while no process holds a lock in the quorum.
    *
-   * @return completes when it does; by default {@link StoreFailure} of reason {@code MISUSE}
+   * @return a {@code Mono} that completes once the member is marked; by default a {@link
+   *     StoreFailure} with reason {@code MISUSE}
    */
   default Mono<Void> declareNew() {
     return Mono.error(
@@ -241,20 +240,18 @@ public interface LockStore {
   }
 
   /**
-   * The holder of a key; of a key that is shared, the one that holds it longest.
+   * Reads the holder of a key. For a shared key, this is the holder whose lease expires last.
    *
    * @param key the key
-   * @return the holder, empty when the key is free
+   * @return the holder, or an empty {@code Mono} if the key is free
    */
   Mono<Holder> inspect(String key);
 
   /**
-   * The holders of a key: one of a key that is held exclusively, all of a key that is shared. By
-   * default the one that {@link #inspect} knows.
+   * Reads all holders of a key. The default implementation returns the result of {@link #inspect}.
    *
    * @param key the key
-   * @return the holders, the one whose lease ends last first, at most {@value #MOST_HOLDERS}; empty
-   *     when the key is free
+   * @return up to {@value #MOST_HOLDERS} holders, latest expiry first; empty if the key is free
    */
   default Flux<Holder> holders(String key) {
     return inspect(key).flux();
@@ -284,29 +281,28 @@ public interface LockStore {
   }
 
   /**
-   * Frees a key whatever its token, and all that share it. A value that is no lock, but data of an
-   * application, is left alone and is a {@link StoreFailure} of reason {@code MISUSE}: a list or a
-   * hash, or a text that neither has a time to live nor begins with a token.
+   * Releases a key for all its holders, regardless of their tokens. Application data must be left
+   * unchanged and reported with reason {@code MISUSE}. In Redis, that is any value that is not a
+   * string, and any string that neither has a TTL nor starts with a token.
    *
    * @param key the key
-   * @return true if it was held
+   * @return {@code true} if the key was held
    */
   Mono<Boolean> forceRelease(String key);
 
   /**
-   * Wakes waiters when it is worth trying again to take the keys. A wake-up may be missed or be
-   * false; nothing relies on them. By default there are none.
+   * Notifies a waiter that the keys may have become free. Notifications only reduce latency: they
+   * can be missed or spurious without affecting correctness.
    *
-   * <p>A waiter subscribes once its first attempt was refused, and stays subscribed while it makes
-   * further attempts. While there is a subscriber, a store may make acquisitions of the same keys
-   * in another way, so that it is notified of what happens to the keys afterwards. As soon as it is
-   * able to do so, possibly upon the subscription, it emits once, for what happened before.
+   * <p>A waiter subscribes after its first busy attempt and stays subscribed while it retries. The
+   * store may use those retries to register for changes. It emits once as soon as it is ready to do
+   * so, to cover releases that happened earlier.
    *
-   * <p>A wake-up may come in any thread, which must not be blocked. A subscriber that has requested
-   * none at that time may miss it.
+   * <p>Elements can arrive on any thread, which must not be blocked, and may be dropped if there is
+   * no demand.
    *
-   * @param keys the keys of the waiter
-   * @return the keys, each time one of them may have become free; never completes by itself
+   * @param keys the awaited keys
+   * @return an unending stream that emits the keys for each notification; by default never emits
    */
   default Flux<LockKeys> wakeUps(LockKeys keys) {
     return Flux.never();
@@ -339,36 +335,36 @@ public interface LockStore {
   }
 
   /**
-   * The health of the store, checked anew: for monitoring. By default empty, for stores without
-   * such a check.
+   * Runs a health check against the server on each subscription.
    *
-   * @return the health, after one round trip, or {@link StoreFailure} when the store cannot be
-   *     reached
+   * @return the health details, or a {@link StoreFailure} if the server is unreachable; by default
+   *     empty
    */
   default Mono<StoreHealth> health() {
     return Mono.empty();
   }
 
   /**
-   * Called when a call got no answer within the command timeout. A store whose connection may have
-   * died unnoticed, as it has answered none of the calls under way for that long, gives it up:
-   * those calls fail then, and later ones go over a new connection. One slow answer among others is
-   * no reason to. Calls that have waited for a connection for that long fail, as unavailable, and
-   * are never sent; the connection may take longer to open. By default nothing happens.
+   * Notifies the store that a call has exceeded the command timeout. By default it does nothing.
    *
-   * @param timeout how long the engine lets one call take
-   * @return for how much of that time there was no connection, so that calls which had to wait for
-   *     it are given this time once more; by default none
+   * <p>If a connection has answered none of its in-flight calls for that long, the store should
+   * fail those calls and reconnect. A single slow response is not enough. Calls that have waited
+   * that long for a connection fail as {@code UNAVAILABLE} and must never be sent, although the
+   * connection attempt may continue.
+   *
+   * @param timeout the locker's command timeout
+   * @return the part of the timeout spent without a connection, which the locker adds to the call's
+   *     time limit; by default zero
    */
   default Duration overdue(Duration timeout) {
     return Duration.ZERO;
   }
 
   /**
-   * Closes connections and other resources of the store; locks are left as they are. Later calls
-   * fail. Closing again is harmless.
+   * Closes connections and other resources without releasing locks. Later operations fail. Closing
+   * is idempotent.
    *
-   * @return completes when everything is closed
+   * @return a {@code Mono} that completes when the store is closed
    */
   Mono<Void> close();
 }

@@ -2,28 +2,27 @@
 package io.monolock.store;
 
 /**
- * How many may hold the keys of a lock at one time, as the caller sees it: the number belongs to
- * the call, and is kept nowhere.
+ * The holder limit and fairness of a request. The limit applies per request and is not stored.
  *
- * @param permits 1 for an exclusive lock; else how many holders there may be, this one included,
- *     {@link #UNLIMITED} for any number
- * @param fair whether exclusive locks are granted in the order of arrival over all processes, as
- *     those always are that have several holders
+ * @param permits the maximum number of holders including the caller: 1 for an exclusive lock,
+ *     {@link #UNLIMITED} for a shared lock
+ * @param fair whether an exclusive lock is granted in FIFO order across processes; locks with
+ *     several holders always are
  */
 public record Mode(int permits, boolean fair) {
 
-  /** The number of permits that stands for any number of holders. */
+  /** The number of permits that allows any number of holders. */
   public static final int UNLIMITED = Integer.MAX_VALUE;
 
-  /** One holder at a time. */
+  /** A non-fair exclusive lock. */
   public static final Mode EXCLUSIVE = new Mode(1, false);
 
   /**
-   * A mode.
+   * Creates a mode.
    *
    * @param permits 1 or more
-   * @param fair whether exclusive locks are granted in the order of arrival
-   * @throws IllegalArgumentException when there is not at least one permit
+   * @param fair whether an exclusive lock is granted in FIFO order
+   * @throws IllegalArgumentException if {@code permits} is less than 1
    */
   public Mode {
     if (permits < 1) {

@@ -4,28 +4,27 @@ package io.monolock.store;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The only failure of a {@link LockStore}: why the call failed, and whether it is worth trying
- * again. The engine turns it into a {@code LockStoreException}, which adds the keys and the
- * operation.
+ * The error that a {@link LockStore} signals. The locker converts it to a {@code
+ * LockStoreException}, adding the keys and the operation.
  */
 public final class StoreFailure extends RuntimeException implements StoreProblem {
 
-  /** Why the store failed. */
+  /** The category of the failure. */
   private final Reason reason;
 
-  /** Whether it is worth trying again. */
+  /** Whether a retry may succeed. */
   private final boolean isTransient;
 
-  /** Whether the call was ended by this half-way. */
+  /** Whether the operation may have been partly applied. */
   private final boolean isHalfDone;
 
   /**
-   * A failure of a store.
+   * Creates a failure.
    *
-   * @param reason why
+   * @param reason the category of the failure
    * @param isTransient whether the same call may succeed later
-   * @param message what happened and what to do, without secrets
-   * @param cause the driver's own exception, or null
+   * @param message the problem and its fix, without tokens or passwords
+   * @param cause the driver's exception, or null
    */
   public StoreFailure(
       Reason reason, boolean isTransient, String message, @Nullable Throwable cause) {
@@ -45,7 +44,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   }
 
   /**
-   * Why the store failed.
+   * Returns the category of the failure.
    *
    * @return the reason
    */
@@ -55,9 +54,9 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   }
 
   /**
-   * Whether it is worth trying again.
+   * Returns whether the same call may succeed later.
    *
-   * @return true if the same call may succeed later
+   * @return {@code true} if the call can be retried
    */
   @Override
   public boolean isTransient() {
@@ -65,10 +64,11 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   }
 
   /**
-   * Whether the failed call may have taken effect all the same. Then keys that it was to take may
-   * be taken, and have to be released.
+   * Returns whether the operation may have taken effect despite the failure. The locker releases
+   * the keys of such an acquisition.
    *
-   * @return true if the reason leaves the outcome open, or if it is {@link #halfDone}
+   * @return {@code true} for {@code TIMEOUT}, {@code UNKNOWN_OUTCOME}, {@code NOT_REPLICATED} and
+   *     failures created by {@link #halfDone}
    */
   public boolean isInDoubt() {
     return switch (reason) {
@@ -78,21 +78,21 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   }
 
   /**
-   * The same failure of a call that may have done a part of its work before: a script that lacks a
-   * right for its last command, for example.
+   * Marks the operation as possibly partly applied, for example a script that lacked the permission
+   * for its last command.
    *
-   * @return one that is in doubt, for the same reason
+   * @return a copy with the same reason that is in doubt
    */
   public StoreFailure halfDone() {
     return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true);
   }
 
   /**
-   * The failure of a call of which the failed one was a part, when another part took effect, or may
-   * have.
+   * Converts the failure of one step into the failure of a multi-step operation whose other steps
+   * may have taken effect.
    *
-   * @return one that is in doubt, with this one as its cause; this one if it is in doubt already,
-   *     or will not pass
+   * @return this failure if it is permanent or already in doubt; otherwise an {@code
+   *     UNKNOWN_OUTCOME} failure caused by it
    */
   public StoreFailure inDoubt() {
     return isInDoubt() || !isTransient

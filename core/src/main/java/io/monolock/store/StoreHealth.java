@@ -4,10 +4,10 @@ package io.monolock.store;
 import java.util.Optional;
 
 /**
- * What a store reports when it is healthy.
+ * The result of a successful health check.
  *
- * @param topology the kind of deployment in a few words, such as {@code standalone}
- * @param wakeUps whether waiters are woken when it is worth trying again, or only try by
- *     themselves; empty while that is unknown because there are no waiters
+ * @param topology a short description of the deployment, such as {@code standalone}
+ * @param wakeUps whether waiters receive wake-up notifications rather than only polling; empty
+ *     while this is unknown because there are no waiters
  */
 public record StoreHealth(String topology, Optional<Boolean> wakeUps) {}

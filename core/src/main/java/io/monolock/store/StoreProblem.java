@@ -2,49 +2,52 @@
 package io.monolock.store;
 
 /**
- * Why a call of a store failed, and whether the same call may succeed later. Implemented by the two
- * errors that say so: {@link StoreFailure}, which a store signals to the locker, and {@code
- * LockStoreException}, which the locker signals to its callers.
+ * Classifies a store error. It is implemented by {@link StoreFailure}, which stores signal, and
+ * {@code LockStoreException}, which callers of a locker receive.
  */
 public interface StoreProblem {
 
-  /** Why a call of a store failed. */
+  /** The category of a store error. */
   enum Reason {
-    /** There was no connection; nothing was sent. */
+    /** The request was not sent, because there was no connection or the locker was overloaded. */
     UNAVAILABLE,
-    /** A call that changes nothing got no answer in time. */
+    /** A read-only request timed out. */
     TIMEOUT,
     /**
-     * The call was sent, and whether it took effect is unknown: no answer came in time, or the
-     * connection was lost. Keys that an acquisition may have taken are released in the background.
+     * The request was sent but timed out or lost its connection, so it may have taken effect. Any
+     * keys that it acquired are released in the background.
      */
     UNKNOWN_OUTCOME,
     /**
-     * The server answered that it cannot run the call now: loading, busy, read-only, out of memory.
+     * The server cannot run the request now, for example because it is loading, busy, read-only or
+     * out of memory.
      */
     SERVER_STATE,
     /** The server has too few replicas to accept or confirm a write. */
     NOT_REPLICATED,
     /**
-     * The server refuses the user, the command or the client's certificate, or the client refuses
-     * the certificate of the server: see the users of Redis in docs/operations.md.
+     * Authentication, an ACL check or TLS certificate validation failed. See {@code
+     * docs/operations.md} for the required permissions.
      */
     PERMISSION,
-    /** The call can never succeed as it is: a key of another type, keys of several hash slots. */
+    /**
+     * The request can never succeed, for example because a key contains application data or the
+     * keys span hash slots.
+     */
     MISUSE
   }
 
   /**
-   * Why the call failed.
+   * Returns the category of the failure.
    *
    * @return the reason
    */
   Reason reason();
 
   /**
-   * Whether the same call may succeed later.
+   * Returns whether the same call may succeed later.
    *
-   * @return true if it is worth trying again
+   * @return {@code true} if the call can be retried
    */
   boolean isTransient();
 }

@@ -5,10 +5,10 @@ import java.util.function.Supplier;
 import reactor.core.publisher.Mono;
 
 /**
- * The answer to a transfer of keys from one token to another.
+ * The result of transferring keys from one owner token to another.
  *
- * @param released true if the first token held every key and was released
- * @param grant the answer for the second token
+ * @param released whether the previous token owned all keys and released them
+ * @param grant the result of the acquisition for the next token
  */
 public record Transfer(boolean released, Grant grant) {
 

@@ -4,10 +4,9 @@ package io.monolock.store;
 import java.time.Duration;
 
 /**
- * What a store needs to know of a waiter to keep it in the order of arrival over all processes.
+ * The information that a store needs to queue a waiter in FIFO order across processes.
  *
- * @param waited for how long it has waited, by its own clock: clocks of processes never meet
- * @param hasPlace whether an earlier call with the same token took a place for it; only a hint,
- *     which saves work
+ * @param waited the time waited so far; a duration, so that process clocks need not be synchronized
+ * @param hasPlace whether an earlier call already queued this token; only an optimization hint
  */
 public record Turn(Duration waited, boolean hasPlace) {}
