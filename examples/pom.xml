@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-examples</artifactId>
   <name>Monolock examples</name>
-  <description>Programs that show Monolock at work.</description>
+  <description>A command-line demo that sells tickets with and without a lock.</description>
 
   <properties>
     <module.name>io.monolock.examples</module.name>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-micrometer</artifactId>
   <name>Monolock for Micrometer</name>
-  <description>Meters and observations of locks for Micrometer.</description>
+  <description>Micrometer metrics and tracing for Monolock.</description>
 
   <properties>
     <module.name>io.monolock.micrometer</module.name>

@@ -9,7 +9,7 @@
   </parent>
   <artifactId>monolock-test</artifactId>
   <name>Monolock test support</name>
-  <description>Real Redis servers for tests and examples, started from binaries that come as Maven artifacts, and faults for them and their clients.</description>
+  <description>Test fixtures that start real Redis servers without Docker and inject server, network and client faults.</description>
 
   <properties>
     <module.name>io.monolock.test</module.name>

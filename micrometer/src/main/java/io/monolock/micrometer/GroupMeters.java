@@ -61,27 +61,26 @@ final class GroupMeters {
         common.and(Tag.KEY_GROUP.asString(), group, Tag.MODE.asString(), TagValues.of(mode));
     this.levels = Levels.of(registry, tags);
     boolean isFirst = levels.claim();
-    gauge(WAITING, isFirst, "acquisitions that wait now", levels -> levels.waiting.get());
-    gauge(HELD, isFirst, "locks that are held now", levels -> levels.held.get());
+    gauge(WAITING, isFirst, "Acquisitions currently waiting", levels -> levels.waiting.get());
+    gauge(HELD, isFirst, "Locks currently held", levels -> levels.held.get());
     waitForGrant = wait("true", histograms);
     waitInVain = wait("false", histograms);
     hold = each(HoldEnd.class, end -> hold(end, histograms));
-    acquisitions = counters(ACQUISITIONS, "acquisitions by outcome", Tag.OUTCOME, Outcome.class);
-    contended = counter(CONTENDED, "acquisitions that had to wait", Tags.empty());
+    acquisitions =
+        counters(ACQUISITIONS, "Finished acquisitions by outcome", Tag.OUTCOME, Outcome.class);
+    contended = counter(CONTENDED, "Acquisitions that had to wait", Tags.empty());
     storeTrouble =
         counters(
             STORE_TROUBLE,
-            "acquisitions that failed for trouble of the store",
+            "Acquisitions that failed with a store error",
             Tag.REASON,
             StoreProblem.Reason.class);
     refreshFailures =
         counters(
-            REFRESH_FAILURES,
-            "refreshes that failed and are tried again",
-            Tag.REASON,
-            StoreProblem.Reason.class);
-    lost = counters(LOST, "locks that were lost", Tag.REASON, LockLostException.Reason.class);
-    abandoned = counter(ABANDONED, "locks granted after their caller had gone", Tags.empty());
+            REFRESH_FAILURES, "Failed refresh attempts", Tag.REASON, StoreProblem.Reason.class);
+    lost = counters(LOST, "Locks lost before release", Tag.REASON, LockLostException.Reason.class);
+    abandoned =
+        counter(ABANDONED, "Locks granted after the caller cancelled or timed out", Tags.empty());
   }
 
   /**
@@ -104,7 +103,7 @@ final class GroupMeters {
 
   private Timer wait(String granted, boolean histogram) {
     return Timer.builder(WAIT.getName())
-        .description("from the subscription to the end of an acquisition")
+        .description("Time spent acquiring a lock")
         .tags(tags.and(Tag.GRANTED.asString(), granted))
         .publishPercentileHistogram(histogram)
         .maximumExpectedValue(LONGEST_WAIT)
@@ -113,7 +112,7 @@ final class GroupMeters {
 
   private Timer hold(HoldEnd end, boolean histogram) {
     return Timer.builder(HOLD.getName())
-        .description("from the grant of a lock to its end")
+        .description("Time a lock was held")
         .tags(tags.and(Tag.OUTCOME.asString(), TagValues.of(end)))
         .publishPercentileHistogram(histogram)
         .maximumExpectedValue(LONGEST_HOLD)

@@ -53,9 +53,9 @@ final class KeyGroups {
       if (group != null && !group.isBlank()) {
         return group;
       }
-      warnOnce(warnedOfFailure, "the keyGroup function gave no group", null);
+      warnOnce(warnedOfFailure, "returned null or a blank name", null);
     } catch (RuntimeException | Error e) {
-      warnOnce(warnedOfFailure, "the keyGroup function failed", e);
+      warnOnce(warnedOfFailure, "failed", e);
     }
     return UNKNOWN;
   }
@@ -63,7 +63,7 @@ final class KeyGroups {
   private GroupMeters first(String group, LockMode mode) {
     String shown = group;
     if (groups.size() >= most && !groups.containsKey(group) && !group.equals(UNKNOWN)) {
-      warnOnce(warnedOfMany, "the keyGroup function gives more than " + most + " groups", null);
+      warnOnce(warnedOfMany, "returned more than " + most + " groups (maxGroups)", null);
       shown = OTHER;
     }
     String name = shown;
@@ -75,7 +75,9 @@ final class KeyGroups {
   private static void warnOnce(AtomicBoolean warned, String what, @Nullable Throwable e) {
     if (warned.compareAndSet(false, true)) {
       LOG.warn(
-          "{}; such locks count as \"unknown\" or \"other\", and this is logged once", what, e);
+          "The keyGroup function {}. Affected locks are tagged \"unknown\" or \"other\". Map every key to one of a few fixed names. This warning is logged once.",
+          what,
+          e);
     }
   }
 }

@@ -9,64 +9,61 @@ import org.jspecify.annotations.Nullable;
 /** The meters of {@link MicrometerLockObserver}: their names, types and tags. */
 public enum LockMeterDocumentation implements MeterDocumentation {
 
-  /** From the subscription to the end of an acquisition, with a lock or without. */
+  /** The time from subscription until an acquisition succeeds or fails. */
   WAIT("monolock.wait", Meter.Type.TIMER, Tag.GRANTED),
 
-  /** From the grant of a lock to its release, or to its loss. */
+  /** The time from the grant of a lock until it is released or lost. */
   HOLD("monolock.hold", Meter.Type.TIMER, Tag.OUTCOME),
 
-  /** Acquisitions that have ended, by outcome. */
+  /** Finished acquisitions, by outcome. */
   ACQUISITIONS("monolock.acquisitions", Meter.Type.COUNTER, Tag.OUTCOME),
 
-  /** Acquisitions that had to wait: for another holder, for others in line, or for the store. */
+  /** Acquisitions that had to wait for a holder, an earlier waiter or the store. */
   CONTENDED("monolock.contended", Meter.Type.COUNTER),
 
-  /** Acquisitions that failed because the store did, by reason. */
+  /** Acquisitions that failed with a store error or exceeded a waiter limit, by reason. */
   STORE_TROUBLE("monolock.store.trouble", Meter.Type.COUNTER, Tag.REASON),
 
-  /** Refreshes that failed and are tried again until the deadline, by reason. */
+  /** Failed refresh attempts, by reason. Refreshes are retried until the deadline. */
   REFRESH_FAILURES("monolock.refresh.failures", Meter.Type.COUNTER, Tag.REASON),
 
-  /** Locks that were lost while they were held, or reached their deadline unreleased. */
+  /** Locks that expired or lost a key before they were released, by reason. */
   LOST("monolock.lost", Meter.Type.COUNTER, Tag.REASON),
 
-  /**
-   * Locks that were granted after their caller had gone, and are released again. They count as
-   * exclusive ones, whatever was asked for.
-   */
+  /** Locks granted after the caller cancelled or timed out, and released in the background. */
   ABANDONED("monolock.abandoned", Meter.Type.COUNTER),
 
-  /** Acquisitions that wait now. */
+  /** The number of acquisitions currently waiting. */
   WAITING("monolock.waiting", Meter.Type.GAUGE),
 
-  /** Locks that are held now. */
+  /** The number of locks currently held. */
   HELD("monolock.held", Meter.Type.GAUGE);
 
   /** The tags of the meters. */
   public enum Tag implements KeyName {
 
     /**
-     * The group that the {@code keyGroup} function gives for the keys; {@code all} without a
-     * function, {@code unknown} if it failed, {@code other} beyond the largest number of groups.
+     * The result of the {@code keyGroup} function: {@code all} if none is set, {@code unknown} if
+     * it fails, and {@code other} once {@code maxGroups} is reached.
      */
     KEY_GROUP("key.group"),
 
-    /** How many may hold the keys at one time: a {@link io.monolock.LockMode} in lower case. */
+    /** The {@link io.monolock.LockMode} in lower case. */
     MODE("mode"),
 
     /** Whether the acquisition ended with a lock: {@code true} or {@code false}. */
     GRANTED("granted"),
 
     /**
-     * How it ended. An acquisition: {@code granted}, {@code refused} (a single attempt, or others
-     * wait), {@code timed_out} (waited in vain), {@code cancelled}, {@code store_trouble}, {@code
-     * closed} (the locker), {@code failed} (an error of the retry spec's own). A hold: {@code
-     * released}, {@code not_ours} (a release found the keys gone), {@code lost}.
+     * The outcome. For an acquisition: {@code granted}, {@code refused} (busy, without waiting),
+     * {@code timed_out} (busy after waiting), {@code cancelled}, {@code store_trouble} (store
+     * error), {@code closed} (locker closed) or {@code failed} (error from the retry spec). For a
+     * held lock: {@code released}, {@code not_ours} (no longer held at release) or {@code lost}.
      */
     OUTCOME("outcome"),
 
     /**
-     * Why: a {@link io.monolock.LockLostException.Reason} or {@link
+     * The {@link io.monolock.LockLostException.Reason} or {@link
      * io.monolock.store.StoreProblem.Reason} in lower case.
      */
     REASON("reason");

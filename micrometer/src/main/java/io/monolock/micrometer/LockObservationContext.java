@@ -6,7 +6,7 @@ import io.micrometer.observation.Observation;
 import io.monolock.LockMode;
 import java.util.Set;
 
-/** What an observation knows of its lock. */
+/** The lock details available to observation handlers and conventions. */
 public final class LockObservationContext extends Observation.Context {
 
   private final LockObservationDocumentation observation;
@@ -36,7 +36,7 @@ public final class LockObservationContext extends Observation.Context {
   }
 
   /**
-   * Which observation this is.
+   * Returns the type of this observation.
    *
    * @return acquiring or holding
    */
@@ -45,54 +45,54 @@ public final class LockObservationContext extends Observation.Context {
   }
 
   /**
-   * The keys of the lock, whether or not they may be shown.
+   * Returns the lock's keys. Check {@link #showsKeys} before publishing them.
    *
-   * @return the keys, sorted; immutable
+   * @return an immutable, sorted set
    */
   public Set<String> keys() {
     return keys;
   }
 
   /**
-   * The group of the keys.
+   * Returns the key group.
    *
-   * @return as in the tag {@code key.group} of the meters
+   * @return the value of the {@code key.group} tag
    */
   public String keyGroup() {
     return keyGroup;
   }
 
   /**
-   * How many may hold the keys at one time.
+   * Returns the lock mode.
    *
-   * @return the mode of the lock
+   * @return exclusive, shared or permit
    */
   public LockMode mode() {
     return mode;
   }
 
   /**
-   * Whether keys may be shown.
+   * Returns whether the keys may be published.
    *
-   * @return what {@link MicrometerLockObserver.Builder#showKeys} says
+   * @return the value of {@link MicrometerLockObserver.Builder#showKeys}
    */
   public boolean showsKeys() {
     return showsKeys;
   }
 
   /**
-   * How it ended.
+   * Returns the outcome.
    *
-   * @return as in the tag {@code outcome} of the meters; {@code none} until it has ended
+   * @return the value of the {@code outcome} tag, or {@code none} while the observation is running
    */
   public String outcome() {
     return outcome;
   }
 
   /**
-   * Why it ended in this way.
+   * Returns the reason for a store error or lost lock.
    *
-   * @return as in the tag {@code reason} of the meters, or {@code none}
+   * @return the value of the {@code reason} tag, or {@code none}
    */
   public String reason() {
     return reason;

@@ -8,15 +8,14 @@ import io.monolock.micrometer.LockObservationDocumentation.HighCardinality;
 import io.monolock.micrometer.LockObservationDocumentation.LowCardinality;
 
 /**
- * Names and key values of the observations of locks. To change them, implement this interface,
- * override what is to be different, and pass it to {@link
- * MicrometerLockObserver.Builder#convention} or, as a {@code GlobalObservationConvention}, to the
- * registry.
+ * Defines the name and key values of a lock observation. To customize them, override the default
+ * methods and pass the convention to {@link MicrometerLockObserver.Builder#convention}, or register
+ * it as a {@code GlobalObservationConvention}.
  */
 public interface LockObservationConvention extends ObservationConvention<LockObservationContext> {
 
   /**
-   * The observation that this convention is for.
+   * Returns the observation to which this convention applies.
    *
    * @return the observation
    */

@@ -7,28 +7,28 @@ import io.micrometer.observation.ObservationConvention;
 import io.micrometer.observation.docs.ObservationDocumentation;
 
 /**
- * The observations of {@link MicrometerLockObserver}: their names, key values and events.
+ * The names, key values and events of the observations that {@link MicrometerLockObserver} creates.
  *
- * <p>Their names differ from those of the meters: a handler that makes a timer of each observation
- * would otherwise make a second meter of the same name with other tags.
+ * <p>The names differ from the meter names so that a handler that turns observations into timers
+ * does not register conflicting meters.
  */
 public enum LockObservationDocumentation implements ObservationDocumentation {
 
-  /** From the subscription to the end of an acquisition. */
+  /** Covers the time from subscription until an acquisition succeeds or fails. */
   ACQUIRING("monolock.acquiring", "acquire lock"),
 
-  /** From the grant of a lock to its release, or to its loss. */
+  /** Covers the time from the grant of a lock until it is released or lost. */
   HOLDING("monolock.holding", "hold lock");
 
-  /** Key values of few different values. */
+  /** Low-cardinality key names. Their values match the meter tags of the same name. */
   public enum LowCardinality implements KeyName {
-    /** The group of the keys, as in the tag of the meters. */
+    /** The key group. */
     KEY_GROUP("key.group"),
-    /** How many may hold the keys, as in the tag of the meters. */
+    /** The lock mode. */
     MODE("mode"),
-    /** How it ended, as in the tag of the meters; {@code none} until then. */
+    /** The outcome, or {@code none} while the observation is running. */
     OUTCOME("outcome"),
-    /** Why, as in the tag of the meters; {@code none} if there is nothing to say. */
+    /** The reason for a store error or lost lock, otherwise {@code none}. */
     REASON("reason");
 
     private final String text;
@@ -43,9 +43,11 @@ public enum LockObservationDocumentation implements ObservationDocumentation {
     }
   }
 
-  /** Key values of many different values. */
+  /** High-cardinality key names. */
   public enum HighCardinality implements KeyName {
-    /** The keys, separated by commas; only if {@link MicrometerLockObserver.Builder#showKeys}. */
+    /**
+     * The comma-separated lock keys, if {@link MicrometerLockObserver.Builder#showKeys} is enabled.
+     */
     KEYS("monolock.keys");
 
     private final String text;
@@ -62,9 +64,9 @@ public enum LockObservationDocumentation implements ObservationDocumentation {
 
   /** Events during an observation. */
   public enum Event implements Observation.Event {
-    /** An acquisition has to wait. */
+    /** The acquisition started waiting. */
     CONTENDED("contended"),
-    /** A refresh of a lock failed and is tried again. */
+    /** A refresh failed and will be retried. */
     REFRESH_FAILED("refresh.failed");
 
     private final String text;

@@ -25,22 +25,21 @@ import org.jspecify.annotations.Nullable;
 import reactor.util.context.ContextView;
 
 /**
- * Counts and times what happens to the locks of a locker, and observes them if wanted.
+ * Records lock events as Micrometer meters and, optionally, as observations for tracing.
  *
  * <pre>{@code
  * ReactiveLocker locker =
  *     ReactiveLocker.builder(store).observer(MicrometerLockObserver.create(registry)).build();
  * }</pre>
  *
- * <p>The meters are those of {@link LockMeterDocumentation}. No key is in any tag: with {@link
- * Builder#keyGroup} the meters distinguish groups of keys. With {@link Builder#observations} each
- * acquisition and each lock is an observation of {@link LockObservationDocumentation}; its parent
- * is the one in the Reactor Context of the subscriber.
+ * <p>{@link LockMeterDocumentation} lists the meters. Keys are never used as tags; use {@link
+ * Builder#keyGroup} to break the meters down by kind of key. {@link Builder#observations} enables
+ * the observations in {@link LockObservationDocumentation}, whose parent is taken from the
+ * subscriber's Reactor context.
  *
- * <p>An observer may serve several lockers, and observers may share a registry: their numbers add
- * up, unless each locker has an observer with its own {@link Builder#tags}. A lock that was taken
- * over by {@code attach} was not acquired by its locker, so it counts neither as an acquisition nor
- * as held; its loss and its failed refreshes count, as those of an exclusive one.
+ * <p>Lockers can share an observer, and observers can share a registry. Their values are summed
+ * unless each observer has distinct {@link Builder#tags}. For a lock resumed with {@code attach},
+ * only losses and failed refreshes are counted, with mode {@code exclusive}.
  */
 public final class MicrometerLockObserver implements LockObserver {
 
@@ -57,9 +56,9 @@ public final class MicrometerLockObserver implements LockObserver {
   }
 
   /**
-   * An observer with the default settings: one group of keys, no observations.
+   * Creates an observer with one key group and no observations.
    *
-   * @param registry where the meters are registered
+   * @param registry the meter registry
    * @return a new observer
    */
   public static MicrometerLockObserver create(MeterRegistry registry) {
@@ -67,9 +66,9 @@ public final class MicrometerLockObserver implements LockObserver {
   }
 
   /**
-   * Begins the settings of an observer.
+   * Creates a builder for an observer.
    *
-   * @param registry where the meters are registered
+   * @param registry the meter registry
    * @return a new builder
    */
   public static Builder builder(MeterRegistry registry) {
@@ -166,7 +165,7 @@ public final class MicrometerLockObserver implements LockObserver {
     }
   }
 
-  /** Collects the settings of a {@link MicrometerLockObserver}. Not safe for several threads. */
+  /** Configures a {@link MicrometerLockObserver}. Builders are not thread-safe. */
   public static final class Builder {
 
     private static final int MOST_GROUPS = 100;
@@ -187,15 +186,14 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Groups keys by the value of the tag {@code key.group}: {@code "order"} for {@code
-     * "order:42"}. Default: all keys are in one group, {@code all}.
+     * Sets the function that derives the {@code key.group} tag, such as {@code "order"} for {@code
+     * "order:42"}. By default every lock is in the group {@code all}.
      *
-     * <p>The function is called once for each acquisition, on the observer's thread, and must not
-     * block. Where it throws or gives nothing, the group is {@code unknown}, and one warning is
-     * logged.
+     * <p>The function is called once per acquisition and must not block. If it throws or returns
+     * null or blank text, the group is {@code unknown} and a warning is logged once.
      *
-     * @param keyGroup gives the group of the keys of a lock, of which there should be few
-     * @return this
+     * @param keyGroup maps a lock's keys to one of a small number of group names
+     * @return this builder
      */
     public Builder keyGroup(Function<? super Set<String>, ? extends @Nullable String> keyGroup) {
       this.keyGroup = Objects.requireNonNull(keyGroup, "keyGroup");
@@ -203,12 +201,12 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * The largest number of groups; any further one is {@code other}, with one warning. Default
-     * 100, so that a mistake in the function does not flood the registry; 1 to 10,000.
+     * Limits the number of key groups, to bound tag cardinality. Further groups are recorded as
+     * {@code other}, and a warning is logged once.
      *
-     * @param most the number of groups
-     * @return this
-     * @throws IllegalArgumentException when it is out of range
+     * @param most 1 to 10,000; the default is 100
+     * @return this builder
+     * @throws IllegalArgumentException if the value is out of range
      */
     public Builder maxGroups(int most) {
       if (most < 1 || most > MOST_GROUPS_EVER) {
@@ -220,11 +218,11 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Tags of all meters, to distinguish the lockers of one registry. Each of them needs the same
-     * tag keys. Default: none.
+     * Sets common tags for all meters, to distinguish lockers that share a registry. Use the same
+     * tag keys for each locker. By default there are none.
      *
      * @param tags the tags
-     * @return this
+     * @return this builder
      */
     public Builder tags(Iterable<Tag> tags) {
       this.tags = Tags.of(tags);
@@ -232,12 +230,12 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Whether timers publish histograms to registries that compute quantiles from them, as
-     * Prometheus does: about 400 series for each group and mode, against 45 without. Default false.
-     * Meter filters may decide otherwise.
+     * Sets whether timers publish percentile histograms. In Prometheus, this raises the number of
+     * series per group and mode from about 45 to about 400. Meter filters can override this
+     * setting.
      *
-     * @param on whether they do
-     * @return this
+     * @param on whether to publish histograms; the default is {@code false}
+     * @return this builder
      */
     public Builder histograms(boolean on) {
       this.histograms = on;
@@ -245,10 +243,10 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Observes each acquisition and each lock. Default: no observations.
+     * Enables observations for acquiring and holding locks. They are disabled by default.
      *
-     * @param registry where the observations are made
-     * @return this
+     * @param registry the observation registry
+     * @return this builder
      */
     public Builder observations(ObservationRegistry registry) {
       this.observations = Objects.requireNonNull(registry, "registry");
@@ -256,11 +254,11 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Other names and key values for one of the observations. Default: the convention that the
-     * registry has for it, else the defaults of {@link LockObservationConvention}.
+     * Sets a custom convention for one observation. It takes precedence over a global convention in
+     * the registry and the defaults of {@link LockObservationConvention}.
      *
      * @param convention the convention
-     * @return this
+     * @return this builder
      */
     public Builder convention(LockObservationConvention convention) {
       conventions.put(convention.observation(), convention);
@@ -268,11 +266,11 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Whether observations show the keys, as a key value of high cardinality. Meters never do. The
-     * messages of errors name the keys in any case. Default false.
+     * Sets whether observations include the lock keys as a high-cardinality key value. Exception
+     * messages contain the keys regardless of this setting.
      *
-     * @param on whether they do
-     * @return this
+     * @param on whether to include the keys; the default is {@code false}
+     * @return this builder
      */
     public Builder showKeys(boolean on) {
       this.showKeys = on;
@@ -280,8 +278,8 @@ public final class MicrometerLockObserver implements LockObserver {
     }
 
     /**
-     * Builds the observer. Without groups the meters of exclusive locks are registered now; those
-     * of each other group and mode are with its first lock.
+     * Builds the observer. Meters are registered on the first use of each group and mode. Without a
+     * {@code keyGroup} function, the meters for exclusive locks are registered immediately.
      *
      * @return a new observer
      */
