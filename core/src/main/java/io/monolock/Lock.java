@@ -184,4 +184,25 @@ public interface Lock {
    * @return the elements of the body
    */
   <T> Flux<T> whileHeldMany(Publisher<T> body);
+
+  /**
+   * Runs a body under this lock and then releases the lock, as {@code withLock} does once it has
+   * acquired the keys. Adapters use it to give their own scopes the rules of {@code withLock} for
+   * refresh, loss, nesting and shutdown. Subscribe at most once per handle.
+   *
+   * <p>The default implementation combines {@link #whileHeld} and {@link #release()}: it does not
+   * wait for nested scopes, and reports a release by the body as a loss. A handle that wraps
+   * another one should forward this method.
+   *
+   * @param body the work to protect; subscribed on the subscriber's thread, unless the lock has
+   *     already ended
+   * @param <T> the type of the body's value
+   * @return the result that {@code withLock} would signal
+   */
+  default <T> Mono<T> releaseAfter(Mono<T> body) {
+    return Mono.usingWhen(
+        Mono.just(this),
+        lock -> whileHeld(body),
+        lock -> release().timeout(Duration.ofSeconds(1)).onErrorComplete());
+  }
 }
