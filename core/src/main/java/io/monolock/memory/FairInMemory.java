@@ -20,7 +20,7 @@ final class FairInMemory extends OrderedInMemory {
   boolean has(String key, String token, long now) {
     Shares shares = memory.shares(key, now);
     if (shares != null && shares.has(token)) {
-      throw InMemoryLockStore.otherMode("the token shares the key: " + key);
+      throw InMemoryLockStore.otherMode("it holds " + LockKeys.escaped(key) + " in shared mode");
     }
     return memory.isHeldAlone(key, token, now);
   }

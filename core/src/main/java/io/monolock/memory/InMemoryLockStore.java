@@ -6,6 +6,8 @@ import static java.util.Comparator.naturalOrder;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.Incarnation;
+import io.monolock.store.LockInfo;
+import io.monolock.store.LockInfo.HoldMode;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
@@ -13,6 +15,7 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
+import io.monolock.store.WaiterToken;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -20,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -35,16 +39,16 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Keeps locks in the memory of this JVM: for tests and for programs of a single process. Each store
- * has keys of its own.
+ * A {@link LockStore} in the memory of this JVM, for tests and single-process applications. Store
+ * instances do not share keys.
  *
- * <p>A call takes effect in one step when it is subscribed, in the thread that subscribes, and
- * signals there; cancelling it has no effect. Expired keys count as free at once, and are dropped
- * at the latest when the number of keys has doubled.
+ * <p>Each call runs atomically on the subscribing thread and signals on that thread; cancellation
+ * has no effect. An expired key is free immediately. Its memory is reclaimed by the time the number
+ * of keys has doubled.
  *
- * <p>All fencing numbers of a store come from one counter, so they increase over all keys. It never
- * falls behind the microseconds of the clock, so the numbers also increase over restarts of the
- * program, as long as its clock does.
+ * <p>Fencing tokens come from one counter per store, so they increase across all keys. The counter
+ * is never lower than the clock's time in microseconds, so tokens also increase across restarts
+ * unless the clock moves backward.
  */
 public final class InMemoryLockStore implements LockStore {
 
@@ -61,7 +65,7 @@ public final class InMemoryLockStore implements LockStore {
   private final Map<String, Entry> entries = new HashMap<>();
   private final Map<String, Shares> shared = new HashMap<>();
   final Queues queues = new Queues();
-  private final Waiters waiters;
+  final Waiters waiters;
   private final Set<Runnable> toWake = new LinkedHashSet<>();
   private int sweepAt = FIRST_SWEEP;
   private long lastNumber;
@@ -75,8 +79,8 @@ public final class InMemoryLockStore implements LockStore {
   }
 
   /**
-   * An empty store that measures the time to live of its keys with the clock of {@link
-   * Schedulers#parallel()}: the machine's monotonic clock, or virtual time if that is enabled.
+   * Creates an empty store that measures TTLs with {@link Schedulers#parallel()}: the monotonic
+   * system clock, or virtual time if it is enabled.
    *
    * @return a new store
    */
@@ -85,10 +89,10 @@ public final class InMemoryLockStore implements LockStore {
   }
 
   /**
-   * An empty store.
+   * Creates an empty store with the given clock.
    *
-   * @param clock what the time to live of the keys is measured with, by its {@code now} in
-   *     nanoseconds; it is also the timer that wakes waiters when a key expires
+   * @param clock measures TTLs through {@code now(NANOSECONDS)} and wakes waiters when a key
+   *     expires
    * @return a new store
    */
   public static InMemoryLockStore create(Scheduler clock) {
@@ -160,7 +164,7 @@ public final class InMemoryLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Every store counts as a server of its own, which has forgotten nothing since it was created.
+   * <p>Each store acts as a separate server that started when the store was created.
    */
   @Override
   public void becomeMember() {
@@ -183,22 +187,50 @@ public final class InMemoryLockStore implements LockStore {
 
   @Override
   public Flux<Holder> holders(String key) {
-    return this.<List<Holder>>atomically(
-            now -> {
-              Shares shares = shares(key, now);
-              if (shares != null) {
-                return shares.longestFirst(now).stream()
-                    .limit(MOST_HOLDERS)
-                    .map(
-                        one ->
-                            new Holder(key, Optional.of(one.getKey()), Optional.of(one.getValue())))
-                    .toList();
-              }
-              return entriesOf(LockKeys.of(key), now)
-                  .map(e -> new Holder(key, Optional.of(e.metadata), Optional.of(e.remaining(now))))
-                  .toList();
-            })
-        .flatMapIterable(all -> all);
+    return atomically(now -> holders(key, now)).flatMapIterable(all -> all);
+  }
+
+  private List<Holder> holders(String key, long now) {
+    Shares shares = shares(key, now);
+    if (shares != null) {
+      return shares.longestFirst(now).stream()
+          .limit(MOST_HOLDERS)
+          .map(one -> new Holder(key, Optional.of(one.getKey()), Optional.of(one.getValue())))
+          .toList();
+    }
+    return entriesOf(LockKeys.of(key), now)
+        .map(e -> new Holder(key, Optional.of(e.metadata), Optional.of(e.remaining(now))))
+        .toList();
+  }
+
+  /**
+   * {@inheritDoc}
+   *
+   * <p>This store has no key prefix, so it rejects an empty prefix as a Redis store would.
+   */
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    if (Objects.requireNonNull(prefix, "prefix must not be null").isEmpty()) {
+      throw new IllegalArgumentException(
+          "prefix must not be empty; pass the text that the lock keys start with, such as order:");
+    }
+    return atomically(
+            now ->
+                Stream.concat(entries.keySet().stream(), shared.keySet().stream())
+                    .filter(key -> key.startsWith(prefix))
+                    .distinct()
+                    .toList())
+        .flatMapIterable(keys -> keys)
+        .concatMap(key -> atomically(now -> describe(key, now)).flatMap(Mono::justOrEmpty));
+  }
+
+  private Optional<LockInfo> describe(String key, long now) {
+    List<Holder> holders = holders(key, now);
+    HoldMode mode = shares(key, now) == null ? HoldMode.EXCLUSIVE : HoldMode.SHARED;
+    OptionalInt queued = OptionalInt.of(queues.length(key, now));
+    return holders.stream()
+        .findFirst()
+        .map(last -> new LockInfo(key, mode, last.remaining(), holders, queued));
   }
 
   @Override
@@ -214,25 +246,25 @@ public final class InMemoryLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Emits when one of the keys is released, freed or expires: in the thread of that call, or in
-   * one of the clock.
+   * <p>A release emits on the releasing thread, and an expiry on a thread of the clock.
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
     return Flux.create(
         sink -> {
           Runnable waiter = () -> sink.next(keys);
-          await(keys, waiter);
+          var attempts = new Waiters.Attempts(keys, WaiterToken.from(sink.contextView()));
+          await(attempts, waiter);
           waiter.run();
-          sink.onDispose(() -> leave(keys, waiter));
+          sink.onDispose(() -> leave(attempts, waiter));
         },
         OverflowStrategy.LATEST);
   }
 
-  private synchronized void await(LockKeys keys, Runnable waiter) {
+  private synchronized void await(Waiters.Attempts attempts, Runnable waiter) {
     long now = clock.now(TimeUnit.NANOSECONDS);
-    for (String key : keys.asList()) {
-      waiters.add(key, waiter);
+    waiters.add(attempts, waiter);
+    for (String key : attempts.keys().asList()) {
       boolean unused = isWatched(key, now);
     }
   }
@@ -249,8 +281,8 @@ public final class InMemoryLockStore implements LockStore {
     return entry != null || shares != null;
   }
 
-  private synchronized void leave(LockKeys keys, Runnable waiter) {
-    keys.asList().forEach(key -> waiters.remove(key, waiter));
+  private synchronized void leave(Waiters.Attempts attempts, Runnable waiter) {
+    waiters.remove(attempts, waiter);
   }
 
   /**
@@ -320,6 +352,7 @@ public final class InMemoryLockStore implements LockStore {
   }
 
   Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
+    waiters.unpark(keys, token);
     Stream<Duration> alone =
         entriesOf(keys, now).filter(e -> !e.token.equals(token)).map(e -> e.remaining(now));
     List<Shares> shares =
@@ -327,7 +360,7 @@ public final class InMemoryLockStore implements LockStore {
             ? List.of()
             : keys.asList().stream().flatMap(key -> Stream.ofNullable(shares(key, now))).toList();
     if (shares.stream().anyMatch(one -> one.has(token))) {
-      throw otherMode("the token shares a key of " + keys);
+      throw otherMode("it holds one of " + keys + " in shared mode");
     }
     Optional<Duration> foreign =
         Stream.concat(alone, shares.stream().map(one -> one.last(now))).max(naturalOrder());
@@ -358,8 +391,8 @@ public final class InMemoryLockStore implements LockStore {
     return new StoreFailure(
         StoreProblem.Reason.MISUSE,
         false,
-        "A token has a key either for itself or shares it; release it, and acquire it the other way"
-            + " ("
+        "A token cannot hold a key in both exclusive and shared mode; release the lock before"
+            + " acquiring it in the other mode ("
             + what
             + ")",
         null);
@@ -397,6 +430,7 @@ public final class InMemoryLockStore implements LockStore {
   /** The token was served, or waits no more. */
   void leaveQueue(String key, String token) {
     if (queues.leave(key, token)) {
+      waiters.unparkSuccessors(new Waiters.Queued(key, token));
       wake(key);
     }
   }

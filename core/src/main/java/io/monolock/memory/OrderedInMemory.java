@@ -19,8 +19,11 @@ import reactor.core.publisher.Mono;
  */
 abstract class OrderedInMemory extends DelegatingLockStore {
 
+  /** A waiter behind this many others is woken only when its predecessor leaves the queue. */
+  private static final int PARK_BEHIND = 8;
+
   final InMemoryLockStore memory;
-  final Queues.Kind kind;
+  private final Queues.Kind kind;
 
   OrderedInMemory(InMemoryLockStore store, Queues.Kind kind) {
     super(store);
@@ -48,47 +51,49 @@ abstract class OrderedInMemory extends DelegatingLockStore {
       @Nullable Turn turn,
       long now) {
     List<String> asked = keys.asList().stream().filter(key -> !has(key, token, now)).toList();
+    long arrival = memory.queues.arrival(keys.asList(), token, turn, now);
+    memory.waiters.unpark(keys, token);
     int ahead = 0;
+    Waiters.Queued predecessor = null;
     boolean isShared = false;
     Duration remaining = Duration.ZERO;
     for (String key : asked) {
-      Queues.Standing standing = memory.queues.standing(key, token, kind, turn, now);
-      ahead = Math.max(ahead, standing.ahead());
+      Queues.Position position = memory.queues.position(key, token, kind, arrival, now);
+      if (position.predecessor() != null && position.ahead() > ahead) {
+        ahead = position.ahead();
+        predecessor = new Waiters.Queued(key, position.predecessor());
+      }
       isShared |= memory.shares(key, now) != null;
-      remaining = longer(remaining, standing.until());
-      if (standing.ahead() == 0 || turn == null) {
+      remaining = longer(remaining, position.until());
+      if (position.ahead() == 0 || turn == null) {
         remaining = longer(remaining, busy(key, now));
       }
     }
-    if (!remaining.isZero()) {
-      stay(asked, token, turn, now);
-      return new Grant.Busy(Optional.of(remaining), ahead, isShared);
+    if (remaining.isZero()) {
+      return dequeued(take(keys, token, metadata, ttl, fenced, now), keys, asked, token, now);
     }
-    Grant grant = served(take(keys, token, metadata, ttl, fenced, now), asked, token);
-    keys.asList().forEach(key -> memory.leaveQueue(key, token)); // that it got in another way, too
-    return grant;
+    if (turn != null) {
+      if (!turn.hasPlace()) {
+        // The token may have been queued for an earlier waiter, whose successors now move up.
+        asked.forEach(key -> memory.leaveQueue(key, token));
+      } else if (predecessor != null && ahead >= PARK_BEHIND) {
+        memory.waiters.park(keys, token, predecessor);
+      }
+      asked.forEach(key -> memory.queues.enqueue(key, token, kind, arrival, now));
+    }
+    return new Grant.Busy(Optional.of(remaining), ahead, isShared);
   }
 
-  /** The token leaves its places; the grant tells whether others have some. */
-  final Grant served(Grant grant, List<String> keys, String token) {
-    boolean isAwaited = keys.stream().anyMatch(key -> memory.queues.isAwaited(key, token));
-    keys.forEach(key -> memory.leaveQueue(key, token));
+  /** Removes the token from all queues, and adds to the grant whether others remain queued. */
+  private Grant dequeued(Grant grant, LockKeys keys, List<String> asked, String token, long now) {
+    keys.asList().forEach(key -> memory.leaveQueue(key, token));
+    boolean isAwaited = asked.stream().anyMatch(key -> memory.queues.length(key, now) > 0);
     return isAwaited && grant instanceof Grant.Granted granted
         ? new Grant.Granted(granted.fresh(), granted.fencingToken(), granted.incarnation(), true)
         : grant;
   }
 
-  final void stay(List<String> keys, String token, @Nullable Turn turn, long now) {
-    if (turn != null) {
-      if (!turn.hasPlace()) {
-        // the place may have been another waiter's, with those behind it first now
-        keys.forEach(key -> memory.leaveQueue(key, token));
-      }
-      memory.queues.stay(keys, token, kind, turn, now);
-    }
-  }
-
-  static Duration longer(Duration some, Duration other) {
+  private static Duration longer(Duration some, Duration other) {
     return some.compareTo(other) < 0 ? other : some;
   }
 
@@ -110,6 +115,7 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         .atomically(
             now -> {
               keys.asList().forEach(key -> memory.leaveQueue(key, token));
+              memory.waiters.unpark(keys, token);
               return true;
             })
         .then();

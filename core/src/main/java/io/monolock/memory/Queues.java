@@ -3,127 +3,189 @@ package io.monolock.memory;
 
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The places of waiters that are served in the order of arrival, for each key. A place ends 3 s
- * after its waiter last asked, so that one that has gone does not block the others. All times are
- * in nanoseconds of the clock, which may overflow.
+ * The FIFO queue of each key. An entry expires 3 s after its waiter's last attempt, so that a
+ * waiter that has gone does not block the others. All times are in nanoseconds of the clock, which
+ * may overflow.
  */
 final class Queues {
 
-  /** What a waiter asks for. */
+  /** Counting the waiters ahead stops here, which keeps an attempt cheap in a long queue. */
+  private static final int MAX_COUNTED = 64;
+
+  private static final long ENTRY_TTL = Duration.ofSeconds(3).toNanos();
+
+  /** An entry keeps its arrival time unless the waiter reports one that differs by this much. */
+  private static final long TOLERANCE = Duration.ofSeconds(1).toNanos();
+
+  /** The kind of lock that a waiter requests. */
   enum Kind {
     EXCLUSIVE,
     PERMIT,
     SHARED;
 
-    /** Whether a waiter of this kind has to wait for one of the other kind that came first. */
-    boolean standsBehind(Kind other) {
-      return this == EXCLUSIVE || other == EXCLUSIVE || (this == PERMIT && other == PERMIT);
+    boolean waitsFor(Kind earlier) {
+      return this == EXCLUSIVE || earlier == EXCLUSIVE || (this == PERMIT && earlier == PERMIT);
     }
   }
 
   /**
-   * Where a waiter stands.
+   * The position of a waiter in one queue.
    *
-   * @param ahead how many have to be served before
-   * @param until the last of their places ends, zero if there is none
+   * @param ahead the number of waiters to be served first, up to {@link #MAX_COUNTED} of each kind
+   * @param until the time until their entries expire
+   * @param predecessor the token of the nearest waiter to be served first
    */
-  record Standing(int ahead, Duration until) {}
+  record Position(int ahead, Duration until, @Nullable String predecessor) {}
 
-  private record Place(long since, long end, Kind kind) {
+  private record Entry(String token, Kind kind, long arrival, long expiry)
+      implements Comparable<Entry> {
 
-    boolean isBefore(long other, boolean isFirstOfTwo) {
-      return since - other < 0 || (since == other && isFirstOfTwo);
+    boolean isExpired(long now) {
+      return expiry - now <= 0;
+    }
+
+    @Override
+    public int compareTo(Entry other) {
+      return arrival == other.arrival
+          ? token.compareTo(other.token)
+          : Long.signum(arrival - other.arrival);
     }
   }
 
-  private static final long KEPT = Duration.ofSeconds(3).toNanos();
+  private static final class KeyQueue {
 
-  /** A place is not moved for less, as when a call takes longer than the one before. */
-  private static final long TOLERANCE = Duration.ofSeconds(1).toNanos();
+    /** In the order of expiry, because renewing an entry moves it to the end. */
+    private final Map<String, Entry> byToken = new LinkedHashMap<>();
 
-  private final Map<String, Map<String, Place>> places = new HashMap<>();
+    private final Map<Kind, NavigableSet<Entry>> byKind = new EnumMap<>(Kind.class);
 
-  /** Where the token stands, or would if it had a place. */
-  Standing standing(String key, String token, Kind kind, @Nullable Turn turn, long now) {
-    Map<String, Place> all = live(key, token, now);
-    long since = since(all.get(token), turn, now);
-    int ahead = 0;
-    long until = 0;
-    for (Map.Entry<String, Place> one : all.entrySet()) {
-      Place place = one.getValue();
-      boolean isOwn = one.getKey().equals(token);
-      if (!isOwn
-          && place.isBefore(since, one.getKey().compareTo(token) < 0)
-          && kind.standsBehind(place.kind)) {
-        ahead++;
-        until = Math.max(until, place.end - now);
+    NavigableSet<Entry> of(Kind kind) {
+      return byKind.computeIfAbsent(kind, any -> new TreeSet<>());
+    }
+
+    void put(Entry entry) {
+      boolean unused = remove(entry.token);
+      byToken.put(entry.token, entry);
+      of(entry.kind).add(entry);
+    }
+
+    boolean remove(String token) {
+      Entry entry = byToken.remove(token);
+      return entry != null && of(entry.kind).remove(entry);
+    }
+
+    void prune(long now) {
+      for (Iterator<Entry> entries = byToken.values().iterator(); entries.hasNext(); ) {
+        Entry entry = entries.next();
+        if (!entry.isExpired(now)) {
+          return;
+        }
+        entries.remove();
+        of(entry.kind).remove(entry);
       }
     }
-    return new Standing(ahead, Duration.ofNanos(until));
   }
 
-  private Map<String, Place> live(String key, String token, long now) {
-    Map<String, Place> all = places.get(key);
-    if (all == null) {
-      return Map.of();
-    }
-    all.entrySet().removeIf(one -> one.getValue().end - now <= 0 && !one.getKey().equals(token));
-    return all;
-  }
-
-  private static long since(@Nullable Place place, @Nullable Turn turn, long now) {
-    long since = turn == null ? now : now - turn.waited().toNanos();
-    boolean isKept = turn == null || turn.hasPlace();
-    return place != null && isKept && Math.abs(place.since - since) < TOLERANCE
-        ? place.since
-        : since;
-  }
+  private final Map<String, KeyQueue> queues = new HashMap<>();
 
   /**
-   * The token keeps its places, or takes those that the time it has waited deserves. It has waited
-   * equally long for all keys: else each of two waiters could come first for another key, and
-   * neither be served.
+   * Returns the arrival time of a waiter. It is the same for all keys; otherwise two waiters could
+   * each be first for a different key and block each other.
    */
-  void stay(List<String> keys, String token, Kind kind, Turn turn, long now) {
-    long waited =
-        keys.stream()
-            .map(key -> places.getOrDefault(key, Map.of()).get(token))
-            .mapToLong(place -> now - since(place, turn, now))
-            .reduce(0, Math::max);
-    Place place = new Place(now - waited, now + KEPT, kind);
-    keys.forEach(key -> places.computeIfAbsent(key, any -> new HashMap<>()).put(token, place));
+  long arrival(List<String> keys, String token, @Nullable Turn turn, long now) {
+    long reported = turn == null ? now : now - turn.waited().toNanos();
+    if (turn != null && !turn.hasPlace()) {
+      return reported;
+    }
+    return reported
+        + keys.stream()
+            .flatMap(key -> Stream.ofNullable(queues.get(key)))
+            .flatMap(queue -> Stream.ofNullable(queue.byToken.get(token)))
+            .mapToLong(entry -> entry.arrival - reported)
+            .filter(difference -> Math.abs(difference) < TOLERANCE)
+            .min()
+            .orElse(0);
   }
 
-  /** Whether waiters of other tokens have places. */
-  boolean isAwaited(String key, String token) {
-    Map<String, Place> all = places.get(key);
-    return all != null && all.size() > (all.containsKey(token) ? 1 : 0);
+  /** Returns the position that the waiter has, or would have if it were queued. */
+  Position position(String key, String token, Kind kind, long arrival, long now) {
+    KeyQueue queue = pruned(key, now);
+    if (queue == null) {
+      return new Position(0, Duration.ZERO, null);
+    }
+    Entry own = new Entry(token, kind, arrival, now);
+    List<Entry> ahead =
+        Stream.of(Kind.values())
+            .filter(kind::waitsFor)
+            .flatMap(other -> nearest(queue.of(other), own))
+            .toList();
+    return new Position(
+        ahead.size(),
+        Duration.ofNanos(ahead.stream().mapToLong(entry -> entry.expiry - now).max().orElse(0)),
+        ahead.isEmpty() ? null : Collections.max(ahead).token);
   }
 
-  /** Whether the token had a place, and others are left behind it. */
+  private static Stream<Entry> nearest(NavigableSet<Entry> entries, Entry own) {
+    return Stream.iterate(entries.lower(own), Objects::nonNull, entries::lower)
+        .filter(entry -> !entry.token.equals(own.token))
+        .limit(MAX_COUNTED);
+  }
+
+  private @Nullable KeyQueue pruned(String key, long now) {
+    return queues.computeIfPresent(
+        key,
+        (any, queue) -> {
+          queue.prune(now);
+          return queue.byToken.isEmpty() ? null : queue;
+        });
+  }
+
+  /** Adds or renews an entry. */
+  void enqueue(String key, String token, Kind kind, long arrival, long now) {
+    queues
+        .computeIfAbsent(key, any -> new KeyQueue())
+        .put(new Entry(token, kind, arrival, now + ENTRY_TTL));
+  }
+
+  /** Returns the number of entries that have not expired. */
+  int length(String key, long now) {
+    KeyQueue queue = pruned(key, now);
+    return queue == null ? 0 : queue.byToken.size();
+  }
+
+  /** Removes an entry, and returns whether there was one and others remain. */
   boolean leave(String key, String token) {
-    Map<String, Place> all = places.get(key);
-    boolean had = all != null && all.remove(token) != null;
-    if (all != null && all.isEmpty()) {
-      places.remove(key);
+    KeyQueue queue = queues.get(key);
+    if (queue == null || !queue.remove(token)) {
       return false;
     }
-    return had;
+    if (queue.byToken.isEmpty()) {
+      queues.remove(key);
+    }
+    return !queue.byToken.isEmpty();
   }
 
-  /** Drops the places that have ended. */
+  /** Drops all expired entries. */
   void sweep(long now) {
-    places.values().forEach(all -> all.values().removeIf(place -> place.end - now <= 0));
-    places.values().removeIf(Map::isEmpty);
+    queues.values().forEach(queue -> queue.prune(now));
+    queues.values().removeIf(queue -> queue.byToken.isEmpty());
   }
 
   int size() {
-    return places.size();
+    return queues.size();
   }
 }

@@ -9,7 +9,6 @@ import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -27,7 +26,7 @@ final class SharedInMemory extends OrderedInMemory {
   @Override
   boolean has(String key, String token, long now) {
     if (memory.isHeldAlone(key, token, now)) {
-      throw InMemoryLockStore.otherMode("the token has the key for itself: " + key);
+      throw InMemoryLockStore.otherMode("it holds " + LockKeys.escaped(key) + " exclusively");
     }
     Shares shares = memory.shares(key, now);
     return shares != null && shares.has(token);
@@ -155,10 +154,7 @@ final class SharedInMemory extends OrderedInMemory {
                 : new Transfer(false, ask(keys, to, metadata, ttl, fenced, next, now)));
   }
 
-  /**
-   * The permit of each key, or none if another waiter comes first, or others were given more than
-   * the next one knows of.
-   */
+  /** A release and an acquisition in one step, which wakes waiters only if it frees a permit. */
   private Grant handOn(
       LockKeys keys,
       String from,
@@ -167,29 +163,16 @@ final class SharedInMemory extends OrderedInMemory {
       Duration ttl,
       @Nullable Turn next,
       long now) {
-    int ahead = 0;
-    Duration busy = Duration.ZERO;
-    for (String key : keys.asList()) {
-      Queues.Standing standing = memory.queues.standing(key, to, kind, next, now);
-      Shares shares = memory.sharesToJoin(key, now);
-      ahead = Math.max(ahead, standing.ahead());
-      if (standing.ahead() > 0) {
-        busy = longer(busy, standing.until());
-      } else if (shares.count() > permits) {
-        busy = longer(busy, shares.first(now));
+    keys.asList().forEach(key -> memory.sharesToJoin(key, now).leave(from));
+    Grant grant = ask(keys, to, metadata, ttl, false, next, now);
+    if (!(grant instanceof Grant.Granted granted && granted.fresh())) {
+      for (String key : keys.asList()) {
+        memory.wake(key);
+        memory.shareEnds(key, now);
       }
     }
-    if (!busy.isZero()) {
-      boolean unused = leave(keys, from, Duration.ZERO, now);
-      stay(keys.asList(), to, next, now);
-      return new Grant.Busy(Optional.of(busy), ahead, true);
-    }
-    for (String key : keys.asList()) {
-      Shares shares = memory.sharesToJoin(key, now);
-      shares.leave(from);
-      shares.join(to, metadata.isEmpty() && shares.has(to) ? null : metadata, ttl, now);
-      memory.shareEnds(key, now);
-    }
-    return served(memory.granted(true, OptionalLong.empty(), now), keys.asList(), to);
+    return grant instanceof Grant.Busy busy
+        ? new Grant.Busy(busy.remaining(), busy.ahead(), true)
+        : grant;
   }
 }

@@ -574,6 +574,16 @@ public final class RedisLockStore implements LockStore {
   }
 
   @Override
+  public Flux<String> primaryChanges() {
+    return topology.primaryChanges();
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    return topology.warnings();
+  }
+
+  @Override
   public Duration overdue(Duration timeout) {
     return topology.overdue(timeout);
   }

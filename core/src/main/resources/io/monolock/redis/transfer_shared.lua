@@ -12,9 +12,12 @@ for i = 1, n do
     return 0
   end
 end
+local reentered = 0
 for i = 1, n do
   local h = n + i
-  if isFirst(3 * n + i, to, 'p', tonumber(ARGV[7] or 0), place)
+  if share(h, to) > 0 then
+    reentered = 1
+  elseif isFirst(3 * n + i, to, 'p', tonumber(ARGV[7] or 0), place)
       and redis.call('ZCOUNT', KEYS[h], '(' .. now, '+inf') > tonumber(ARGV[6]) then
     local first = redis.call('ZRANGEBYSCORE', KEYS[h], '(' .. now, '+inf', 'WITHSCORES', 'LIMIT', 0, 1)
     wait(first[2] - now)
@@ -24,10 +27,10 @@ for i = 1, n do
   local h, a = n + i, 2 * n + i
   if not remaining then
     -- before the holder goes: a key that becomes empty loses its time to live
-    local joins = redis.call('ZADD', KEYS[h], 'GT', string.format('%.0f', now + ttl), to) == 1
-    if joins or ARGV[3] ~= '' then
-      redis.call('HSET', KEYS[a], to, ARGV[3])
-    end
+    local q = 3 * n + i
+    redis.call('ZADD', KEYS[h], 'GT', string.format('%.0f', now + ttl), to)
+    redis.call('HSET', KEYS[a], to, ARGV[3])
+    redis.call('HDEL', KEYS[q], to)
   end
   local last = settle(i, h, a, from)
   if not remaining then
@@ -36,4 +39,4 @@ for i = 1, n do
   end
 end
 settleLines(to, 'p', place ~= '0')
-return remaining and busy(true) or 2 * awaited
+return remaining and busy(true) or 2 * awaited + reentered

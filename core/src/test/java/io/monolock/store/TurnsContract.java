@@ -352,6 +352,31 @@ public interface TurnsContract {
     assertGranted(first.grant());
   }
 
+  @Test
+  default void transferToAPermitHolderIsGrantedAndLeavesNoQueueEntry() {
+    ask(permits(2), A, ALICE);
+    ask(permits(2), A, BOB);
+    assertAhead(0, ask(permits(2), A, CAROL, 20));
+
+    Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10)));
+
+    assertThat(transfer.released()).isTrue();
+    assertThat(transfer.grant())
+        .isInstanceOfSatisfying(Granted.class, again -> assertThat(again.fresh()).isFalse());
+    assertGranted(ask(permits(2), A, CAROL, 20));
+    assertThat(release(permits(2), A, BOB)).isTrue();
+    assertGranted(ask(permits(2), A, ALICE_TOO));
+  }
+
+  @Test
+  default void transferToAPermitHolderIsGrantedAboveTheLimit() {
+    List.of(ALICE, ALICE_TOO, BOB, CAROL).forEach(token -> ask(permits(4), A, token));
+
+    assertGranted(result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10))).grant());
+
+    assertGranted(ask(permits(4), A, ALICE));
+  }
+
   // waiters that have died
 
   @Test

@@ -271,8 +271,13 @@ final class Scripts {
     }
     Refusal refusal = new Refusal();
     boolean awaited = false;
+    boolean fresh = true;
     for (String key : keys.asList()) {
       Entry held = data.get(key);
+      if (shared && held != null && held.of(to) != null) {
+        fresh = false;
+        continue; // a holder needs neither its turn nor a free permit
+      }
       if (isOrdered(mode)) {
         awaited |= data.queues().hasOthers(key, to);
         boolean unused = stand(keys, key, to, mode.permits(), turn, null, refusal);
@@ -296,7 +301,7 @@ final class Scripts {
           key, joined == null ? Entry.alone(to, metadata, next.endsAt()) : joined.without(from));
     }
     boolean unused = leave(keys, to);
-    return new Grant.Granted(true, number, Optional.empty(), awaited);
+    return new Grant.Granted(fresh, number, Optional.empty(), awaited);
   }
 
   boolean raiseFence(LockKeys keys, String token, long number) {
