@@ -1,39 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.docs;
 
+import static io.monolock.docs.Repository.ROOT;
+import static io.monolock.docs.Repository.files;
+import static io.monolock.docs.Repository.read;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
+import io.monolock.LockLostException;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.redis.RedisLockStore;
+import io.monolock.store.StoreProblem;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** The documents name tests that exist, and link to files that exist. */
+/**
+ * Checks the manual's links, the tests that it names, and that its reference pages are complete.
+ */
 class DocsTest {
 
-  private static final Path ROOT = Path.of("..");
   private static final Path DOCS = ROOT.resolve("docs");
   private static final Pattern NAMED_TEST = Pattern.compile("`([A-Z]\\w+)#(\\w+)`");
-  private static final Pattern LINK = Pattern.compile("\\]\\(([^)#]+)\\)");
-
-  private static final Pattern ID = Pattern.compile("B\\d+");
+  private static final Path SCENARIOS = DOCS.resolve("failure-scenarios.md");
+  private static final Pattern LINK = Pattern.compile("\\]\\((?!https?:)([^)#]*)(?:#([^)]*))?\\)");
+  private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.+)$");
+  private static final Pattern TABLE_HEADER = Pattern.compile("(?m)^\\|.*\n\\| ---.*$");
 
   private static final Map<String, String> TESTS = testSources();
 
-  static Stream<Path> documents() throws IOException {
-    try (Stream<Path> docs = Files.list(DOCS)) {
-      List<Path> all = Stream.concat(docs, Stream.of(ROOT.resolve("README.md"))).toList();
-      return all.stream().filter(path -> path.toString().endsWith(".md"));
-    }
+  static Stream<Path> documents() {
+    return files("\\.\\./(README|CHANGELOG|CONTRIBUTING|SECURITY|docs/.*)\\.md");
   }
 
   @ParameterizedTest
@@ -57,59 +67,98 @@ class DocsTest {
 
   @ParameterizedTest
   @MethodSource("documents")
-  void linkedFilesExist(Path document) {
+  void linkedFilesAndSectionsExist(Path document) {
     assertThat(
-            LINK.matcher(read(document))
+            LINK.matcher(withoutCode(read(document)))
                 .results()
-                .map(link -> link.group(1))
-                .filter(link -> !Files.exists(document.resolveSibling(link))))
+                .filter(link -> !resolves(document, link.group(1), link.group(2)))
+                .map(MatchResult::group))
+        .as("broken links in %s", document)
         .isEmpty();
   }
 
+  private static boolean resolves(Path document, String file, String anchor) {
+    Path target = file.isEmpty() ? document : document.resolveSibling(file);
+    return Files.exists(target) && (anchor == null || anchors(read(target)).contains(anchor));
+  }
+
+  /** Returns the anchors that GitHub generates for the headings. */
+  private static List<String> anchors(String markdown) {
+    return HEADING
+        .matcher(withoutCode(markdown))
+        .results()
+        .map(heading -> heading.group(1).toLowerCase(Locale.ROOT))
+        .map(heading -> heading.replaceAll("[^\\w -]", "").replace(' ', '-'))
+        .toList();
+  }
+
+  private static String withoutCode(String markdown) {
+    return markdown.replaceAll("(?s)```.*?```", "");
+  }
+
   @Test
-  void everyFieldFailureIsShownByATestThatCarriesItsId() {
-    List<String> unnamed =
-        read(DOCS.resolve("field-failures.md"))
-            .lines()
-            .filter(line -> line.startsWith("| B") && line.contains("`"))
-            .flatMap(line -> ID.matcher(line.split("\\|")[1]).results().map(MatchResult::group))
-            .filter(id -> TESTS.values().stream().noneMatch(source -> source.contains(id)))
+  void readmeLinksToEveryPage() {
+    List<Path> linked =
+        LINK.matcher(read(ROOT.resolve("README.md")))
+            .results()
+            .map(link -> ROOT.resolve(link.group(1)))
             .toList();
 
-    assertThat(unnamed).isEmpty();
+    assertThat(linked).containsAll(documents().filter(page -> page.startsWith(DOCS)).toList());
+  }
+
+  @Test
+  void everyFailureScenarioNamesATest() {
+    assertThat(scenarioRows()).isNotEmpty().allMatch(NAMED_TEST.asPredicate());
   }
 
   @Test
   void everyGuaranteeIsShownByTests() {
-    String[] guarantees = read(DOCS.resolve("guarantees.md")).split("\n## ");
+    String page = read(DOCS.resolve("guarantees.md"));
+    List<String> guarantees = anchors(page.replaceAll("(?m)^##? .*$", ""));
+    List<String> rows = scenarioRows();
 
-    assertThat(guarantees).hasSize(16);
-    for (int i = 1; i < guarantees.length; i++) {
-      assertThat(guarantees[i]).startsWith("G" + i + " ").contains("**Shown by:** `");
-    }
+    assertThat(guarantees)
+        .hasSizeGreaterThanOrEqualTo(15)
+        .allMatch(
+            name -> rows.stream().anyMatch(row -> row.contains("guarantees.md#" + name + ")")));
+  }
+
+  private static List<String> scenarioRows() {
+    String withoutHeaders = TABLE_HEADER.matcher(read(SCENARIOS)).replaceAll("");
+    return withoutHeaders.lines().filter(line -> line.startsWith("|")).toList();
+  }
+
+  @ParameterizedTest
+  @EnumSource(LockLostException.Reason.class)
+  @EnumSource(StoreProblem.Reason.class)
+  void troubleshootingCoversEveryReason(Enum<?> reason) {
+    assertThat(read(DOCS.resolve("troubleshooting.md")).lines())
+        .anyMatch(line -> line.startsWith("| `" + reason + "` |"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      classes = {LockOptions.class, ReactiveLocker.Builder.class, RedisLockStore.Builder.class})
+  void configurationCoversEverySetting(Class<?> type) {
+    String page = read(DOCS.resolve("configuration.md"));
+
+    assertThat(
+            Stream.of(type.getMethods())
+                .filter(method -> method.getReturnType() == type)
+                .filter(method -> !Modifier.isStatic(method.getModifiers()))
+                .filter(method -> !method.isAnnotationPresent(Deprecated.class))
+                .map(Method::getName))
+        .isNotEmpty()
+        .allMatch(name -> page.contains("\n| `" + name + "` |"));
   }
 
   private static Map<String, String> testSources() {
-    try (Stream<Path> files = Files.walk(ROOT)) {
-      Map<String, String> sources = new TreeMap<>();
-      files
-          .filter(path -> path.toString().matches(".*/src/test/(java|kotlin)/.*\\.(java|kt)"))
-          .forEach(path -> sources.merge(simpleName(path), read(path), String::concat));
-      return sources;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return files(".*/src/test/(java|kotlin)/.*\\.(java|kt)")
+        .collect(Collectors.toMap(DocsTest::simpleName, Repository::read, String::concat));
   }
 
   private static String simpleName(Path path) {
     return path.getFileName().toString().replaceFirst("\\.(java|kt)$", "");
-  }
-
-  private static String read(Path path) {
-    try {
-      return Files.readString(path);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.docs;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,13 +9,18 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
+import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -25,11 +31,11 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** The code that README and javadoc show, run; {@link SnippetsTest} compares the texts. */
+/** Runs the examples of the README and the manual; {@link SnippetsTest} compares the texts. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration LIMIT = Duration.ofSeconds(60);
 
   private final RedisServer server;
   private RedisClient client;
@@ -46,7 +52,8 @@ class Snippets {
   @BeforeEach
   void open() {
     client = RedisClient.create(server.uri());
-    locker = ReactiveLocker.create(RedisLockStore.create(client));
+    locker = ReactiveLocker.builder(RedisLockStore.create(client)).commandTimeout(LIMIT).build();
+    locker.inspect("opens the connection").block(LIMIT);
   }
 
   @AfterEach
@@ -95,87 +102,211 @@ class Snippets {
     locker.close().block(LIMIT);
   }
 
+  @SuppressWarnings("ClassCanBeStatic") // The README shows it as a top-level class.
+  public class HelloLock {
+    public static void main(String[] args) {
+      RedisURI uri = RedisURI.create(args.length > 0 ? args[0] : "redis://localhost:6379");
+      try (RedisClient client = RedisClient.create()) {
+        ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uri));
+        Mono<String> charge = Mono.fromSupplier(() -> "Charged order 42");
+        System.out.println(locker.withLock("order:42", charge).block());
+        locker.close().block();
+      }
+    }
+  }
+
+  @Test
+  void readmeProgramLocksAndReleases() {
+    server.command("CONFIG", "RESETSTAT");
+
+    HelloLock.main(new String[] {server.uri()});
+
+    assertThat(server.commandAsString("INFO", "commandstats")).contains("cmdstat_del:");
+    assertThat(server.commandAsLong("EXISTS", "order:42")).isZero();
+  }
+
+  @SuppressWarnings("ClassCanBeStatic") // The manual shows it as a top-level class.
+  public class TakeTurns {
+    public static void main(String[] args) {
+      RedisURI uri = RedisURI.create(args.length > 0 ? args[0] : "redis://localhost:6379");
+      RedisClient client = RedisClient.create();
+      RedisLockStore store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build();
+      ReactiveLocker locker = ReactiveLocker.create(store);
+      try {
+        Flux.just("A", "B").flatMap(name -> locker.withLock("order:42", work(name))).blockLast();
+      } finally {
+        locker.close().block();
+        client.shutdown();
+      }
+    }
+
+    static Mono<Long> work(String name) {
+      return Mono.delay(Duration.ofMillis(100))
+          .doOnSubscribe(subscription -> System.out.println(name + " starts"))
+          .doOnSuccess(tick -> System.out.println(name + " ends"));
+    }
+  }
+
+  @Test
+  void gettingStartedProgramRunsOneTaskAtATime() {
+    PrintStream original = System.out;
+    ByteArrayOutputStream output = new ByteArrayOutputStream();
+    System.setOut(new PrintStream(output, true, UTF_8));
+    try {
+      TakeTurns.main(new String[] {server.uri()});
+    } finally {
+      System.setOut(original);
+    }
+
+    assertThat(output.toString(UTF_8).lines())
+        .containsSubsequence("A starts", "A ends", "B starts", "B ends");
+  }
+
   @Test
   void firstSteps() {
-    RedisURI uri = RedisURI.create(server.uri());
     Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
-
-    RedisClient client = RedisClient.create();
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uri));
 
     Mono<Receipt> receipt = locker.withLock("order:42", Duration.ofSeconds(30), charge);
 
     assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
-    locker.close().block(LIMIT);
-    client.shutdown(0, 0, TimeUnit.SECONDS);
+  }
+
+  @Test
+  void withOptions() {
+    LockOptions options = LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(5));
+
+    Mono<Receipt> receipt = locker.withLock("order:42", options, lock -> charge("order:42"));
+
+    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
+  }
+
+  private static Mono<Receipt> charge(String order) {
+    return Mono.just(new Receipt(order));
+  }
+
+  @Test
+  void singleAttempt() {
+    Mono<Void> rebuild = Mono.empty();
+
+    Mono<Boolean> ran = locker.tryWithLock("index", rebuild.thenReturn(true)).defaultIfEmpty(false);
+
+    assertThat(ran.block(LIMIT)).isTrue();
+    assertThat(locker.withLock("index", ran).block(LIMIT)).isFalse();
   }
 
   @Test
   void errors() {
-    locker.acquire("order:42", Duration.ofSeconds(30)).block(LIMIT);
-    Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
+    LockOptions options = locker.defaults().waitAtMost(Duration.ZERO);
 
-    LockOptions options = LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(2));
-
-    Mono<Receipt> receipt =
+    Mono<String> answer =
         locker
-            .withLock("order:42", options, lock -> charge)
-            .onErrorMap(LockNotAcquiredException.class, busy -> new TryLater(busy.retryAfter()))
-            .doOnError(LockStoreException.class, trouble -> log(trouble.reason()));
+            .withLock("order:42", options, lock -> charge("order:42"))
+            .thenReturn("Paid")
+            .onErrorReturn(LockNotAcquiredException.class, "Another payment is in progress")
+            .onErrorReturn(LockLostException.class, "Interrupted; check the payment status");
 
-    assertThatThrownBy(() -> receipt.block(LIMIT)).isInstanceOf(TryLater.class);
-  }
-
-  private static final class TryLater extends RuntimeException {
-    TryLater(java.util.Optional<Duration> after) {
-      super("try again after " + after);
-    }
-  }
-
-  private static void log(Object reason) {
-    assertThat(reason).isNotNull();
+    assertThat(locker.withLock("order:42", answer).block(LIMIT)).startsWith("Another payment");
+    assertThat(answer.block(LIMIT)).isEqualTo("Paid");
   }
 
   @Test
-  void fencing() {
-    LockOptions options = LockOptions.of(Duration.ofSeconds(30));
+  void severalKeys() {
+    Mono<Long> transfer = locker.list("account:").count();
 
-    Mono<Long> written =
-        locker.withLock(
-            List.of("account:1", "account:2"),
-            options.fenced(true).metadata("host-7"),
-            lock -> transfer(lock.fencingToken().getAsLong()));
+    Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), transfer);
 
-    assertThat(written.block(LIMIT)).isPositive();
-  }
-
-  private static Mono<Long> transfer(long fencingToken) {
-    return Mono.just(fencingToken);
+    assertThat(result.block(LIMIT)).isEqualTo(2);
   }
 
   @Test
-  void sharing() {
-    LockOptions options = LockOptions.of(Duration.ofSeconds(30));
+  void readWriteLock() {
     Mono<Report> read = Mono.just(new Report("read"));
     Mono<Report> rebuild = Mono.just(new Report("rebuilt"));
+
+    LockOptions shared = locker.defaults().shared(true);
+
+    Mono<Report> reader = locker.withLock("catalog", shared, read);
+    Mono<Report> writer = locker.withLock("catalog", rebuild);
+
+    assertThat(locker.withLock("catalog", shared, reader).block(LIMIT).text()).isEqualTo("read");
+    assertThat(writer.block(LIMIT).text()).isEqualTo("rebuilt");
+  }
+
+  @Test
+  void semaphore() {
     Mono<Report> render = Mono.just(new Report("rendered"));
 
-    Mono<Report> reader = locker.withLock("catalog", options.shared(true), lock -> read);
-    Mono<Report> writer = locker.withLock("catalog", options, lock -> rebuild);
-    Mono<Report> worker = locker.withLock("pdf-render", options.permits(5), lock -> render);
-    Mono<Report> inTurn = locker.withLock("order:42", options.fair(true), lock -> render);
+    LockOptions fiveAtATime = locker.defaults().permits(5);
 
-    assertThat(Flux.merge(reader, writer, worker, inTurn).collectList().block(LIMIT)).hasSize(4);
+    Mono<Report> report = locker.withLock("pdf-render", fiveAtATime, render);
+
+    assertThat(report.block(LIMIT).text()).isEqualTo("rendered");
+    Flux<Lock> granted =
+        Flux.range(0, 6).concatMap(n -> locker.tryAcquire("pdf-render", fiveAtATime));
+    assertThat(granted.count().block(LIMIT)).isEqualTo(5);
+  }
+
+  @Test
+  void fairLock() {
+    Mono<Receipt> book = charge("seats");
+
+    Mono<Receipt> receipt = locker.withLock("seats", locker.defaults().fair(true), book);
+
+    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("seats"));
   }
 
   @Test
   void many() {
-    LockOptions options = LockOptions.of(Duration.ofSeconds(30));
     Flux<String> rows = Flux.just("1", "2");
 
-    Flux<String> exported = locker.withLockMany("export", options, lock -> rows);
+    Flux<String> exported = locker.withLockMany("export", rows.concatMap(row -> write(row)));
 
     assertThat(exported.collectList().block(LIMIT)).containsExactly("1", "2");
+  }
+
+  private Mono<String> write(String row) {
+    return locker.inspect("export").map(holder -> row);
+  }
+
+  @Test
+  void manualLock() {
+    Mono<Report> work = Mono.just(new Report("done"));
+
+    Mono<Report> report =
+        Mono.usingWhen(locker.acquire("report"), lock -> lock.whileHeld(work), Lock::release);
+
+    assertThat(report.block(LIMIT)).isEqualTo(new Report("done"));
+    assertThat(server.commandAsLong("EXISTS", "report")).isZero();
+  }
+
+  @Test
+  void configuration() {
+    RedisURI uri = RedisURI.create(server.uri());
+    String hostName = "host-7";
+
+    RedisLockStore store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build();
+    ReactiveLocker locker =
+        ReactiveLocker.builder(store)
+            .defaults(LockOptions.of(Duration.ofMinutes(1)).metadata("orders@" + hostName))
+            .closeTimeout(Duration.ofSeconds(20))
+            .build();
+
+    locker.acquire("order:42").block(LIMIT);
+    assertThat(server.commandAsString("GET", "lock:order:42")).endsWith("orders@host-7");
+    locker.close().block(LIMIT);
+  }
+
+  @Test
+  void administration() {
+    locker.acquire("order:42", locker.defaults().metadata("host-7")).block(LIMIT);
+
+    Flux<LockInfo> held = locker.list("order:").take(100);
+    Flux<Holder> holders = locker.holders("order:42");
+    Mono<Boolean> released = locker.forceRelease("order:42");
+
+    assertThat(held.single().block(LIMIT).key()).isEqualTo("order:42");
+    assertThat(holders.single().block(LIMIT).metadata()).hasValue("host-7");
+    assertThat(released.block(LIMIT)).isTrue();
   }
 
   @Test

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.docs;
 
+import static io.monolock.docs.Repository.ROOT;
+import static io.monolock.docs.Repository.files;
+import static io.monolock.docs.Repository.read;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.MatchResult;
@@ -19,13 +19,14 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** What documents and javadoc show is code that the {@code Snippets} of a module run. */
 class SnippetsTest {
 
-  private static final Path ROOT = Path.of("..");
   private static final Path README = ROOT.resolve("README.md");
   private static final Pattern CODE_BLOCK =
       Pattern.compile("```(?:java|kotlin)\n(.*?)```", Pattern.DOTALL);
   private static final Pattern SHELL_BLOCK = Pattern.compile("```sh\n(.*?)```", Pattern.DOTALL);
   private static final Pattern JAVADOC_BLOCK =
       Pattern.compile("<pre>\\{@code\n(.*?)\\n}</pre>", Pattern.DOTALL);
+  private static final List<String> SNIPPETS =
+      files(".*/src/test/.*/Snippets\\.(java|kt)").map(source -> bare(read(source))).toList();
 
   static Stream<String> shownCode() {
     List<String> comments =
@@ -50,7 +51,8 @@ class SnippetsTest {
     String statements =
         bare(code).lines().filter(line -> !isImport(line)).collect(Collectors.joining("\n"));
 
-    assertThat(files(".*/src/test/.*/Snippets\\.(java|kt)").map(source -> bare(read(source))))
+    assertThat(SNIPPETS)
+        .withFailMessage("No Snippets file contains this example:%n%s", code)
         .anyMatch(
             source -> source.contains(statements) && source.lines().toList().containsAll(imports));
   }
@@ -72,14 +74,6 @@ class SnippetsTest {
     assertThat(read(Path.of("../.ci/run"))).contains("\n" + commands.get(1) + "\n");
   }
 
-  private static Stream<Path> files(String pattern) {
-    try (Stream<Path> files = Files.walk(ROOT)) {
-      return files.filter(file -> file.toString().matches(pattern)).toList().stream();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
   private static Stream<String> blocks(Pattern pattern, String text) {
     return pattern.matcher(text).results().map((MatchResult found) -> found.group(1));
   }
@@ -90,13 +84,5 @@ class SnippetsTest {
         .map(String::strip)
         .filter(line -> !line.isEmpty())
         .collect(Collectors.joining("\n"));
-  }
-
-  private static String read(Path path) {
-    try {
-      return Files.readString(path);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
   }
 }

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.docs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.reactor.Leadership;
+import io.monolock.spring.Locked;
+import io.monolock.spring.Locked.OnBusy;
+import io.monolock.spring.WebApp;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.context.annotation.Import;
+import org.springframework.dao.ConcurrencyFailureException;
+import org.springframework.http.HttpStatus;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.test.web.reactive.server.WebTestClient;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RestController;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+import reactor.test.StepVerifier;
+
+/** Runs the manual's examples that need Spring, a database or an adapter. */
+@ExtendWith(RedisExtension.class)
+class Snippets {
+
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Logger log = LoggerFactory.getLogger(Snippets.class);
+
+  private static WebApp app;
+  private static ReactiveLocker locker;
+
+  @EnableAutoConfiguration
+  @Import({PaymentController.class, Jobs.class, Reports.class})
+  static class App {}
+
+  static class Reports {
+    private final AtomicInteger written = new AtomicInteger();
+
+    Mono<Void> write() {
+      return Mono.fromRunnable(written::incrementAndGet);
+    }
+  }
+
+  static class Jobs {
+    private final Reports reports;
+
+    Jobs(Reports reports) {
+      this.reports = reports;
+    }
+
+    @Scheduled(cron = "0 0 * * * *")
+    @Locked(key = "hourly-report", onBusy = OnBusy.SKIP, holdAtLeast = "30m")
+    public Mono<Void> writeReport() {
+      return reports.write();
+    }
+  }
+
+  @BeforeAll
+  static void start(RedisServer server, @TempDir Path folder) throws IOException {
+    String connection = block("getting-started.md", "yaml");
+    assertThat(connection).contains("redis://localhost:6379");
+    String yaml =
+        connection.replace("redis://localhost:6379", server.uri())
+            + "---\n"
+            + block("runbook.md", "yaml");
+    Path file = Files.writeString(folder.resolve("application.yaml"), yaml);
+    app =
+        WebApp.start(
+            App.class,
+            server,
+            "spring.config.additional-location=" + file.toUri(),
+            "monolock.command-timeout=60s");
+    locker = app.bean(ReactiveLocker.class);
+  }
+
+  @AfterAll
+  static void stop() {
+    app.close();
+  }
+
+  /** Returns the first code block of a page in the given language. */
+  private static String block(String page, String language) throws IOException {
+    String text = Files.readString(Path.of("../docs", page));
+    return text.split("```" + language + "\n", 2)[1].split("```", 2)[0];
+  }
+
+  @Test
+  void handlerAnswersLockedWhileTheOrderIsHeld() {
+    Lock lock = locker.acquire("order:42", LIMIT).block(LIMIT);
+    pay().expectStatus().isEqualTo(HttpStatus.LOCKED).expectHeader().exists("Retry-After");
+
+    lock.release().block(LIMIT);
+
+    pay().expectBody(String.class).isEqualTo("Paid order 42");
+  }
+
+  private static WebTestClient.ResponseSpec pay() {
+    return app.client().post().uri("/orders/42/payment").exchange();
+  }
+
+  @Test
+  void scheduledJobSkipsLaterTriggersOfTheSameHour() {
+    app.bean(Jobs.class).writeReport().repeat(2).blockLast(LIMIT);
+
+    assertThat(app.bean(Reports.class).written).hasValue(1);
+  }
+
+  @Test
+  void hourlyJobRunsOncePerHourOnInstancesThatStartAtDifferentTimes() {
+    InstantSource clock =
+        () -> Instant.ofEpochMilli(Schedulers.parallel().now(TimeUnit.MILLISECONDS));
+    Mono<String> failsAtOne =
+        Mono.fromSupplier(() -> clock.instant().toString().substring(11, 16))
+            .filter(time -> !time.equals("01:00"))
+            .single();
+
+    StepVerifier.withVirtualTime(
+            () -> {
+              InMemoryLockStore store = InMemoryLockStore.create();
+              return Flux.just(5, 45)
+                  .flatMap(minute -> Mono.delay(Duration.ofMinutes(minute)))
+                  .flatMap(started -> hourly(ReactiveLocker.create(store), clock, failsAtOne));
+            })
+        .thenAwait(Duration.ofMinutes(190))
+        .expectNext("02:00", "03:00")
+        .thenCancel()
+        .verify(LIMIT);
+  }
+
+  private static Flux<String> hourly(ReactiveLocker locker, InstantSource clock, Mono<String> job) {
+    Leadership leadership = Leadership.of(locker, "hourly-report", Duration.ofSeconds(30));
+    Duration hour = Duration.ofHours(1);
+
+    Flux<String> results =
+        Mono.defer(() -> Mono.delay(hour.minusMillis(clock.millis() % hour.toMillis())))
+            .then(leadership.oncePer(hour, job))
+            .doOnError(error -> log.warn("Hourly report failed", error))
+            .onErrorComplete()
+            .repeat();
+    return results;
+  }
+
+  @Test
+  void leaderRunsTheWork() {
+    Flux<String> events = Flux.just("created", "paid");
+
+    Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(30));
+    Flux<String> processed = leadership.whileLeader(events);
+
+    assertThat(processed.collectList().block(LIMIT)).containsExactly("created", "paid");
+  }
+
+  @Test
+  void leaderHasAFencingToken() {
+    Leadership leadership = Leadership.of(locker, "projection", locker.defaults().fenced(true));
+    Flux<Long> offsets = leadership.whileLeader(lock -> project(lock.fencingToken().getAsLong()));
+
+    assertThat(offsets.blockLast(LIMIT)).isPositive();
+  }
+
+  private static Flux<Long> project(long fencingToken) {
+    return Flux.just(fencingToken);
+  }
+
+  private record Accounts(JdbcTemplate jdbc) {
+    long read(long id, long fence) {
+      update("UPDATE account SET fence = ? WHERE id = ? AND fence <= ?", fence, id, fence);
+      return jdbc.queryForObject("SELECT balance FROM account WHERE id = ?", Long.class, id);
+    }
+
+    void write(long id, long fence, long balance) {
+      update("UPDATE account SET balance = ? WHERE id = ? AND fence = ?", balance, id, fence);
+    }
+
+    private void update(String sql, Object... arguments) {
+      if (jdbc.update(sql, arguments) == 0) {
+        throw new ConcurrencyFailureException("Stale fencing token or unknown account");
+      }
+    }
+  }
+
+  @Test
+  void databaseRejectsAStaleHolder() throws IOException {
+    try (var database = new SingleConnectionDataSource("jdbc:h2:mem:", true)) {
+      JdbcTemplate jdbc = new JdbcTemplate(database);
+      jdbc.execute(block("usage.md", "sql"));
+      jdbc.update("INSERT INTO account (id, balance) VALUES (1, 100)");
+      Accounts accounts = new Accounts(jdbc);
+      long stale = nextFencingToken();
+      accounts.read(1, stale);
+
+      Mono<Void> deposit =
+          locker.withLock(
+              "account:1",
+              locker.defaults().fenced(true).finishOnCancel(true),
+              lock -> {
+                long fence = lock.fencingToken().getAsLong();
+                Runnable add = () -> accounts.write(1, fence, accounts.read(1, fence) + 50);
+                return Mono.fromRunnable(add).subscribeOn(Schedulers.boundedElastic()).then();
+              });
+
+      deposit.block(LIMIT);
+      assertThatThrownBy(() -> accounts.write(1, stale, 0))
+          .isInstanceOf(ConcurrencyFailureException.class);
+      assertThatThrownBy(() -> accounts.read(1, stale))
+          .isInstanceOf(ConcurrencyFailureException.class);
+      assertThat(accounts.read(1, nextFencingToken())).isEqualTo(150);
+    }
+  }
+
+  private static long nextFencingToken() {
+    LockOptions fenced = locker.defaults().fenced(true);
+    return locker
+        .withLock("account:1", fenced, lock -> Mono.just(lock.fencingToken().getAsLong()))
+        .block(LIMIT);
+  }
+}
+
+@RestController
+class PaymentController {
+
+  @PostMapping("/orders/{id}/payment")
+  @Locked(keys = "'order:' + #id", waitAtMost = "0s")
+  public Mono<String> pay(@PathVariable long id) {
+    return Mono.just("Paid order " + id).delayElement(Duration.ofMillis(500));
+  }
+}
