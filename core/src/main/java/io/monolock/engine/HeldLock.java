@@ -247,4 +247,9 @@ final class HeldLock extends LeaseTurn implements Lock {
     return "Lock[keys=%s, token=%s, remaining=%s]"
         .formatted(LockKeys.shown(keys()), lease.token.substring(0, 4) + "...", remaining());
   }
+
+  public <T> Mono<T> releaseAfter(Mono<T> body) {
+    Objects.requireNonNull(body, "body");
+    return Scope.one(Mono.just(this), lock -> body);
+  }
 }

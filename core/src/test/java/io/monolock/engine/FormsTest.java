@@ -185,7 +185,7 @@ class FormsTest {
   @Test
   void aBodyThatGivesNoFutureIsNamed() {
     assertThatThrownBy(() -> locker.withLockFuture("a", () -> null).block(TTL))
-        .hasMessageContaining("the body gave null instead of a future");
+        .hasMessageContaining("returned null instead of a CompletionStage");
   }
 
   private static String nameOf(Class<?> type) {

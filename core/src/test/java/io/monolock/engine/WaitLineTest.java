@@ -111,7 +111,7 @@ class WaitLineTest {
       LockNotAcquiredException busy = shortWaiter.error(LockNotAcquiredException.class);
       assertThat(busy.attempts()).isZero();
       assertThat(busy.retryAfter()).contains(TTL);
-      assertThat(busy).hasMessageContaining("others wait for [a]");
+      assertThat(busy).hasMessageContaining("[a]: other callers in this process are ahead");
       assertThat(v.store.count(ACQUIRE)).isEqualTo(sent);
     }
 
