@@ -6,8 +6,8 @@
   </appender>
   <!-- tests of what fails the start -->
   <logger name="org.springframework.context.annotation" level="ERROR"/>
-  <!-- shows how long it took -->
-  <logger name="io.monolock.spring.ClientDisconnectTest" level="INFO"/>
+  <!-- logs the connection target -->
+  <logger name="io.monolock.spring.redis" level="INFO"/>
   <root level="WARN">
     <appender-ref ref="console"/>
   </root>

@@ -46,9 +46,8 @@ class AbsentLibrariesTest {
   @Timeout(300)
   @ParameterizedTest
   @CsvSource({
-    "nothing-at-all, ",
     "kotlin|micrometer-(core|metrics)|jackson|reactor-(netty|test)|blockhound|spring-(web|tx|data|test|oxm)"
-        + "|spring-boot-(?!\\d|autoconfigure|starter-\\d|starter-logging), all"
+        + "|jedis|tomcat|servlet|spring-jdbc|spring-boot-(?!\\d|autoconfigure|starter-\\d|starter-logging), all"
   })
   void theStarterStartsAndLocksWithout(String jars, String missed, RedisServer server)
       throws Exception {
@@ -70,6 +69,7 @@ class AbsentLibrariesTest {
   @Timeout(300)
   @ParameterizedTest
   @CsvSource({
+    "nothing-at-all, ",
     "kotlin, " + KOTLIN,
     "actuator, " + ACTUATOR,
     "spring-boot-health, " + HEALTH,

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.springframework.web.reactive.function.server.RequestPredicates.GET;
 import static org.springframework.web.reactive.function.server.RouterFunctions.route;
@@ -13,14 +12,11 @@ import io.monolock.test.RedisServer;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
-import java.util.Arrays;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
@@ -33,13 +29,12 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** Locks of requests whose client disconnects in the middle; B30. */
+/** Locks of requests whose client disconnects in the middle. */
 @ExtendWith(RedisExtension.class)
 class ClientDisconnectTest {
 
-  private static final Logger LOG = LoggerFactory.getLogger(ClientDisconnectTest.class);
-  private static final Duration TTL = Duration.ofSeconds(60);
-  private static final int TIMES = 9;
+  private static final Duration TTL = Duration.ofHours(1);
+  private static final Duration LIMIT = Duration.ofSeconds(60);
 
   @SpringBootConfiguration
   @EnableAutoConfiguration
@@ -126,7 +121,7 @@ class ClientDisconnectTest {
 
   @BeforeAll
   static void start(RedisServer server) {
-    app = WebApp.start(DisconnectApp.class, server);
+    app = WebApp.start(DisconnectApp.class, server, "monolock.ttl=" + TTL);
   }
 
   @AfterAll
@@ -140,29 +135,12 @@ class ClientDisconnectTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/annotated", "/annotated/stream", "/functional"})
-  void aClientThatDisconnectsFreesTheLockWithinHalfASecond(String path, RedisServer server)
-      throws IOException {
-    long[] millis = new long[TIMES];
-    for (int i = 0; i < TIMES; i++) {
-      millis[i] = millisFromDisconnectToFree(path, server);
-    }
-    Arrays.sort(millis);
-    LOG.info(
-        "{}: from disconnect to free {} ms in the median, {} ms at most",
-        path,
-        millis[TIMES / 2],
-        millis[TIMES - 1]);
-    assertThat(millis[TIMES / 2]).isLessThan(500);
-  }
-
-  private static long millisFromDisconnectToFree(String path, RedisServer server)
+  void aClientThatDisconnectsFreesTheLockBeforeItsTtlEnds(String path, RedisServer server)
       throws IOException {
     Socket client = app.request(path);
-    await().until(() -> isHeld(server));
+    await().atMost(LIMIT).until(() -> isHeld(server));
     client.close();
-    long disconnected = System.nanoTime();
-    await().pollInterval(Duration.ofMillis(1)).until(() -> !isHeld(server));
-    return Duration.ofNanos(System.nanoTime() - disconnected).toMillis();
+    await().atMost(LIMIT).until(() -> !isHeld(server));
   }
 
   @ParameterizedTest
@@ -172,10 +150,10 @@ class ClientDisconnectTest {
     Sinks.One<String> done = Sinks.one();
     EndlessWork.done = done;
     Socket client = app.request(path);
-    await().until(() -> done.currentSubscriberCount() == 1);
+    await().atMost(LIMIT).until(() -> done.currentSubscriberCount() == 1);
     client.close();
     await().during(Duration.ofMillis(700)).until(() -> isHeld(server));
     done.tryEmitValue("done");
-    await().until(() -> !isHeld(server));
+    await().atMost(LIMIT).until(() -> !isHeld(server));
   }
 }

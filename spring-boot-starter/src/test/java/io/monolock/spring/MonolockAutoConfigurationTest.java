@@ -14,6 +14,8 @@ import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.LockStore;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -44,6 +47,7 @@ import reactor.test.StepVerifier;
 import reactor.util.context.ContextView;
 
 /** The locker that an application gets, and what it is made of. */
+@ExtendWith(RedisExtension.class)
 class MonolockAutoConfigurationTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(20);
@@ -144,10 +148,9 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void aChildContextHasTheLockerOfItsParentWithItsPrefix() {
+  void aChildContextHasTheLockerOfItsParentWithItsPrefix(RedisServer server) {
     ApplicationContextRunner either =
-        bare.withPropertyValues(
-            "monolock.redis.url=redis://localhost:1", "monolock.key-prefix=lock:");
+        bare.withPropertyValues("monolock.redis.url=" + server.uri(), "monolock.key-prefix=lock:");
     either.run(
         parent ->
             either
@@ -358,9 +361,9 @@ class MonolockAutoConfigurationTest {
         "monolock.retry.max-backoff",
         "monolock.redis.connect-timeout"
       })
-  void aTimeWithoutAUnitFailsTheStartAndIsNamed(String property) {
+  void aTimeWithoutAUnitFailsTheStartAndIsNamed(String property, RedisServer server) {
     for (String value : List.of("30", " +30", "${thirty}")) {
-      bare.withPropertyValues("monolock.redis.url=redis://localhost:1", "thirty=30")
+      bare.withPropertyValues("monolock.redis.url=" + server.uri(), "thirty=30")
           .withPropertyValues(property + "=" + value)
           .run(
               context ->

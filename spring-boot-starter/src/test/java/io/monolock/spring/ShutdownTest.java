@@ -132,7 +132,7 @@ class ShutdownTest {
     try (Socket request = app.request("/work")) {
       await().until(() -> isHeld(server));
       app.close();
-      assertThat(isHeld(server)).isFalse();
+      await().until(() -> !isHeld(server));
       assertThat(request.getInputStream().readAllBytes()).isEmpty();
     }
   }

@@ -35,9 +35,11 @@ public final class WebApp implements AutoCloseable {
         properties);
   }
 
-  /** Starts an application. */
+  /** Starts an application whose locks are in memory, unless the properties say otherwise. */
   public static WebApp start(Class<?> type, String... properties) {
-    return start(new SpringApplicationBuilder(type, EventLoops.class), properties);
+    return start(
+        new SpringApplicationBuilder(type, EventLoops.class).properties("monolock.store=memory"),
+        properties);
   }
 
   private static WebApp start(SpringApplicationBuilder builder, String... properties) {
@@ -45,7 +47,8 @@ public final class WebApp implements AutoCloseable {
         (ReactiveWebServerApplicationContext)
             builder
                 .web(WebApplicationType.REACTIVE)
-                .properties("server.port=0", "spring.main.banner-mode=off")
+                .properties(
+                    "server.port=0", "spring.main.banner-mode=off", "monolock.command-timeout=20s")
                 .properties(properties)
                 .run());
   }

@@ -1,46 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.redis;
 
-import io.lettuce.core.resource.ClientResources;
+import org.springframework.aop.framework.Advised;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * The Redis that the application has anyway.
+ * Connects to the same Redis as the application's {@link RedisConnectionFactory}.
  *
- * <p>It is known by the {@link LettuceConnectionFactory}, be it Spring Boot's or the application's
- * own, so that its customisations hold for locks, too; without one, as with Jedis, by Spring Boot's
- * {@link DataRedisConnectionDetails}. Of several factories one has to be primary, as everywhere in
- * Spring Boot: else the start fails, and names them.
- *
- * <p>A factory is asked for by its interface, which is what most applications declare: one that is
- * not created yet would not be found by its class.
+ * <p>The factory is the source of the settings, because beans and customizers can override {@code
+ * spring.data.redis.*}. It is injected by its interface: a bean declared with that type cannot be
+ * found by its class before it is created.
  */
 @Configuration(proxyBeanMethods = false)
-@ConditionalOnClass({DataRedisConnectionDetails.class, LettuceConnectionFactory.class})
-@ConditionalOnBean(DataRedisConnectionDetails.class)
+@ConditionalOnClass(RedisConnectionFactory.class)
+@ConditionalOnBean(RedisConnectionFactory.class)
 @ConditionalOnMissingBean(LockRedisClient.class)
 class ApplicationRedisConfiguration {
 
   @Bean(destroyMethod = "shutdown")
   LockRedisClient monolockRedisClient(
-      ObjectProvider<RedisConnectionFactory> factories,
-      DataRedisConnectionDetails details,
-      ObjectProvider<ClientResources> resources,
-      Environment environment) {
-    return new LockRedisClient(
-        factories.getIfAvailable() instanceof LettuceConnectionFactory factory
-                && details.getMasterReplica() == null
-            ? SpringDataRedis.access(factory)
-            : ConnectionDetails.access(details, resources.getIfUnique()),
-        RedisStoreConfiguration.keyPrefix(environment));
+      ObjectProvider<RedisConnectionFactory> factories, BeanFactory beans, Environment environment)
+      throws Exception {
+    return new LockRedisClient(access(factories.getObject(), beans), environment);
+  }
+
+  private static RedisAccess access(Object factory, BeanFactory beans) throws Exception {
+    Object target = factory instanceof Advised proxy ? proxy.getTargetSource().getTarget() : null;
+    if (target != null) {
+      return access(target, beans);
+    }
+    if (factory instanceof LettuceConnectionFactory lettuce) {
+      return new LettuceSettings(lettuce).access();
+    }
+    if (factory instanceof JedisConnectionFactory jedis) {
+      return new JedisSettings(jedis, BootSslBundle.find(beans)).access();
+    }
+    throw RedisAccess.unsupported(
+        factory.getClass().getName() + " is neither a Lettuce nor a Jedis connection factory");
   }
 }

@@ -2,13 +2,13 @@
 package io.monolock.spring.redis;
 
 import io.lettuce.core.AbstractRedisClient;
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -18,14 +18,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
+import org.springframework.core.env.Environment;
 
 /**
- * The Redis client that the locks have for themselves, and the store on it.
+ * A Redis client dedicated to locks, and the store that uses it.
  *
- * <p>It is not that of the application's other Redis connections: those are shut down and made anew
- * whenever the context is paused and goes on, and nothing orders that after the closing of the
- * locker. It shares their settings and their threads, which are what costs.
+ * <p>The application's client cannot be reused: Spring shuts it down whenever the context is
+ * paused, while the locker stays open. The two clients share their settings and event loops.
  */
 final class LockRedisClient {
 
@@ -35,16 +36,13 @@ final class LockRedisClient {
   private final AbstractRedisClient client;
   private final RedisLockStore store;
 
-  /**
-   * @param keyPrefix what each key has in front of it
-   */
-  LockRedisClient(RedisAccess access, String keyPrefix) {
+  LockRedisClient(RedisAccess access, Environment environment) {
     this.access = access;
     if (access.deployment() == RedisAccess.Deployment.CLUSTER) {
       RedisClusterClient cluster = cluster(access.uris(), access.resources());
-      cluster.setOptions(ofCluster(access.options()));
+      cluster.setOptions((ClusterClientOptions) access.options());
       this.client = cluster;
-      this.store = store(RedisLockStore.builder(cluster, access.uris().get(0)), keyPrefix);
+      this.store = store(RedisLockStore.builder(cluster, access.uris().get(0)), environment);
     } else {
       RedisClient one =
           access.resources() == null
@@ -56,13 +54,19 @@ final class LockRedisClient {
           access.uris().size() == 1
               ? RedisLockStore.builder(one, access.uris().get(0))
               : RedisLockStore.builder(one, access.uris());
-      this.store = store(builder, keyPrefix);
+      this.store = store(builder, environment);
     }
   }
 
-  private static RedisLockStore store(RedisLockStore.Builder builder, String keyPrefix) {
+  private RedisLockStore store(RedisLockStore.Builder builder, Environment environment) {
+    String keyPrefix = environment.getProperty("monolock.key-prefix", "");
+    boolean hashTags =
+        Binder.get(environment)
+            .bind("monolock.hash-tag-auxiliary-keys", Boolean.class)
+            .orElseGet(() -> false);
+    LOG.info("Locks are stored in {}, key prefix '{}'", access, LockKeys.escaped(keyPrefix));
     try {
-      return builder.keyPrefix(keyPrefix).build();
+      return builder.keyPrefix(keyPrefix).hashTagAuxiliaryKeys(hashTags).build();
     } catch (IllegalArgumentException e) {
       throw new InvalidConfigurationPropertyValueException(
           "monolock.key-prefix", keyPrefix, e.getMessage());
@@ -76,12 +80,6 @@ final class LockRedisClient {
         : RedisClusterClient.create(resources, uris);
   }
 
-  private static ClusterClientOptions ofCluster(ClientOptions options) {
-    return options instanceof ClusterClientOptions ready
-        ? ready
-        : ClusterClientOptions.builder(options).build();
-  }
-
   RedisAccess access() {
     return access;
   }
@@ -90,7 +88,7 @@ final class LockRedisClient {
     return store;
   }
 
-  /** Opens connections in the background; without Redis the application starts all the same. */
+  /** Opens connections in the background, so the application starts even if Redis is down. */
   void warmUp() {
     store.warmUp().subscribe(nothing -> {}, LockRedisClient::notWarm);
   }
@@ -101,7 +99,9 @@ final class LockRedisClient {
             && failure.reason() == StoreProblem.Reason.UNAVAILABLE
             && !failure.isTransient();
     if (!isClosed) {
-      LOG.warn("No lock can be taken yet: {}", e.getMessage());
+      LOG.warn(
+          "Redis is not available for locks yet; each acquisition will try to connect: {}",
+          e.getMessage());
     }
   }
 

@@ -6,6 +6,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.StaticCredentialsProvider;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -18,16 +19,16 @@ import org.springframework.boot.ssl.SslBundles;
 import org.springframework.core.env.Environment;
 
 /**
- * The Redis server for locks, if it is not that of {@code spring.data.redis}.
+ * A Redis connection for locks that is separate from the application's.
  *
- * @param url The server, as in redis://user:password@host:6379/0, or rediss:// for TLS. Without it,
- *     the server of spring.data.redis is used, and the other properties must not be set.
- * @param username User name, which takes the password, too.
- * @param password Password; with the user name, if any, instead of what the URL says of both.
- * @param database Database, instead of that of the URL.
- * @param clientName Name of the connections, which CLIENT LIST shows.
- * @param connectTimeout How long the opening of a connection may take.
- * @param ssl Settings of TLS.
+ * @param url Redis URL, such as redis://user:password@host:6379/0, or rediss:// for TLS. Required
+ *     by the other monolock.redis properties. By default, locks use the application's Redis.
+ * @param username Redis ACL username. Requires a password.
+ * @param password Redis password. Overrides both the username and the password in the URL.
+ * @param database Database index. Overrides the database in the URL.
+ * @param clientName Connection name, as shown by CLIENT LIST.
+ * @param connectTimeout Timeout for opening a connection.
+ * @param ssl TLS settings.
  */
 @ConfigurationProperties("monolock.redis")
 record LockRedisProperties(
@@ -40,21 +41,21 @@ record LockRedisProperties(
     @DefaultValue Ssl ssl) {
 
   /**
-   * Settings of TLS.
+   * TLS settings.
    *
-   * @param enabled Whether to use TLS. Unless set, with a bundle or a rediss:// URL.
+   * @param enabled Whether to use TLS. Enabled by default with a bundle or a rediss:// URL.
    * @param bundle Name of the SSL bundle.
    */
   record Ssl(@Nullable Boolean enabled, @Nullable String bundle) {}
 
-  /** Fails if there are settings, but no server that they are for. */
+  /** Fails if connection settings would be ignored because the URL is missing. */
   static void checkUrl(Environment environment) {
     BindResult<LockRedisProperties> settings =
         Binder.get(environment).bind("monolock.redis", LockRedisProperties.class);
     if (settings.isBound() && settings.get().url == null) {
       throw new IllegalStateException(
-          "monolock.redis.* is only for the server of monolock.redis.url, which is not set; set it,"
-              + " or set spring.data.redis.* instead");
+          "monolock.redis.* properties require monolock.redis.url, which is not set. Set it,"
+              + " or configure spring.data.redis.* instead.");
     }
   }
 
@@ -68,19 +69,20 @@ record LockRedisProperties(
         ClientOptions.builder()
             .socketOptions(SocketOptions.builder().connectTimeout(connectTimeout).build());
     if (ssl.bundle != null) {
-      SslBundle bundle = bundles.getObject().getBundle(ssl.bundle);
-      options.sslOptions(Tls.options(bundle));
+      SslBundle bundle = bundles.getObject().getBundle(ssl.bundle.strip());
+      options.sslOptions(Tls.builder(bundle).build());
     }
-    return RedisAccess.toOne(uri, options.build(), null);
+    return RedisAccess.toPrimary(List.of(uri), options.build(), null);
   }
 
   private RedisURI uri() {
-    RedisURI uri = parsed();
+    RedisURI uri = RedisUrl.parse(String.valueOf(url));
     if (password != null) {
-      uri.setCredentialsProvider(new StaticCredentialsProvider(username, password.toCharArray()));
+      String user = username == null || username.isBlank() ? null : username.strip();
+      uri.setCredentialsProvider(new StaticCredentialsProvider(user, password.toCharArray()));
     } else if (username != null) {
       throw new IllegalStateException(
-          "monolock.redis.username needs monolock.redis.password, too; or put both into the URL");
+          "monolock.redis.username requires monolock.redis.password. Set it, or put both in the URL.");
     }
     if (database != null) {
       if (database < 0) {
@@ -90,7 +92,7 @@ record LockRedisProperties(
       uri.setDatabase(database);
     }
     if (clientName != null) {
-      uri.setClientName(clientName);
+      uri.setClientName(clientName.strip());
     }
     if (ssl.enabled != null) {
       uri.setSsl(ssl.enabled);
@@ -99,16 +101,6 @@ record LockRedisProperties(
     }
     uri.setTimeout(connectTimeout);
     return uri;
-  }
-
-  /** Says nothing of the text that was not understood, as there may be a password in it. */
-  private RedisURI parsed() {
-    try {
-      return RedisURI.create(String.valueOf(url));
-    } catch (IllegalArgumentException e) {
-      throw new IllegalStateException(
-          "monolock.redis.url must be like redis://user:password@host:6379/0, but is not");
-    }
   }
 
   @Override

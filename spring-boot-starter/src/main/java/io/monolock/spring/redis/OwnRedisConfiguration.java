@@ -8,7 +8,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 
-/** The Redis of {@code monolock.redis.url}, which takes neither Spring Data nor its properties. */
+/** Connects to {@code monolock.redis.url}. Does not need Spring Data Redis. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnProperty("monolock.redis.url")
 class OwnRedisConfiguration {
@@ -16,7 +16,6 @@ class OwnRedisConfiguration {
   @Bean(destroyMethod = "shutdown")
   LockRedisClient monolockRedisClient(
       LockRedisProperties properties, ObjectProvider<SslBundles> bundles, Environment environment) {
-    return new LockRedisClient(
-        properties.access(bundles), RedisStoreConfiguration.keyPrefix(environment));
+    return new LockRedisClient(properties.access(bundles), environment);
   }
 }

@@ -3,18 +3,21 @@ package io.monolock.spring.redis;
 
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.resource.ClientResources;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.springframework.util.StringUtils;
 
 /**
- * How to reach Redis.
+ * The settings for connecting to Redis.
  *
- * @param deployment how the servers share the keys
- * @param uris the server, the one URI that names all Sentinels, several servers of which one is the
- *     primary, or some of the servers of a cluster
- * @param options how to connect, with what TLS needs
- * @param resources threads to share, null to have own ones; their owner shuts them down
+ * @param deployment how keys are distributed over the servers
+ * @param uris one server, one URI that lists the Sentinels, a primary and its replicas, or the seed
+ *     nodes of a cluster
+ * @param options the client options, including TLS; {@link ClusterClientOptions} for a cluster
+ * @param resources shared event loops, which their owner shuts down, or null to create new ones
  */
 record RedisAccess(
     Deployment deployment,
@@ -22,23 +25,72 @@ record RedisAccess(
     ClientOptions options,
     @Nullable ClientResources resources) {
 
+  RedisAccess {
+    for (RedisURI uri : uris) {
+      // The result of a misparsed URI. It may contain part of the password, so it is not printed.
+      if (StringUtils.countOccurrencesOf(String.valueOf(uri.getHost()), ":") == 1) {
+        throw unsupported(
+            "its host name contains a colon, which happens when a URI has an underscore in the"
+                + " host or an unencoded @ or # in the password");
+      }
+    }
+  }
+
   enum Deployment {
     /** One server at a time takes the writes. */
     SINGLE_PRIMARY,
-    /** Each of several servers takes those of a part of the keys. */
+    /** Keys are sharded over several primaries. */
     CLUSTER
   }
 
-  static RedisAccess toOne(
-      RedisURI uri, ClientOptions options, @Nullable ClientResources resources) {
-    return new RedisAccess(Deployment.SINGLE_PRIMARY, List.of(uri), options, resources);
+  static RedisAccess toPrimary(
+      List<RedisURI> uris, ClientOptions options, @Nullable ClientResources resources) {
+    return new RedisAccess(Deployment.SINGLE_PRIMARY, uris, options, resources);
   }
 
-  /** Says that locks cannot be kept there. */
-  static IllegalStateException unsupported(String what) {
+  static RedisAccess toCluster(
+      List<RedisURI> seeds,
+      ClientOptions options,
+      @Nullable Integer maxRedirects,
+      @Nullable ClientResources resources) {
+    ClusterClientOptions.Builder cluster =
+        options instanceof ClusterClientOptions given
+            ? given.mutate()
+            : ClusterClientOptions.builder(options);
+    if (maxRedirects != null && maxRedirects > 0) {
+      cluster.maxRedirects(maxRedirects);
+    }
+    return new RedisAccess(Deployment.CLUSTER, seeds, cluster.build(), resources);
+  }
+
+  static IllegalStateException unsupported(String reason) {
     return new IllegalStateException(
-        "Locks need Redis servers that are reached by host and port, but "
-            + what
-            + ". Name a server with monolock.redis.url, or define a LockStore bean.");
+        "Cannot derive the Redis connection for locks from the RedisConnectionFactory: "
+            + reason
+            + ". Set monolock.redis.url or define a LockStore bean.");
+  }
+
+  /** Describes the target without credentials. */
+  @Override
+  public String toString() {
+    RedisURI first = uris.get(0);
+    return "%s, database %d, TLS %s"
+        .formatted(servers(first), first.getDatabase(), first.isSsl() ? "on" : "off");
+  }
+
+  private String servers(RedisURI first) {
+    if (!first.getSentinels().isEmpty()) {
+      return "Redis primary '%s' via Sentinels %s"
+          .formatted(first.getSentinelMasterId(), addresses(first.getSentinels()));
+    }
+    return (deployment == Deployment.CLUSTER ? "Redis Cluster " : "Redis ") + addresses(uris);
+  }
+
+  private static String addresses(List<RedisURI> nodes) {
+    return nodes.stream()
+        .map(
+            node ->
+                node.getSocket() != null ? node.getSocket() : node.getHost() + ":" + node.getPort())
+        .collect(Collectors.joining(","));
   }
 }

@@ -12,24 +12,16 @@ import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.core.env.Environment;
 
 /**
- * A {@link LockStore} in Redis, unless the application has a store of its own: on the server of
- * {@code monolock.redis.url}, or else on that of {@code spring.data.redis}.
+ * Configures a Redis {@link LockStore} unless the application defines a store. It connects to
+ * {@code monolock.redis.url} if that is set, and otherwise like the application's {@code
+ * RedisConnectionFactory}.
  */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnMissingBean(LockStore.class)
-@Import({
-  OwnRedisConfiguration.class,
-  ApplicationRedisConfiguration.class,
-  ConnectionFactoryConfiguration.class
-})
+@Import({OwnRedisConfiguration.class, ApplicationRedisConfiguration.class})
 @EnableConfigurationProperties(LockRedisProperties.class)
-@ImportRuntimeHints(ScriptHints.class)
+@ImportRuntimeHints(RedisHints.class)
 public final class RedisStoreConfiguration {
-
-  /** The property that both kinds of access to Redis have in common. */
-  static String keyPrefix(Environment environment) {
-    return environment.getProperty("monolock.key-prefix", "");
-  }
 
   /** Created by Spring. */
   RedisStoreConfiguration(Environment environment) {

@@ -2,26 +2,30 @@
 package io.monolock.spring.redis;
 
 import io.lettuce.core.SslOptions;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.ssl.SslBundle;
 
-/** Turns an SSL bundle of Spring Boot into options of Lettuce. */
+/** Converts TLS settings to Lettuce options. */
 final class Tls {
 
   private Tls() {}
 
-  static SslOptions options(SslBundle bundle) {
+  static SslOptions.Builder builder(SslBundle bundle) {
     SslOptions.Builder options =
         SslOptions.builder()
             .keyManager(bundle.getManagers().getKeyManagerFactory())
             .trustManager(bundle.getManagers().getTrustManagerFactory());
-    String[] ciphers = bundle.getOptions().getCiphers();
+    restrict(options, bundle.getOptions().getCiphers(), bundle.getOptions().getEnabledProtocols());
+    return options;
+  }
+
+  static void restrict(
+      SslOptions.Builder options, String @Nullable [] ciphers, String @Nullable [] protocols) {
     if (ciphers != null) {
       options.cipherSuites(ciphers);
     }
-    String[] protocols = bundle.getOptions().getEnabledProtocols();
     if (protocols != null) {
       options.protocols(protocols);
     }
-    return options.build();
   }
 }

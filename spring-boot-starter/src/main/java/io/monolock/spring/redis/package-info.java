@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Where the locks of an application are kept: {@link
- * io.monolock.spring.redis.RedisStoreConfiguration} finds the Redis server that its properties or
- * beans name.
+ * Derives the Redis connection for locks from properties or from the application's connection
+ * factory. See {@link io.monolock.spring.redis.RedisStoreConfiguration}.
  */
 @NullMarked
 package io.monolock.spring.redis;

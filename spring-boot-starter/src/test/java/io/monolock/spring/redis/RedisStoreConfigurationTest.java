@@ -10,9 +10,12 @@ import io.lettuce.core.resource.ClientResources;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
+import io.monolock.test.Stranger;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,7 +27,6 @@ import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
 import org.springframework.boot.data.redis.autoconfigure.LettuceClientConfigurationBuilderCustomizer;
-import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -52,6 +54,10 @@ class RedisStoreConfigurationTest {
     ReactiveLocker locker = context.getBean(ReactiveLocker.class);
     locker.acquire("order:42", LIMIT).block(LIMIT);
     assertThat(server.commandAsLong("EXISTS", "order:42")).isEqualTo(1);
+  }
+
+  private static String address(RedisServer server) {
+    return server.host() + ":" + server.port();
   }
 
   private static RedisAccess access(AssertableApplicationContext context) {
@@ -94,15 +100,16 @@ class RedisStoreConfigurationTest {
 
   @Test
   @ExtendWith(OutputCaptureExtension.class)
-  void anApplicationStartsWithoutRedisAndSaysSoOnce(CapturedOutput output) {
+  void anApplicationStartsWithoutRedisAndSaysSoOnce(CapturedOutput output, RedisServer server) {
+    server.stop();
     withoutSpringData
-        .withPropertyValues("monolock.redis.url=redis://127.0.0.1:1")
+        .withPropertyValues("monolock.redis.url=" + server.uri())
         .run(
             context -> {
               assertThat(context).hasNotFailed();
               await()
                   .atMost(LIMIT)
-                  .until(() -> output.getAll().contains("No lock can be taken yet"));
+                  .until(() -> output.getAll().contains("Redis is not available for locks yet"));
             });
     assertThat(output.getAll().lines())
         .filteredOn(line -> line.contains("WARN") && line.contains("LockRedisClient"))
@@ -166,7 +173,7 @@ class RedisStoreConfigurationTest {
                 assertThat(context)
                     .getFailure()
                     .rootCause()
-                    .hasMessageContaining("no LettuceConnectionFactory")
+                    .hasMessageContaining("neither a Lettuce nor a Jedis connection factory")
                     .hasMessageContaining("monolock.redis.url"));
   }
 
@@ -232,10 +239,10 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void settingsOfSpringDataAreThoseOfLocks() {
+  void settingsOfSpringDataAreThoseOfLocks(RedisServer server) {
     withSpringData
         .withPropertyValues(
-            "spring.data.redis.url=rediss://alice:secret@redis.example:6380/3",
+            "spring.data.redis.url=rediss://alice:secret@" + address(server) + "/3",
             "spring.data.redis.client-name=shop",
             "spring.data.redis.timeout=7s",
             "spring.data.redis.connect-timeout=3s")
@@ -243,8 +250,8 @@ class RedisStoreConfigurationTest {
             context -> {
               RedisAccess access = access(context);
               RedisURI uri = access.uris().get(0);
-              assertThat(uri.getHost()).isEqualTo("redis.example");
-              assertThat(uri.getPort()).isEqualTo(6380);
+              assertThat(uri.getHost()).isEqualTo(server.host());
+              assertThat(uri.getPort()).isEqualTo(server.port());
               assertThat(uri.getDatabase()).isEqualTo(3);
               assertThat(uri.isSsl()).isTrue();
               assertThat(uri.getClientName()).isEqualTo("shop");
@@ -257,8 +264,9 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void whatCustomizesTheClientOfSpringDataCustomizesThatOfLocks() {
+  void whatCustomizesTheClientOfSpringDataCustomizesThatOfLocks(RedisServer server) {
     withSpringData
+        .withPropertyValues("spring.data.redis.url=" + server.uri())
         .withBean(
             LettuceClientConfigurationBuilderCustomizer.class,
             () -> builder -> builder.useSsl().disablePeerVerification())
@@ -270,43 +278,10 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void settingsOfConnectionDetailsAreThoseOfLocks() {
-    SslBundle bundle = SslBundle.systemDefault();
-    DataRedisConnectionDetails details =
-        new DataRedisConnectionDetails() {
-          @Override
-          public String getUsername() {
-            return "alice";
-          }
-
-          @Override
-          public String getPassword() {
-            return "secret";
-          }
-
-          @Override
-          public SslBundle getSslBundle() {
-            return bundle;
-          }
-
-          @Override
-          public Standalone getStandalone() {
-            return Standalone.of("redis.example", 6380, 3);
-          }
-        };
-    RedisAccess access = ConnectionDetails.access(details, null);
-    assertThat(access.uris().get(0).getHost()).isEqualTo("redis.example");
-    assertThat(access.uris().get(0).getPort()).isEqualTo(6380);
-    assertThat(access.uris().get(0).getDatabase()).isEqualTo(3);
-    assertThat(access.uris().get(0).isSsl()).isTrue();
-    assertCredentials(access.uris().get(0), "alice", "secret");
-  }
-
-  @Test
-  void settingsOfOurOwnReplaceThoseOfTheUrl() {
+  void settingsOfOurOwnReplaceThoseOfTheUrl(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
-            "monolock.redis.url=redis://bob:wrong@redis.example:6380/3",
+            "monolock.redis.url=redis://bob:wrong@" + address(server) + "/3",
             "monolock.redis.username=alice",
             "monolock.redis.password=secret",
             "monolock.redis.database=5",
@@ -317,8 +292,8 @@ class RedisStoreConfigurationTest {
             context -> {
               RedisAccess access = access(context);
               RedisURI uri = access.uris().get(0);
-              assertThat(uri.getHost()).isEqualTo("redis.example");
-              assertThat(uri.getPort()).isEqualTo(6380);
+              assertThat(uri.getHost()).isEqualTo(server.host());
+              assertThat(uri.getPort()).isEqualTo(server.port());
               assertThat(uri.getDatabase()).isEqualTo(5);
               assertThat(uri.isSsl()).isTrue();
               assertThat(uri.getClientName()).isEqualTo("locks");
@@ -330,10 +305,11 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void aPasswordOfOurOwnReplacesUserAndPasswordOfTheUrl() {
+  void aPasswordOfOurOwnReplacesUserAndPasswordOfTheUrl(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
-            "monolock.redis.url=redis://bob:wrong@redis.example", "monolock.redis.password=secret")
+            "monolock.redis.url=redis://bob:wrong@" + address(server),
+            "monolock.redis.password=secret")
         .run(context -> assertCredentials(access(context).uris().get(0), null, "secret"));
   }
 
@@ -378,10 +354,10 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void anUnknownSslBundleFailsTheStart() {
+  void anUnknownSslBundleFailsTheStart(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
-            "monolock.redis.url=redis://redis.example", "monolock.redis.ssl.bundle=nowhere")
+            "monolock.redis.url=" + server.uri(), "monolock.redis.ssl.bundle=nowhere")
         .run(
             context ->
                 assertThat(context).getFailure().rootCause().hasMessageContaining("nowhere"));
@@ -401,10 +377,9 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void aUserWithoutAPasswordFailsTheStart() {
+  void aUserWithoutAPasswordFailsTheStart(RedisServer server) {
     withoutSpringData
-        .withPropertyValues(
-            "monolock.redis.url=redis://redis.example", "monolock.redis.username=alice")
+        .withPropertyValues("monolock.redis.url=" + server.uri(), "monolock.redis.username=alice")
         .run(
             context ->
                 assertThat(context)
@@ -424,8 +399,7 @@ class RedisStoreConfigurationTest {
                 assertThat(context)
                     .getFailure()
                     .rootCause()
-                    .hasMessageStartingWith(
-                        "Locks need Redis servers that are reached by host and port, but")
+                    .hasMessageContaining("RedisSocketConfiguration has no host and port")
                     .hasMessageContaining("monolock.redis.url")
                     .hasMessageContaining("LockStore bean"));
   }
@@ -438,9 +412,68 @@ class RedisStoreConfigurationTest {
         "monolock.redis.database=-1 | database with value '-1' is invalid: it must be zero or more",
         "monolock.key-prefix={shop} | key-prefix with value '{shop}' is invalid: prefix must have no brace"
       })
-  void aPropertyThatBreaksARuleFailsTheStartAndIsNamed(String property, String message) {
+  void aPropertyThatBreaksARuleFailsTheStartAndIsNamed(
+      String property, String message, RedisServer server) {
     withoutSpringData
-        .withPropertyValues("monolock.redis.url=redis://redis.example", property)
+        .withPropertyValues("monolock.redis.url=" + server.uri(), property)
         .run(context -> assertThat(context.getStartupFailure()).hasStackTraceContaining(message));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"lettuce", "jedis"})
+  void aRedissUrlNeverSendsThePasswordInPlainText(String client) {
+    try (Stranger server = Stranger.silent()) {
+      withSpringData
+          .withPropertyValues(
+              "spring.data.redis.client-type=" + client,
+              "spring.data.redis.url=rediss://:secret@" + server.host() + ":" + server.port())
+          .run(
+              context -> {
+                await().atMost(LIMIT).until(() -> !server.received().isEmpty());
+                assertThat(server.received())
+                    .as("a TLS handshake")
+                    .startsWith("\u0016\u0003")
+                    .doesNotContain("secret");
+              });
+    }
+  }
+
+  @Test
+  @Tag("thorough")
+  void theUrlCanNameSentinels(RedisSentinels sentinels) {
+    withSpringData
+        .withPropertyValues("monolock.redis.url=" + sentinels.uri())
+        .run(context -> locksIn(sentinels.master().server(), context));
+  }
+
+  @Test
+  @ExtendWith(OutputCaptureExtension.class)
+  void theTargetIsLoggedOnceWithoutCredentials(CapturedOutput output, RedisServer server) {
+    withoutSpringData
+        .withPropertyValues(
+            "monolock.redis.url=redis://alice:secret@" + address(server) + "/3",
+            "monolock.key-prefix=lock:")
+        .run(context -> assertThat(context).hasNotFailed());
+
+    assertThat(output)
+        .containsOnlyOnce(
+            "Locks are stored in Redis "
+                + address(server)
+                + ", database 3, TLS off, key prefix 'lock:'")
+        .doesNotContain("secret");
+  }
+
+  @Test
+  void auxiliaryKeysCanBeHashTagged(RedisServer server) {
+    withoutSpringData
+        .withPropertyValues(
+            "monolock.redis.url=" + server.uri(),
+            "monolock.fenced=true",
+            "monolock.hash-tag-auxiliary-keys=true")
+        .run(
+            context -> {
+              locksIn(server, context);
+              assertThat(server.commandAsLong("EXISTS", "{order:42}:fence")).isOne();
+            });
   }
 }

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.redis;
+
+import io.lettuce.core.RedisURI;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Parses {@code monolock.redis.url}. Lettuce silently misreads an authority that {@link URI} cannot
+ * split into host and port, so the address is parsed here. Errors never quote the URL or carry the
+ * parser's exception, because any part of a malformed URL may be a password.
+ */
+final class RedisUrl {
+
+  private static final Pattern ADDRESS =
+      Pattern.compile("(?<host>\\[.+]|[^:,]+)(?::(?<port>\\d{1,5}))?");
+  private static final Pattern DATABASE = Pattern.compile("/?\\d{0,9}");
+  private static final int MAX_PORT = 65_535;
+
+  private RedisUrl() {}
+
+  static RedisURI parse(String text) {
+    URI url = toUri(text.strip());
+    if (url.getScheme() == null || url.isOpaque()) {
+      throw invalid("it does not start with redis://, rediss:// or redis-sentinel://");
+    }
+    if (url.getScheme().endsWith("socket")) {
+      return toRedisUri(url);
+    }
+    String authority = url.getRawAuthority();
+    if (authority == null) {
+      throw invalid("it has no host");
+    }
+    if (hasAtSignAfterAuthority(url)) {
+      throw invalid(
+          "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
+              + " (and an @ after the host as %40), or set monolock.redis.password");
+    }
+    if (!DATABASE.matcher(url.getRawPath()).matches()) {
+      throw invalid("the database is not a number");
+    }
+    RedisURI uri = toRedisUri(url);
+    if (uri.getSentinels().isEmpty()) {
+      setAddress(uri, authority.substring(authority.lastIndexOf('@') + 1));
+    }
+    return uri;
+  }
+
+  /** A client name such as {@code orders@host} is the one expected use of a later at sign. */
+  private static boolean hasAtSignAfterAuthority(URI url) {
+    String query = String.valueOf(url.getRawQuery()).replaceAll("(?i)clientName=[^&;]*", "");
+    return (url.getRawPath() + query + url.getRawFragment()).contains("@");
+  }
+
+  private static void setAddress(RedisURI uri, String hostAndPort) {
+    Matcher address = ADDRESS.matcher(hostAndPort);
+    if (!address.matches()) {
+      throw invalid("it must have exactly one host, with an optional numeric port");
+    }
+    String digits = address.group("port");
+    int port = digits == null ? RedisURI.DEFAULT_REDIS_PORT : Integer.parseInt(digits);
+    if (port < 1 || port > MAX_PORT) {
+      throw invalid("the port is not between 1 and " + MAX_PORT);
+    }
+    uri.setHost(address.group("host"));
+    uri.setPort(port);
+  }
+
+  private static URI toUri(String text) {
+    try {
+      return new URI(text);
+    } catch (URISyntaxException e) {
+      throw invalid(
+          "it is malformed ("
+              + e.getReason()
+              + "); remove quotes and comments, and percent-encode special characters in the"
+              + " password or set monolock.redis.password");
+    }
+  }
+
+  private static RedisURI toRedisUri(URI url) {
+    try {
+      return RedisURI.create(url);
+    } catch (IllegalArgumentException | IllegalStateException e) {
+      throw invalid(
+          "its scheme, address or a parameter is invalid, or a Sentinel URL lacks #master-name");
+    }
+  }
+
+  private static IllegalStateException invalid(String reason) {
+    return new IllegalStateException(
+        "monolock.redis.url must be like redis://user:password@host:6379/0, but " + reason);
+  }
+}

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.redis;
+
+import static io.monolock.spring.redis.SecuredRedis.PASSWORD;
+import static io.monolock.spring.redis.SecuredRedis.SENTINEL_PASSWORD;
+import static io.monolock.spring.redis.SecuredRedis.SENTINEL_USER;
+import static io.monolock.spring.redis.SecuredRedis.USER;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisCredentialsProvider;
+import io.monolock.Lock;
+import io.monolock.ReactiveLocker;
+import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.redis.SecuredRedis.Topology;
+import io.monolock.store.LockStore;
+import io.monolock.test.Certificates;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
+import org.springframework.boot.data.redis.autoconfigure.JedisClientConfigurationBuilderCustomizer;
+import org.springframework.boot.data.redis.autoconfigure.LettuceClientConfigurationBuilderCustomizer;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.data.redis.connection.RedisClusterConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.RedisCredentialsProviderFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import reactor.core.publisher.Mono;
+import redis.clients.jedis.DefaultRedisCredentials;
+
+/**
+ * Each topology, client and way to configure them. The servers enforce credentials and TLS, and the
+ * application must find the lock key through its own connection, which proves that address and
+ * database agree.
+ */
+class ConnectionMatrixTest {
+
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Map<Topology, SecuredRedis> STARTED = new EnumMap<>(Topology.class);
+
+  enum Client {
+    LETTUCE,
+    JEDIS
+  }
+
+  enum Source {
+    PROPERTIES,
+    URL,
+    CONNECTION_DETAILS,
+    CONFIGURATION_BEAN,
+    FACTORY_BEAN,
+    PROXIED_FACTORY,
+
+    CREDENTIALS_PROVIDER
+  }
+
+  record Case(Topology topology, Client client, Source source) {
+
+    boolean isPossibleInSpring() {
+
+      // Jedis has no replica lists, and one credentials provider for both servers and Sentinels.
+      return client == Client.LETTUCE
+          || !(topology == Topology.REPLICA_LIST
+              || (topology == Topology.SENTINEL && source == Source.CREDENTIALS_PROVIDER));
+    }
+
+    boolean isQuick() {
+      return topology == Topology.STANDALONE || source == Source.PROPERTIES;
+    }
+  }
+
+  private static Stream<Case> cases() {
+    List<Case> all = new ArrayList<>();
+    for (Topology topology : Topology.values()) {
+      for (Client client : Client.values()) {
+        for (Source source : Source.values()) {
+          all.add(new Case(topology, client, source));
+        }
+      }
+    }
+    return all.stream().filter(Case::isPossibleInSpring);
+  }
+
+  static Stream<Case> quickCases() {
+    return cases().filter(Case::isQuick);
+  }
+
+  static Stream<Case> remainingCases() {
+    return cases().filter(each -> !each.isQuick());
+  }
+
+  @AfterAll
+  static void stopServers() {
+    STARTED.values().forEach(redis -> redis.stop().run());
+    STARTED.clear();
+  }
+
+  @ParameterizedTest
+  @MethodSource("quickCases")
+  void locksConnectLikeTheApplication(Case given) {
+    SecuredRedis redis = STARTED.computeIfAbsent(given.topology(), SecuredRedis::start);
+    application(given, redis)
+        .run(
+            context -> {
+              String key = given.client() + ":" + given.source();
+              StringRedisTemplate application =
+                  new StringRedisTemplate(context.getBean(RedisConnectionFactory.class));
+
+              Lock lock = context.getBean(ReactiveLocker.class).acquire(key, LIMIT).block(LIMIT);
+
+              assertThat(application.opsForValue().get(key)).isEqualTo(lock.token());
+              assertThat(context.getBean(LockStore.class).health().block(LIMIT).topology())
+                  .isEqualTo(
+                      switch (given.topology()) {
+                        case STANDALONE -> "standalone";
+                        case REPLICA_LIST -> "primary and replicas";
+                        case SENTINEL -> "sentinel";
+                        case CLUSTER -> "cluster";
+                      });
+              assertThat(context.getBean(LockRedisClient.class).access().toString())
+                  .contains(redis.addresses())
+                  .doesNotContain("secret");
+            });
+  }
+
+  @Tag("thorough")
+  @ParameterizedTest
+  @MethodSource("remainingCases")
+  void locksConnectLikeTheApplicationInEveryCombination(Case given) {
+    locksConnectLikeTheApplication(given);
+  }
+
+  private static ApplicationContextRunner application(Case given, SecuredRedis redis) {
+    ApplicationContextRunner base =
+        new ApplicationContextRunner()
+            .withConfiguration(
+                AutoConfigurations.of(
+                    MonolockAutoConfiguration.class,
+                    SslAutoConfiguration.class,
+                    DataRedisAutoConfiguration.class))
+            .withPropertyValues(
+                "monolock.command-timeout=30s",
+                "spring.ssl.bundle.pem.redis.truststore.certificate=file:"
+                    + Certificates.ofServers().authority())
+            .withPropertyValues(springData("client-type=" + given.client(), "timeout=30s"));
+    ApplicationContextRunner trusting =
+        redis.tls() ? base.withPropertyValues(springData("ssl.bundle=redis")) : base;
+    ApplicationContextRunner located =
+        trusting.withPropertyValues(springData(redis.addressProperties()));
+    ApplicationContextRunner discovering =
+        given.topology() == Topology.SENTINEL
+            ? located.withPropertyValues(
+                springData(
+                    "sentinel.username=" + SENTINEL_USER, "sentinel.password=" + SENTINEL_PASSWORD))
+            : located;
+    // The other sources override these properties, and so must the locks.
+    ApplicationContextRunner misleading =
+        located.withPropertyValues(springData("database=7", "password=wrong"));
+    return switch (given.source()) {
+      case PROPERTIES ->
+          discovering.withPropertyValues(springData("username=" + USER, "password=" + PASSWORD));
+      case URL -> discovering.withPropertyValues(springData("url=" + redis.url(), "database=7"));
+      case CONNECTION_DETAILS ->
+          base.withBean(DataRedisConnectionDetails.class, redis::connectionDetails);
+      case CONFIGURATION_BEAN ->
+          misleading.withInitializer(
+              context ->
+                  context.getBeanFactory().registerSingleton("servers", redis.configuration()));
+      case FACTORY_BEAN ->
+          misleading.withBean(RedisConnectionFactory.class, () -> factory(given.client(), redis));
+      case PROXIED_FACTORY ->
+          misleading.withBean(
+              RedisConnectionFactory.class,
+              () ->
+                  (RedisConnectionFactory)
+                      new ProxyFactory(factory(given.client(), redis)).getProxy());
+
+      case CREDENTIALS_PROVIDER ->
+          misleading
+              .withBean(
+                  LettuceClientConfigurationBuilderCustomizer.class,
+                  () -> builder -> builder.redisCredentialsProviderFactory(new Vault()))
+              .withBean(
+                  JedisClientConfigurationBuilderCustomizer.class,
+                  () ->
+                      builder ->
+                          builder.customize(
+                              jedis ->
+                                  jedis.credentialsProvider(
+                                      () -> new DefaultRedisCredentials(USER, PASSWORD))));
+    };
+  }
+
+  private static String[] springData(String... properties) {
+    return Stream.of(properties).map("spring.data.redis."::concat).toArray(String[]::new);
+  }
+
+  private static RedisConnectionFactory factory(Client client, SecuredRedis redis) {
+    return client == Client.LETTUCE ? lettuce(redis) : jedis(redis);
+  }
+
+  private static RedisConnectionFactory lettuce(SecuredRedis redis) {
+    var client = LettuceClientConfiguration.builder();
+    if (redis.tls()) {
+      client
+          .useSsl()
+          .and()
+          .clientOptions(
+              ClientOptions.builder()
+                  .sslOptions(Tls.builder(SecuredRedis.bundle()).build())
+                  .build());
+    }
+    // The constructor for any RedisConfiguration, which a factory created from a URI also uses.
+    return new LettuceConnectionFactory(redis.configuration(), client.build());
+  }
+
+  private static RedisConnectionFactory jedis(SecuredRedis redis) {
+    var client = JedisClientConfiguration.builder().readTimeout(LIMIT);
+    if (redis.tls()) {
+      client.useSsl().sslSocketFactory(SecuredRedis.bundle().createSslContext().getSocketFactory());
+    }
+    RedisConfiguration servers = redis.configuration();
+    if (servers instanceof RedisClusterConfiguration cluster) {
+      return new JedisConnectionFactory(cluster, client.build());
+    }
+    return servers instanceof RedisSentinelConfiguration sentinels
+        ? new JedisConnectionFactory(sentinels, client.build())
+        : new JedisConnectionFactory((RedisStandaloneConfiguration) servers, client.build());
+  }
+
+  private static final class Vault implements RedisCredentialsProviderFactory {
+    @Override
+    public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration servers) {
+      return () -> Mono.just(RedisCredentials.just(USER, PASSWORD));
+    }
+
+    @Override
+    public RedisCredentialsProvider createSentinelCredentialsProvider(
+        RedisSentinelConfiguration sentinels) {
+      return () -> Mono.just(RedisCredentials.just(SENTINEL_USER, SENTINEL_PASSWORD));
+    }
+  }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.RedisURI;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import javax.net.ssl.SSLSocketFactory;
+import org.junit.jupiter.api.Test;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisClientConfigBuilderCustomizer;
+import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import redis.clients.jedis.DefaultRedisCredentials;
+
+/** Reads connection factories that are never started, so nothing connects. */
+class FactorySettingsTest {
+
+  private static RedisSentinelConfiguration sentinels() {
+    return new RedisSentinelConfiguration(
+        "orders", Set.of("one.invalid:26379", "two.invalid:26379"));
+  }
+
+  private static RedisAccess jedis(JedisClientConfigBuilderCustomizer customizer) {
+    var factory =
+        new JedisConnectionFactory(
+            sentinels(), JedisClientConfiguration.builder().customize(customizer).build());
+    factory.setEarlyStartup(false);
+    factory.afterPropertiesSet();
+    return new JedisSettings(factory, null).access();
+  }
+
+  @Test
+  void tlsAppliesToSentinelsAndServers() {
+    var lettuce =
+        new LettuceConnectionFactory(
+            sentinels(), LettuceClientConfiguration.builder().useSsl().build());
+    var own =
+        new LockRedisProperties(
+            "redis-sentinel://one.invalid,two.invalid#orders",
+            null,
+            null,
+            null,
+            null,
+            Duration.ofSeconds(1),
+            new LockRedisProperties.Ssl(true, null));
+
+    assertThat(
+            List.of(
+                new LettuceSettings(lettuce).access(),
+                jedis(config -> config.ssl(true)),
+                own.access(null)))
+        .allSatisfy(
+            access -> {
+              assertThat(access.uris().get(0).isSsl()).isTrue();
+              assertThat(access.uris().get(0).getSentinels()).hasSize(2).allMatch(RedisURI::isSsl);
+            });
+  }
+
+  @Test
+  void jedisCredentialsAreResolvedForEachConnection() {
+    AtomicReference<String> password = new AtomicReference<>();
+    RedisURI uri =
+        jedis(
+                config ->
+                    config.credentialsProvider(
+                        () -> new DefaultRedisCredentials("orders", password.get())))
+            .uris()
+            .get(0);
+
+    for (String current : List.of("first", "rotated")) {
+      password.set(current);
+      assertThat(uri.getCredentialsProvider().resolveCredentials().block().getPassword())
+          .isEqualTo(current.toCharArray());
+    }
+  }
+
+  @Test
+  void jedisSettingsWithoutALettuceEquivalentAreRejected() {
+    Map<String, JedisClientConfigBuilderCustomizer> settings =
+        Map.of(
+            "HostAndPortMapper", config -> config.hostAndPortMapper(address -> address),
+            "HostnameVerifier", config -> config.hostnameVerifier((host, session) -> false),
+            "SslOptions",
+                config -> config.sslOptions(redis.clients.jedis.SslOptions.builder().build()),
+            "SSLSocketFactory",
+                config ->
+                    config.sslSocketFactory((SSLSocketFactory) SSLSocketFactory.getDefault()));
+
+    settings.forEach(
+        (name, setting) ->
+            assertThatThrownBy(() -> jedis(setting))
+                .hasMessageContainingAll(name, "monolock.redis.url"));
+  }
+
+  @Test
+  void aFactoryThatCreatesItsOwnClientIsRejected() {
+    var factory =
+        new LettuceConnectionFactory(sentinels()) {
+          @Override
+          protected AbstractRedisClient createClient() {
+            throw new AssertionError("not started");
+          }
+        };
+
+    assertThatThrownBy(() -> new LettuceSettings(factory))
+        .hasMessageContaining("overrides createClient");
+  }
+
+  @Test
+  void aMisparsedUriIsRejectedWithoutItsPassword() {
+    var factory =
+        new LettuceConnectionFactory(
+            RedisURI.create("redis://orders:secret#1@one.invalid").getHost(), 6379);
+
+    assertThatThrownBy(() -> new LettuceSettings(factory).access())
+        .hasMessageContaining("# in the password")
+        .hasMessageNotContaining("secret");
+  }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisURI;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RedisUrlTest {
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          redis://my_redis:7000                       | my_redis | 7000 | 0 |
+          redis://my_redis/2                          | my_redis | 6379 | 2 |
+          ' redis://cache:7000/ '                     | cache    | 7000 | 0 |
+          rediss://app:p%23w+d@my_redis:7000/3        | my_redis | 7000 | 3 | p#w+d
+          redis://app:p@ss@cache:7000/3               | cache    | 7000 | 3 | p@ss
+          redis://:p:ss@[::1]:7000                    | [::1]    | 7000 | 0 | p:ss
+          redis://cache:7000?clientName=app@node&db=4 | cache    | 7000 | 4 |
+          """)
+  void readsAddressDatabaseAndPassword(
+      String url, String host, int port, int database, String password) {
+    RedisURI uri = RedisUrl.parse(url);
+
+    assertThat(uri)
+        .extracting(RedisURI::getHost, RedisURI::getPort, RedisURI::getDatabase)
+        .containsExactly(host, port, database);
+    assertThat(uri.getCredentialsProvider().resolveCredentials().block().getPassword())
+        .isEqualTo(password == null ? null : password.toCharArray());
+  }
+
+  @Test
+  void readsSentinelsWithUnderscores() {
+    RedisURI uri = RedisUrl.parse("redis-sentinel://:p@ss@s_1:7001,s_2:7002/3#orders");
+
+    assertThat(RedisAccess.toPrimary(List.of(uri), ClientOptions.create(), null))
+        .hasToString("Redis primary 'orders' via Sentinels s_1:7001,s_2:7002, database 3, TLS off");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          redis://app:secret#1@cache:7000           | %23
+          redis://app:123#secret@cache              | %23
+          redis://app:123/secret@cache              | %2F
+          redis://app:123?secret@cache              | %3F
+          redis://app:a@secret#b@cache              | %23
+          redis-sentinel://:secret#1@cache#orders   | percent-encode
+          redis://app:secret%@cache                 | percent-encode
+          redis://app:my secret@cache               | percent-encode
+          "redis://app:secret@cache"                | quotes
+          redis://app:secret                        | numeric port
+          redis://app:secret@one:7000,two:7000      | exactly one host
+          redis://app:secret@my_redis:70000         | port is not between
+          redis://app:secret@cache/db3              | database is not a number
+          redis-sentinel://app:secret@cache         | master-name
+          http://app:secret@cache                   | scheme
+          cache:6379                                | does not start with redis://
+          ''                                        | does not start with redis://
+          """)
+  void rejectsWithTheCauseAndWithoutThePassword(String url, String cause) {
+    assertThatThrownBy(() -> RedisUrl.parse(url))
+        .hasMessageContainingAll("monolock.redis.url", cause)
+        .hasMessageNotContaining("secret")
+        .hasNoCause();
+  }
+}
