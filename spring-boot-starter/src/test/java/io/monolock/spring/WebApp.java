@@ -8,21 +8,22 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
-import org.springframework.boot.web.server.reactive.context.ReactiveWebServerApplicationContext;
+import org.springframework.boot.web.server.context.WebServerApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.http.client.ReactorResourceFactory;
 import org.springframework.test.web.reactive.server.WebTestClient;
 
-/** An application with a real web server on a random port. */
+/** An application on a random port: WebFlux, unless spring.main.web-application-type is set. */
 public final class WebApp implements AutoCloseable {
 
-  private final ReactiveWebServerApplicationContext context;
+  private final ConfigurableApplicationContext context;
   private final int port;
 
-  private WebApp(ReactiveWebServerApplicationContext context) {
+  private WebApp(ConfigurableApplicationContext context) {
     this.context = context;
-    this.port = context.getWebServer().getPort();
+    this.port = ((WebServerApplicationContext) context).getWebServer().getPort();
   }
 
   /** Starts an application whose Redis is the given one. */
@@ -44,13 +45,12 @@ public final class WebApp implements AutoCloseable {
 
   private static WebApp start(SpringApplicationBuilder builder, String... properties) {
     return new WebApp(
-        (ReactiveWebServerApplicationContext)
-            builder
-                .web(WebApplicationType.REACTIVE)
-                .properties(
-                    "server.port=0", "spring.main.banner-mode=off", "monolock.command-timeout=20s")
-                .properties(properties)
-                .run());
+        builder
+            .web(WebApplicationType.REACTIVE)
+            .properties(
+                "server.port=0", "spring.main.banner-mode=off", "monolock.command-timeout=20s")
+            .properties(properties)
+            .run());
   }
 
   /** A bean of the application. */

@@ -2,31 +2,28 @@
 package io.monolock.spring.web;
 
 import io.monolock.LockException;
-import java.net.URI;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.List;
 import org.springframework.core.Ordered;
+import org.springframework.core.ResolvableType;
+import org.springframework.http.HttpHeaders;
+import org.springframework.http.MediaType;
 import org.springframework.http.ProblemDetail;
+import org.springframework.http.codec.HttpMessageWriter;
+import org.springframework.web.reactive.function.server.ServerResponse;
+import org.springframework.web.reactive.result.view.ViewResolver;
 import org.springframework.web.server.ServerWebExchange;
 import org.springframework.web.server.WebExceptionHandler;
 import reactor.core.Exceptions;
 import reactor.core.publisher.Mono;
 
-/** Answers requests that ended with the error of a lock; all other errors are left to others. */
-final class LockProblemHandler implements WebExceptionHandler, Ordered {
+/** Writes problem details for lock errors in WebFlux. */
+record LockProblemHandler(LockProblems problems, List<HttpMessageWriter<?>> messageWriters)
+    implements WebExceptionHandler, ServerResponse.Context, Ordered {
 
-  /** Before the handler of Spring Boot, which makes a 500 of what it does not know. */
+  /** Before Spring Boot's handler, which responds with 500. */
   private static final int ORDER = -2;
 
-  private static final Logger LOG = LoggerFactory.getLogger(LockProblemHandler.class);
-
-  private final LockProblems problems;
-  private final ProblemWriter writer;
-
-  LockProblemHandler(LockProblems problems, ProblemWriter writer) {
-    this.problems = problems;
-    this.writer = writer;
-  }
+  private static final ResolvableType TYPE = ResolvableType.forClass(ProblemDetail.class);
 
   @Override
   public Mono<Void> handle(ServerWebExchange exchange, Throwable thrown) {
@@ -34,19 +31,27 @@ final class LockProblemHandler implements WebExceptionHandler, Ordered {
         || exchange.getResponse().isCommitted()) {
       return Mono.error(thrown);
     }
-    ProblemDetail problem = problems.of(error);
-    problem.setInstance(URI.create(exchange.getRequest().getPath().value()));
-    log(exchange, problem, error);
-    return writer.write(exchange, problem, problems.headers(error));
+    var request = exchange.getRequest();
+    ProblemDetail problem =
+        problems.report(
+            error, exchange.getLogPrefix() + request.getMethod(), request.getPath().value());
+    ServerResponse.BodyBuilder response = ServerResponse.status(problem.getStatus());
+    LockProblems.retryAfter(error)
+        .ifPresent(seconds -> response.header(HttpHeaders.RETRY_AFTER, seconds));
+    return ProblemFormat.choose(
+            request.getHeaders().getValuesAsList(HttpHeaders.ACCEPT), this::canWrite)
+        .map(format -> response.contentType(format).bodyValue(problem))
+        .orElseGet(response::build)
+        .flatMap(built -> built.writeTo(exchange, this));
   }
 
-  private static void log(ServerWebExchange exchange, ProblemDetail problem, LockException error) {
-    String request = exchange.getLogPrefix() + exchange.getRequest().getMethod();
-    if (problem.getStatus() == 500) {
-      LOG.error("{}: 500, as a lock failed", request, error);
-    } else {
-      LOG.debug("{}: {}, {}", request, problem.getStatus(), error.getMessage());
-    }
+  private boolean canWrite(MediaType format) {
+    return messageWriters.stream().anyMatch(writer -> writer.canWrite(TYPE, format));
+  }
+
+  @Override
+  public List<ViewResolver> viewResolvers() {
+    return List.of();
   }
 
   @Override

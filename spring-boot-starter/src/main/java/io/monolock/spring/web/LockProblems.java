@@ -7,25 +7,37 @@ import io.monolock.LockLostException.Reason;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
+import java.net.URI;
 import java.time.Duration;
-import org.springframework.http.HttpHeaders;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.HttpStatusCode;
 import org.springframework.http.ProblemDetail;
 
 /**
- * The answers to HTTP clients for errors of locks. The messages of the errors are for logs: they
- * have keys, and messages of the server or the driver.
+ * Maps lock errors to problem details. Exception messages are only logged, because they contain
+ * keys and server details.
  *
- * @param notAcquired the status when another holder has the lock
- * @param showKeys whether the answer names the keys
+ * @param notAcquired the status for a busy lock
+ * @param showKeys whether the response includes the keys
  */
 record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
 
-  ProblemDetail of(LockException error) {
+  private static final Logger LOG = LoggerFactory.getLogger(LockProblems.class);
+
+  /** Logs the error of a request and returns the response body. */
+  ProblemDetail report(LockException error, String request, String path) {
     ProblemDetail problem = ProblemDetail.forStatusAndDetail(status(error), detail(error));
     if (showKeys) {
       problem.setProperty("keys", error.keys());
+    }
+    problem.setInstance(URI.create(path));
+    if (problem.getStatus() == HttpStatus.INTERNAL_SERVER_ERROR.value()) {
+      LOG.error("{} failed with status 500 because of a lock error", request, error);
+    } else {
+      LOG.debug("{} failed with status {}: {}", request, problem.getStatus(), error.getMessage());
     }
     return problem;
   }
@@ -34,7 +46,7 @@ record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
     if (error instanceof LockNotAcquiredException) {
       return notAcquired;
     }
-    if (error instanceof LockLostException lost && !isTroubleOfTheStore(lost)) {
+    if (error instanceof LockLostException lost && !isStoreError(lost)) {
       return HttpStatus.CONFLICT;
     }
     if (error instanceof LockLostException
@@ -45,13 +57,12 @@ record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
     return HttpStatus.INTERNAL_SERVER_ERROR;
   }
 
-  /** Then no other holder came: the server cannot do its work at the moment. */
-  private static boolean isTroubleOfTheStore(LockLostException lost) {
+  private static boolean isStoreError(LockLostException lost) {
     return lost.reason() == Reason.UNREACHABLE || lost.reason() == Reason.REFUSED;
   }
 
   private static boolean isTransient(LockException error) {
-    return error instanceof LockStoreException trouble && trouble.isTransient();
+    return error instanceof LockStoreException failure && failure.isTransient();
   }
 
   private static String detail(LockException error) {
@@ -59,27 +70,26 @@ record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
       return "Another request is working on this. Try again later.";
     }
     if (error instanceof LockLostException lost) {
-      return isTroubleOfTheStore(lost)
-          ? "The work was stopped, as its lock could not be kept. Try again later."
-          : "The work was stopped, as another request may be working on this now.";
+      return isStoreError(lost)
+          ? "The lock for this request could not be renewed. Try again later."
+          : "The lock was lost before the request completed.";
     }
     if (error instanceof LockerClosedException) {
-      return "This server is stopping. Try again.";
+      return "The server is shutting down. Try again.";
+    }
+    if (error instanceof LockStoreException failure && failure.isLimitExceeded()) {
+      return "Too many requests are waiting for locks. Try again later.";
     }
     return isTransient(error)
-        ? "It cannot be told at the moment whether another request is working on this. Try again"
-            + " later."
-        : "It cannot be told whether another request is working on this.";
+        ? "The lock service is temporarily unavailable. Try again later."
+        : "The lock service failed.";
   }
 
-  /** Only when it is known; in whole seconds, so that the lock is really free then. */
-  HttpHeaders headers(LockException error) {
-    HttpHeaders headers = new HttpHeaders();
-    if (error instanceof LockNotAcquiredException busy) {
-      busy.retryAfter()
-          .ifPresent(left -> headers.set(HttpHeaders.RETRY_AFTER, String.valueOf(seconds(left))));
-    }
-    return headers;
+  /** Returns the holder's remaining TTL, if known, rounded up to whole seconds. */
+  static Optional<String> retryAfter(LockException error) {
+    return error instanceof LockNotAcquiredException busy
+        ? busy.retryAfter().map(left -> String.valueOf(seconds(left)))
+        : Optional.empty();
   }
 
   private static long seconds(Duration left) {

@@ -1,36 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.web;
 
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+import org.springframework.http.ProblemDetail;
 import org.springframework.http.codec.ServerCodecConfigurer;
 import org.springframework.web.reactive.DispatcherHandler;
+import org.springframework.web.servlet.DispatcherServlet;
+import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandlerAdapter;
 
 /**
- * Makes problem details (RFC 9457) of the errors of locks in WebFlux, for annotated and functional
- * endpoints alike. An {@code @ExceptionHandler} of the application comes first.
+ * Maps lock errors to problem details (RFC 9457) in WebFlux and Spring MVC, for both annotated and
+ * functional endpoints. The application's {@code @ExceptionHandler} methods take precedence.
  */
 @AutoConfiguration
-@ConditionalOnClass(DispatcherHandler.class)
-@ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
-@ConditionalOnBooleanProperty(name = "monolock.web.enabled", matchIfMissing = true)
+@ConditionalOnWebApplication
+@ConditionalOnClass(ProblemDetail.class)
+@Conditional(WebAutoConfiguration.Enabled.class)
 @EnableConfigurationProperties(WebProperties.class)
 public final class WebAutoConfiguration {
 
   /** Created by Spring. */
   WebAutoConfiguration() {}
 
-  @Bean
-  @ConditionalOnMissingBean
-  LockProblemHandler monolockProblemHandler(
-      WebProperties properties, ServerCodecConfigurer codecs) {
-    return new LockProblemHandler(
-        new LockProblems(properties.notAcquired(), properties.showKeys()),
-        new ProblemWriter(codecs.getWriters()));
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(DispatcherHandler.class)
+  @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
+  static class WebFlux {
+    @Bean
+    LockProblemHandler monolockProblemHandler(
+        WebProperties properties, ServerCodecConfigurer codecs) {
+      return new LockProblemHandler(properties.problems(), codecs.getWriters());
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(DispatcherServlet.class)
+  @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
+  static class Mvc {
+    @Bean
+    LockProblemResolver monolockProblemResolver(
+        WebProperties properties, ObjectProvider<RequestMappingHandlerAdapter> adapters) {
+      return new LockProblemResolver(
+          properties.problems(),
+          adapters
+              .orderedStream()
+              .flatMap(adapter -> adapter.getMessageConverters().stream())
+              .toList());
+    }
+  }
+
+  /** Binds the value, unlike a property condition, which treats "true " or "on" as false. */
+  static final class Enabled implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return Binder.get(context.getEnvironment())
+          .bind("monolock.web.enabled", Boolean.class)
+          .orElseGet(() -> true);
+    }
   }
 }

@@ -7,11 +7,11 @@ import org.springframework.boot.context.properties.source.InvalidConfigurationPr
 import org.springframework.http.HttpStatusCode;
 
 /**
- * What WebFlux answers to HTTP clients when a lock cannot be had.
+ * HTTP responses for lock errors.
  *
- * @param enabled Whether the errors of locks become problem details (RFC 9457).
- * @param notAcquiredStatus HTTP status when another holder has the lock.
- * @param showKeys Whether the problem details name the keys of the lock.
+ * @param enabled Whether to map lock errors to problem details (RFC 9457).
+ * @param notAcquiredStatus HTTP status for a lock that is busy.
+ * @param showKeys Whether to include the lock keys in problem details.
  */
 @ConfigurationProperties("monolock.web")
 record WebProperties(
@@ -25,5 +25,9 @@ record WebProperties(
           "monolock.web.not-acquired-status", notAcquiredStatus, "it must be between 400 and 599");
     }
     return HttpStatusCode.valueOf(notAcquiredStatus);
+  }
+
+  LockProblems problems() {
+    return new LockProblems(notAcquired(), showKeys);
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What WebFlux answers to HTTP clients when a lock cannot be had: {@link
- * io.monolock.spring.web.WebAutoConfiguration} makes problem details of the errors of locks.
+ * Maps lock errors to HTTP problem details in WebFlux and Spring MVC. See {@link
+ * io.monolock.spring.web.WebAutoConfiguration}.
  */
 @NullMarked
 package io.monolock.spring.web;

@@ -17,9 +17,11 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.SpringBootConfiguration;
@@ -38,12 +40,17 @@ import org.springframework.web.reactive.function.server.ServerResponse;
 import reactor.core.publisher.Mono;
 
 /** The answers to clients for the errors of locks, over real HTTP. */
+@ParameterizedClass
+@ValueSource(strings = {"reactive", "servlet"})
 class LockProblemsTest {
 
+  @Parameter String stack;
+
+  private static final String STACK = "spring.main.web-application-type=";
   private static final String KEY = "secret-key";
   private static final Set<String> KEYS = Set.of(KEY);
 
-  private static final String[] ENDPOINTS = {"annotated", "functional"};
+  private static final String[] ENDPOINTS = {"annotated", "functional", "throwing"};
 
   /** Fails each request in the way that its path says. */
   @SpringBootConfiguration
@@ -61,6 +68,7 @@ class LockProblemsTest {
             Map.entry("refused", lost(LockLostException.Reason.REFUSED)),
             Map.entry("trouble", ofStore(StoreProblem.Reason.UNAVAILABLE, true)),
             Map.entry("misuse", ofStore(StoreProblem.Reason.MISUSE, false)),
+            Map.entry("limit", LockStoreException.limitExceeded(KEYS, "maxWaiters", 1)),
             Map.entry("closed", new LockerClosedException(KEYS)),
             Map.entry("other", new IllegalStateException("something else")));
 
@@ -91,6 +99,17 @@ class LockProblemsTest {
     }
 
     @Bean
+    org.springframework.web.servlet.function.RouterFunction<?> functionalMvc() {
+      return org.springframework.web.servlet.function.RouterFunctions.route()
+          .GET(
+              "/functional/{how}",
+              request -> {
+                throw ERRORS.get(request.pathVariable("how"));
+              })
+          .build();
+    }
+
+    @Bean
     RouterFunction<ServerResponse> functional() {
       return route(
           GET("/functional/{how}"),
@@ -102,6 +121,11 @@ class LockProblemsTest {
 
   @RestController
   record Annotated(ProblemsApp app) {
+    @GetMapping("/throwing/{how}")
+    String throwing(@PathVariable String how) throws Exception {
+      throw ProblemsApp.ERRORS.get(how);
+    }
+
     @GetMapping("/annotated/{how}")
     Mono<String> fail(@PathVariable String how) {
       return app.fail(how);
@@ -127,13 +151,16 @@ class LockProblemsTest {
   private static WebApp app;
   private static WebTestClient client;
 
-  @BeforeAll
-  static void start() {
-    app = WebApp.start(ProblemsApp.class);
+  @BeforeParameterizedClassInvocation
+  static void start(String stack) {
+    app = WebApp.start(ProblemsApp.class, STACK + stack);
     client = app.client();
+    Class<?> handler =
+        stack.equals("servlet") ? LockProblemResolver.class : LockProblemHandler.class;
+    assertThat(app.bean(handler)).isNotNull();
   }
 
-  @AfterAll
+  @AfterParameterizedClassInvocation
   static void stop() {
     app.close();
   }
@@ -178,6 +205,7 @@ class LockProblemsTest {
             {"refused", "503", null},
             {"trouble", "503", null},
             {"misuse", "500", null},
+            {"limit", "503", null},
             {"closed", "503", null}
           }) {
         client
@@ -229,6 +257,7 @@ class LockProblemsTest {
     try (var other =
         WebApp.start(
             ProblemsApp.class,
+            STACK + stack,
             "monolock.web.not-acquired-status=409",
             "monolock.web.show-keys=true")) {
       other
@@ -248,7 +277,7 @@ class LockProblemsTest {
 
   @Test
   void problemDetailsCanBeSwitchedOff() {
-    try (var other = WebApp.start(ProblemsApp.class, "monolock.web.enabled=false")) {
+    try (var other = WebApp.start(ProblemsApp.class, STACK + stack, "monolock.web.enabled=false")) {
       other.client().get().uri("/annotated/busy").exchange().expectStatus().isEqualTo(500);
     }
   }
