@@ -3,13 +3,11 @@ package io.monolock.spring.actuate;
 
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
-import java.time.Duration;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.health.autoconfigure.contributor.CompositeReactiveHealthContributorConfiguration;
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.ReactiveHealthContributor;
@@ -18,8 +16,9 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.Environment;
 
 /**
- * Shows the health of the {@link LockStore} beans as the component {@code monolock}; switched off
- * with {@code management.health.monolock.enabled=false}.
+ * Reports the health of the {@link LockStore} beans as the component {@code monolock} on Spring
+ * Boot 4. Spring Boot 3.5 gets an equivalent component. Disable either with {@code
+ * management.health.monolock.enabled=false}.
  */
 @AutoConfiguration(after = MonolockAutoConfiguration.class)
 @ConditionalOnClass({ReactiveHealthIndicator.class, ConditionalOnEnabledHealthIndicator.class})
@@ -30,14 +29,7 @@ public final class HealthAutoConfiguration
 
   /** Created by Spring. */
   HealthAutoConfiguration(Environment environment) {
-    super(store -> new StoreHealthIndicator(store, limit(environment)));
-  }
-
-  /** The same time-out as that of the locker for one call. */
-  private static Duration limit(Environment environment) {
-    return Binder.get(environment)
-        .bind("monolock.command-timeout", Duration.class)
-        .orElse(Duration.ofSeconds(2));
+    super(store -> new StoreHealthIndicator(store, StoreHealthCheck.commandTimeout(environment)));
   }
 
   @Bean

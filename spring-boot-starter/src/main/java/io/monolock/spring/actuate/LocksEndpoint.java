@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 import org.springframework.boot.actuate.endpoint.annotation.Endpoint;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
@@ -34,8 +35,21 @@ class LocksEndpoint {
     return new Locks(List.copyOf(locks.values()));
   }
 
+  /** Returns the named locker; by default the only one, or else the auto-configured one. */
+  ReactiveLocker locker(@Nullable String name) {
+    if (name == null && lockers.size() == 1) {
+      return lockers.values().iterator().next();
+    }
+    ReactiveLocker locker = lockers.get(name != null ? name : "monolockLocker");
+    if (locker == null) {
+      throw new IllegalArgumentException(
+          "locker must be one of " + lockers.keySet() + ", was " + name);
+    }
+    return locker;
+  }
+
   /**
-   * The answer.
+   * The response.
    *
    * @param locks one for each lock, in no order
    */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What operators see of locks: {@link io.monolock.spring.actuate.HealthAutoConfiguration} shows
- * whether the store can be reached, {@link io.monolock.spring.actuate.EndpointAutoConfiguration}
- * which locks this instance holds and waits for.
+ * Actuator support. {@link io.monolock.spring.actuate.HealthAutoConfiguration} reports the health
+ * of lock stores, and {@link io.monolock.spring.actuate.EndpointAutoConfiguration} provides the
+ * {@code locks} endpoint.
  */
 @NullMarked
 package io.monolock.spring.actuate;

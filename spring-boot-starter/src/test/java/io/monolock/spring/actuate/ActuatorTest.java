@@ -36,7 +36,9 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.test.StepVerifier;
 
 /** What operators see of locks over HTTP. */
 @ExtendWith(RedisExtension.class)
@@ -236,5 +238,53 @@ class ActuatorTest {
     runner
         .withPropertyValues("management.endpoints.web.exposure.include=locks")
         .run(context -> assertThat(context).hasSingleBean(LocksEndpoint.class));
+  }
+
+  @Test
+  void warningsAreShownAndNeverTakeTheStoreDown() {
+    LockStore store = mock(LockStore.class);
+    when(store.health()).thenReturn(InMemoryLockStore.create().health());
+    for (Flux<String> end :
+        List.<Flux<String>>of(
+            Flux.empty(), Flux.never(), Flux.error(new IllegalStateException()))) {
+      when(store.warnings()).thenReturn(Flux.just("evicts keys").concatWith(end));
+      StepVerifier.withVirtualTime(() -> new StoreHealthIndicator(store, LIMIT).health())
+          .thenAwait(LIMIT)
+          .assertNext(
+              health -> {
+                assertThat(health.getStatus()).isEqualTo(Status.UP);
+                assertThat(health.getDetails()).containsEntry("warnings", List.of("evicts keys"));
+              })
+          .expectComplete()
+          .verify(LIMIT);
+    }
+  }
+
+  @Test
+  void forceReleaseIsOffEvenIfTheEndpointIsExposed() {
+    Lock lock = locker().acquire("kept", LONG).block(LIMIT);
+
+    app.client()
+        .delete()
+        .uri("/actuator/locks?key=kept")
+        .exchange()
+        .expectStatus()
+        .isForbidden()
+        .expectBody(String.class)
+        .value(body -> assertThat(body).contains("monolock.endpoint.force-release-enabled"));
+
+    assertThat(lock.release().block(LIMIT)).isTrue();
+  }
+
+  @Test
+  void aSlowScanEndsAsATruncatedListing() {
+    ReactiveLocker slow = mock(ReactiveLocker.class);
+    when(slow.list("order:")).thenReturn(Flux.never());
+
+    StepVerifier.withVirtualTime(() -> StoredLocks.list(slow, "order:", 1))
+        .thenAwait(LIMIT)
+        .expectNext(new StoredLocks.Listing(List.of(), true))
+        .expectComplete()
+        .verify(LIMIT);
   }
 }

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.actuate;
+
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+
+/**
+ * Settings of the {@code locks} endpoint.
+ *
+ * @param forceReleaseEnabled Whether the locks endpoint may force-release a key, regardless of who
+ *     holds it.
+ */
+@ConfigurationProperties("monolock.endpoint")
+record EndpointProperties(@DefaultValue("false") boolean forceReleaseEnabled) {}

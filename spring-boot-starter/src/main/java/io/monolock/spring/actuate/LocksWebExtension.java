@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.actuate;
+
+import io.monolock.LockException;
+import io.monolock.LockStoreException;
+import java.util.function.Supplier;
+import org.springframework.boot.actuate.endpoint.OperationResponseBody;
+import org.springframework.boot.actuate.endpoint.annotation.DeleteOperation;
+import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
+import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
+import org.springframework.boot.actuate.endpoint.web.annotation.EndpointWebExtension;
+import org.springframework.lang.Nullable;
+import reactor.core.publisher.Mono;
+
+/**
+ * Adds store queries and force release to the HTTP endpoint. Keys are query parameters because they
+ * can contain slashes.
+ *
+ * <p>The operations block: Spring MVC ignores the status of an asynchronous endpoint response, and
+ * on WebFlux, Actuator runs synchronous operations on a worker thread.
+ */
+@EndpointWebExtension(endpoint = LocksEndpoint.class)
+@SuppressWarnings("deprecation") // Spring Boot 3.5 does not recognize JSpecify's @Nullable
+class LocksWebExtension {
+
+  private static final int FORBIDDEN = 403;
+  private static final int CONFLICT = 409;
+
+  private final LocksEndpoint endpoint;
+  private final EndpointProperties properties;
+
+  LocksWebExtension(LocksEndpoint endpoint, EndpointProperties properties) {
+    this.endpoint = endpoint;
+    this.properties = properties;
+  }
+
+  @ReadOperation
+  WebEndpointResponse<Object> locks(
+      @Nullable String prefix,
+      @Nullable String key,
+      @Nullable Integer limit,
+      @Nullable String locker) {
+    if (key != null && prefix != null) {
+      return failure(
+          WebEndpointResponse.STATUS_BAD_REQUEST, "Pass either key or prefix, not both.");
+    }
+    if (key != null) {
+      return respond(() -> StoredLocks.find(endpoint.locker(locker), key));
+    }
+    if (prefix != null) {
+      int most = limit != null ? limit : StoredLocks.DEFAULT_LIMIT;
+      return respond(() -> StoredLocks.list(endpoint.locker(locker), prefix, most));
+    }
+    return new WebEndpointResponse<>(endpoint.locks());
+  }
+
+  @DeleteOperation
+  WebEndpointResponse<Object> forceRelease(String key, @Nullable String locker) {
+    if (!properties.forceReleaseEnabled()) {
+      return failure(
+          FORBIDDEN,
+          "Force release is disabled. Set monolock.endpoint.force-release-enabled=true.");
+    }
+    return respond(
+        () -> endpoint.locker(locker).forceRelease(key).map(held -> new Release(key, held)));
+  }
+
+  private static WebEndpointResponse<Object> respond(Supplier<Mono<?>> operation) {
+    try {
+      Object body = operation.get().block();
+      return body != null
+          ? new WebEndpointResponse<>(body)
+          : failure(WebEndpointResponse.STATUS_NOT_FOUND, "The key is not locked.");
+    } catch (IllegalArgumentException | UnsupportedOperationException e) {
+      return failure(WebEndpointResponse.STATUS_BAD_REQUEST, e.getMessage());
+    } catch (LockException e) {
+      boolean refused = e instanceof LockStoreException store && !store.isTransient();
+      return failure(
+          refused ? CONFLICT : WebEndpointResponse.STATUS_SERVICE_UNAVAILABLE, e.getMessage());
+    }
+  }
+
+  private static WebEndpointResponse<Object> failure(int status, @Nullable String message) {
+    return new WebEndpointResponse<>(new Failure(String.valueOf(message)), status);
+  }
+
+  record Release(String key, boolean released) implements OperationResponseBody {}
+
+  record Failure(String error) implements OperationResponseBody {}
+}
