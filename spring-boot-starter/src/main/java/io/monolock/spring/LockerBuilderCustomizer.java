@@ -4,17 +4,16 @@ package io.monolock.spring;
 import io.monolock.ReactiveLocker;
 
 /**
- * Changes the auto-configured builder, which makes the auto-configured locker and others if the
- * application asks for it: its scheduler, for example, or anything for which there is no property.
+ * Customizes the auto-configured {@link ReactiveLocker.Builder}, for example to set a scheduler.
  *
- * <p>Beans of this type are called in their order, after the properties and the {@link
- * io.monolock.LockObserver} beans were applied; what they set replaces those.
+ * <p>Customizer beans run in order after the properties and {@link io.monolock.LockObserver} beans
+ * have been applied, and can override both.
  */
 @FunctionalInterface
 public interface LockerBuilderCustomizer {
 
   /**
-   * Called once for each builder.
+   * Customizes a builder. Called once for each locker.
    *
    * @param builder the builder, with the properties applied
    */

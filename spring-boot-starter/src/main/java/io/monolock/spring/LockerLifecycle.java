@@ -48,7 +48,7 @@ final class LockerLifecycle implements SmartLifecycle {
     stop(() -> {});
   }
 
-  /** Each locker ends its closing by itself, at the latest soon after its time for that. */
+  /** Each locker limits its own shutdown with its close timeout. */
   @Override
   public void stop(Runnable callback) {
     Mono<Void> closedStores =
@@ -59,7 +59,7 @@ final class LockerLifecycle implements SmartLifecycle {
               running = false;
               callback.run();
             })
-        .subscribe(nothing -> {}, e -> LOG.warn("a locker or its store could not be closed", e));
+        .subscribe(nothing -> {}, e -> LOG.warn("Failed to close a locker or lock store", e));
   }
 
   private static <T> Mono<Void> each(Collection<T> all, Function<T, Mono<Void>> close) {

@@ -6,23 +6,23 @@ import io.monolock.store.LockStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 
-/**
- * Locks in the memory of this process, for tests, if {@code monolock.store=memory}. Asked for, they
- * are there, whatever other store the application has.
- */
+/** An in-memory store for tests, which takes precedence over any other store. */
 @Configuration(proxyBeanMethods = false)
-@ConditionalOnProperty(name = "monolock.store", havingValue = "memory")
+@Conditional(MemoryStoreConfiguration.Selected.class)
 class MemoryStoreConfiguration {
 
   private static final Logger LOG = LoggerFactory.getLogger(MemoryStoreConfiguration.class);
 
   @Bean
   LockStore monolockMemoryStore() {
-    LOG.warn("monolock.store=memory: locks exclude callers of this process only");
+    LOG.warn("monolock.store=memory: locks do not exclude other processes; use it only in tests");
     return InMemoryLockStore.create();
   }
 
@@ -36,5 +36,14 @@ class MemoryStoreConfiguration {
         }
       }
     };
+  }
+
+  /** Matches {@code monolock.store=memory}. */
+  static final class Selected implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return MonolockProperties.Store.of(context.getEnvironment())
+          == MonolockProperties.Store.MEMORY;
+    }
   }
 }

@@ -8,6 +8,7 @@ import io.monolock.store.LockStore;
 import java.util.List;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -19,21 +20,25 @@ import org.springframework.context.annotation.Scope;
 import org.springframework.core.env.Environment;
 
 /**
- * A {@link ReactiveLocker} on the Redis of the application, {@code monolockLocker}, beside others
- * that it may have; a bean of this name replaces it.
+ * Auto-configures a {@link ReactiveLocker} named {@code monolockLocker}. An application bean with
+ * that name replaces it; lockers with other names coexist with it.
  *
- * <p>The locks are kept where the {@link LockStore} bean says; if there is none, in the Redis of
- * {@code monolock.redis.url}, or else in that of {@code spring.data.redis}; and with {@code
- * monolock.store=memory} in the memory of this process. The properties {@code monolock.*} are the
- * locker's defaults, all {@link LockObserver} beans observe its locks, and {@link
- * LockerBuilderCustomizer} beans may change anything else. A {@link ReactiveLocker.Builder} bean, a
- * new one for each that asks for it, has all of this, to make further lockers.
+ * <p>The locker uses the first of: the in-memory store if {@code monolock.store=memory}, the
+ * application's {@link LockStore} bean, {@code monolock.redis.url}, and the application's {@code
+ * RedisConnectionFactory} settings.
  *
- * <p>All lockers of the context, those of the application itself, too, are closed after the web
- * server has stopped, and the stores after them.
+ * <p>It is configured by the {@code monolock.*} properties, {@link LockObserver} beans and {@link
+ * LockerBuilderCustomizer} beans. Inject the prototype {@link ReactiveLocker.Builder} bean to
+ * create more lockers with the same configuration.
+ *
+ * <p>At shutdown, all lockers in the context are closed after the web server has stopped, followed
+ * by all stores.
  */
 @AutoConfiguration(
-    afterName = "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration")
+    afterName = {
+      "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration",
+      "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration"
+    })
 @EnableConfigurationProperties(MonolockProperties.class)
 @Import({
   MemoryStoreConfiguration.class,
@@ -50,7 +55,13 @@ public final class MonolockAutoConfiguration {
     return new TimesHaveUnits();
   }
 
-  /** Prototypes, as each builder makes one locker. A store that is not clear fails the start. */
+  /** Runs before other beans are created, because a misspelled name may be why they fail. */
+  @Bean
+  static BeanFactoryPostProcessor monolockPropertyWarnings(Environment environment) {
+    return beans -> PropertyWarnings.log(environment);
+  }
+
+  /** A prototype, because each builder creates one locker. */
   @Bean
   @Scope(ConfigurableBeanFactory.SCOPE_PROTOTYPE)
   @ConditionalOnBean(LockStore.class)
@@ -60,9 +71,9 @@ public final class MonolockAutoConfiguration {
       Environment environment,
       ObjectProvider<LockObserver> observers,
       ObjectProvider<LockerBuilderCustomizer> customizers) {
-    MonolockProperties.checkNames(environment);
     ReactiveLocker.Builder builder = ReactiveLocker.builder(new SharedStore(monolockStore));
     properties.applyTo(builder);
+    properties.applyDeprecatedTo(builder, environment);
     List<LockObserver> all = observers.orderedStream().toList();
     if (!all.isEmpty()) {
       builder.observer(new ObserversAsOne(all));

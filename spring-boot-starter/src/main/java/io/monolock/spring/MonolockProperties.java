@@ -4,37 +4,44 @@ package io.monolock.spring;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import java.time.Duration;
-import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.core.env.Environment;
+import org.springframework.util.unit.DataSize;
 import reactor.util.retry.RetryBackoffSpec;
 
 /**
- * The default options of locks, and the settings of the locker.
+ * Default lock options, and settings of the locker and its store.
  *
- * @param ttl How long a lock lives without a refresh, 10 ms to 365 days.
- * @param waitAtMost How long an acquisition waits at most. Zero is a single attempt.
- * @param retry How the attempts of the first waiter are spaced.
- * @param autoRefresh Whether a lock is refreshed while the work under it runs.
- * @param maxHold How long refreshes may hold a lock in all.
- * @param fenced Whether each lock gets a fencing token, which costs one more key for each key.
- * @param metadata Text that is stored behind the token, for people who look at Redis.
- * @param holdAtLeast How long the keys stay taken at least, counted from the grant.
- * @param finishOnCancel Whether work that is cancelled runs to its end under the lock, instead of
- *     being cancelled and the lock freed at once.
- * @param fair Whether exclusive locks are granted in the order of arrival on all instances
- *     together.
- * @param commandTimeout How long the locker waits for one call to the store at most.
- * @param keyPrefix Text in front of each key in Redis, which callers and meters do not see.
- * @param closeTimeout How long closing waits for work that finishes and for releases at most.
- * @param turn How long this instance keeps a lock among its own callers before others get their
- *     turn. Zero frees it after every caller.
- * @param store Where the locks are kept. In memory they exclude callers of this process only, which
- *     is for tests.
+ * @param ttl Time after which a lock expires unless it is refreshed, from 10 ms to 365 days.
+ * @param waitAtMost Maximum time to wait for a lock. Zero makes a single attempt.
+ * @param retry Backoff between acquisition attempts.
+ * @param autoRefresh Whether to refresh a lock while its body runs.
+ * @param maxHold Maximum total time for which refreshes keep a lock.
+ * @param fenced Whether to issue fencing tokens. Adds a permanent counter in Redis for each key.
+ * @param metadata Text stored with each lock to identify its holder, such as a host name.
+ * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
+ * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
+ * @param fair Whether to grant exclusive locks in FIFO order across instances.
+ * @param commandTimeout Timeout for one call to the store.
+ * @param keyPrefix Prefix added to every key in Redis. Not visible to callers or in meters.
+ * @param hashTagAuxiliaryKeys Whether to hash-tag auxiliary keys, for a cluster behind one address.
+ *     Must be the same on all instances.
+ * @param closeTimeout Maximum time that shutdown waits for running bodies and releases.
+ * @param turn Maximum time for which this instance hands a lock between its own callers before
+ *     yielding to other instances. Zero releases the lock after every caller.
+ * @param maxWaiters Maximum number of waiting acquisitions per locker.
+ * @param maxAwaitedKeySets Maximum number of distinct key sets that a locker waits for.
+ * @param maxRequestBytes Maximum total size of the keys and metadata of one lock request.
+ * @param handOvers Zero sets monolock.turn to zero. Other values have no effect.
+ * @param handOverTime Alias for monolock.turn.
+ * @param stepBack Has no effect.
+ * @param store Where to store locks. The memory store is for tests and excludes only callers in
+ *     this process.
  */
 @ConfigurationProperties("monolock")
 record MonolockProperties(
@@ -50,24 +57,35 @@ record MonolockProperties(
     @DefaultValue("false") boolean fair,
     @DefaultValue("2s") Duration commandTimeout,
     @DefaultValue("") String keyPrefix,
+    @DefaultValue("false") boolean hashTagAuxiliaryKeys,
     @DefaultValue("5s") Duration closeTimeout,
     @DefaultValue("100ms") Duration turn,
+    @DefaultValue("250000") int maxWaiters,
+    @DefaultValue("25000") int maxAwaitedKeySets,
+    @DefaultValue("4MB") DataSize maxRequestBytes,
+    @Nullable Integer handOvers,
+    @Nullable Duration handOverTime,
+    @Nullable Duration stepBack,
     @DefaultValue("redis") Store store) {
 
-  /** Read here, so that a value that does not exist fails the start. */
   enum Store {
     /** Redis, or the store bean of the application. */
     REDIS,
     /** The memory of this process. */
-    MEMORY
+    MEMORY;
+
+    /** Binds the property for conditions, so that they accept the same spellings as the record. */
+    static Store of(Environment environment) {
+      return Binder.get(environment).bind("monolock.store", Store.class).orElseGet(() -> REDIS);
+    }
   }
 
   /**
-   * How the attempts of the first waiter are spaced: the time doubles from one to the next.
+   * Exponential backoff between acquisition attempts.
    *
-   * @param minBackoff Time before the second attempt.
-   * @param maxBackoff Time between two attempts at most.
-   * @param jitter By which part each time is randomly longer or shorter, 0 to 1.
+   * @param minBackoff Delay before the first retry.
+   * @param maxBackoff Maximum delay between retries.
+   * @param jitter Random variation of each delay, as a fraction from 0 to 1.
    */
   record Retry(
       @DefaultValue("50ms") Duration minBackoff,
@@ -105,14 +123,15 @@ record MonolockProperties(
     return set("hold-at-least", holdAtLeast, held::holdAtLeast);
   }
 
-  /** Fails if a property is set that is no more, and names the one that replaces it. */
-  static void checkNames(Environment environment) {
-    Binder binder = Binder.get(environment);
-    for (String name : List.of("hand-overs", "hand-over-time", "step-back")) {
-      if (binder.bind("monolock." + name, String.class).isBound()) {
-        throw new IllegalArgumentException(
-            "monolock." + name + " is no property any more; set monolock.turn instead");
-      }
+  /** Derives the turn from the deprecated properties, unless {@code monolock.turn} is set. */
+  void applyDeprecatedTo(ReactiveLocker.Builder builder, Environment environment) {
+    if (Binder.get(environment).bind("monolock.turn", String.class).isBound()) {
+      return;
+    }
+    if (handOvers != null && handOvers == 0) {
+      set("hand-overs", Duration.ZERO, builder::turn);
+    } else if (handOverTime != null) {
+      set("hand-over-time", handOverTime, builder::turn);
     }
   }
 
@@ -121,9 +140,21 @@ record MonolockProperties(
     set("command-timeout", commandTimeout, builder::commandTimeout);
     set("close-timeout", closeTimeout, builder::closeTimeout);
     set("turn", turn, builder::turn);
+    if (maxWaiters != ReactiveLocker.Builder.DEFAULT_MAX_WAITERS) {
+      set("max-waiters", maxWaiters, builder::maxWaiters);
+    }
+    if (maxAwaitedKeySets != ReactiveLocker.Builder.DEFAULT_MAX_AWAITED_KEY_SETS) {
+      set("max-awaited-key-sets", maxAwaitedKeySets, builder::maxAwaitedKeySets);
+    }
+    if (maxRequestBytes.toBytes() != ReactiveLocker.Builder.DEFAULT_MAX_REQUEST_BYTES) {
+      set(
+          "max-request-bytes",
+          maxRequestBytes,
+          size -> builder.maxRequestBytes((int) Math.min(size.toBytes(), Integer.MAX_VALUE)));
+    }
   }
 
-  /** Of a value out of range, Spring Boot tells the property and where it is set. */
+  /** Reports an invalid value so that Spring Boot shows the property and its origin. */
   private static <V, T> T set(String property, V value, Function<V, T> setting) {
     try {
       return setting.apply(value);

@@ -10,6 +10,7 @@ import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.convert.DurationStyle;
 
 /**
  * Refuses times without a unit among the properties {@code monolock.*}, which Spring Boot would
@@ -34,6 +35,22 @@ final class TimesHaveUnits implements ConfigurationPropertiesBindHandlerAdvisor 
               .ifBound(text -> check(name, text));
         }
         return super.onSuccess(name, target, context, result);
+      }
+
+      /** Spring Boot trims numbers, booleans and enums, but not durations. */
+      @Override
+      public @Nullable Object onFailure(
+          ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)
+          throws Exception {
+        if (target.getType().resolve() == Duration.class && OURS.isAncestorOf(name)) {
+          String text =
+              context.getBinder().bind(name, Bindable.of(String.class)).orElseGet(() -> "");
+          if (!text.equals(text.strip())) {
+            check(name, text);
+            return DurationStyle.detectAndParse(text.strip());
+          }
+        }
+        return super.onFailure(name, target, context, error);
       }
     };
   }

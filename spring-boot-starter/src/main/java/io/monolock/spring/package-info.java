@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Locks for Spring WebFlux.
+ * Spring Boot integration for Monolock.
  *
- * <p>{@link io.monolock.spring.MonolockAutoConfiguration} gives the application a {@link
- * io.monolock.ReactiveLocker}; {@link io.monolock.spring.Locked} puts a lock around a method of a
- * bean; {@link io.monolock.spring.LockerBuilderCustomizer} changes what no property covers. One
- * package each for the rest: {@code redis} finds the server, {@code aop} runs the annotated
- * methods, {@code coroutines} gives them the locker, {@code web} answers HTTP clients, {@code
- * actuate} and {@code metrics} show locks to operators.
+ * <p>{@link io.monolock.spring.MonolockAutoConfiguration} provides a {@link
+ * io.monolock.ReactiveLocker} bean, {@link io.monolock.spring.LockerBuilderCustomizer} customizes
+ * it, and {@link io.monolock.spring.Locked} runs a bean method under a lock. The subpackages add
+ * the Redis connection, HTTP problem details, Actuator, metrics, coroutines and test support.
  */
 @NullMarked
 package io.monolock.spring;

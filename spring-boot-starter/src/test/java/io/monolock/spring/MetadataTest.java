@@ -28,6 +28,9 @@ class MetadataTest {
   /** Their default is another property, or nothing. */
   private static final Set<String> WITHOUT_DEFAULT =
       Set.of(
+          "monolock.hand-overs",
+          "monolock.hand-over-time",
+          "monolock.step-back",
           "monolock.redis.url",
           "monolock.redis.username",
           "monolock.redis.password",
@@ -113,7 +116,7 @@ class MetadataTest {
   void allTimesAreKnown() throws IOException {
     assertThat(properties())
         .filteredOn(property -> "java.time.Duration".equals(property.get("type")))
-        .hasSize(10);
+        .hasSize(12);
   }
 
   private static Stream<String> options(Class<?> type, int parameters) {
@@ -145,5 +148,14 @@ class MetadataTest {
                   .filteredOn(row -> row.startsWith("| `" + property.get("name") + "` | " + shown))
                   .hasSize(1);
             });
+  }
+
+  @Test
+  void theCheckForUnknownNamesKnowsEveryProperty() throws IOException {
+    assertThat(PropertyNames.all()).containsExactlyInAnyOrderElementsOf(names());
+    assertThat(properties())
+        .filteredOn(property -> property.containsKey("deprecation"))
+        .extracting(property -> property.get("name"))
+        .containsExactlyInAnyOrderElementsOf(PropertyNames.DEPRECATED.keySet());
   }
 }

@@ -286,7 +286,10 @@ class MonolockAutoConfigurationTest {
         .withPropertyValues(
             "monolock.command-timeout=1501ms",
             "monolock.close-timeout=1502ms",
-            "monolock.turn=1503ms")
+            "monolock.turn=1503ms",
+            "monolock.max-waiters=7",
+            "monolock.max-awaited-key-sets=8",
+            "monolock.max-request-bytes=1KB")
         .run(
             context -> {
               ReactiveLocker.Builder builder =
@@ -295,22 +298,10 @@ class MonolockAutoConfigurationTest {
               verify(builder).commandTimeout(Duration.ofMillis(1501));
               verify(builder).closeTimeout(Duration.ofMillis(1502));
               verify(builder).turn(Duration.ofMillis(1503));
+              verify(builder).maxWaiters(7);
+              verify(builder).maxAwaitedKeySets(8);
+              verify(builder).maxRequestBytes(1024);
             });
-  }
-
-  @ParameterizedTest
-  @ValueSource(
-      strings = {"monolock.hand-overs=3", "monolock.hand-over-time=1s", "monolock.stepBack=3ms"})
-  void aPropertyThatIsNoMoreFailsTheStartAndNamesTheOneThatReplacesIt(String property) {
-    inMemory
-        .withPropertyValues(property)
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("is no property any more")
-                    .hasMessageContaining("monolock.turn"));
   }
 
   @ParameterizedTest
@@ -357,6 +348,8 @@ class MonolockAutoConfigurationTest {
         "monolock.command-timeout",
         "monolock.close-timeout",
         "monolock.turn",
+        "monolock.hand-over-time",
+        "monolock.step-back",
         "monolock.retry.min-backoff",
         "monolock.retry.max-backoff",
         "monolock.redis.connect-timeout"

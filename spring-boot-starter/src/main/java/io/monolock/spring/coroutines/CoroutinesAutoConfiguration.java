@@ -12,9 +12,8 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandi
 import org.springframework.context.annotation.Bean;
 
 /**
- * Gives coroutines the locker of the application as a {@link SuspendingLocker}, if {@code
- * monolock-kotlin-coroutines-adapter} and Kotlin are there, and it is clear which locker is meant:
- * there is one, or one is primary.
+ * Provides a {@link SuspendingLocker} if {@code monolock-kotlin-coroutines-adapter} is on the class
+ * path and there is a single or primary {@link ReactiveLocker}.
  */
 @AutoConfiguration(after = MonolockAutoConfiguration.class)
 @ConditionalOnClass(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Locks for coroutines: {@link io.monolock.spring.coroutines.CoroutinesAutoConfiguration} gives
- * them the locker of the application, with functions that suspend.
+ * A locker bean for Kotlin coroutines. See {@link
+ * io.monolock.spring.coroutines.CoroutinesAutoConfiguration}.
  */
 @NullMarked
 package io.monolock.spring.coroutines;

@@ -7,25 +7,33 @@ import io.monolock.micrometer.MicrometerLockObserver;
 import io.monolock.spring.MonolockAutoConfiguration;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
- * Shows locks in the meters of the application, and as observations if it has an {@link
- * ObservationRegistry}. A {@link MicrometerLockObserver} bean of the application replaces it.
+ * Records lock meters in the application's {@link MeterRegistry}, and observations if it has an
+ * {@link ObservationRegistry}. Define a {@link MicrometerLockObserver} bean to replace the default
+ * observer.
  */
 @AutoConfiguration(
     before = MonolockAutoConfiguration.class,
     afterName = {
       "org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration",
-      "org.springframework.boot.micrometer.observation.autoconfigure.ObservationAutoConfiguration"
+      "org.springframework.boot.micrometer.observation.autoconfigure.ObservationAutoConfiguration",
+      // Spring Boot 3.5
+      "org.springframework.boot.actuate.autoconfigure.metrics.CompositeMeterRegistryAutoConfiguration",
+      "org.springframework.boot.actuate.autoconfigure.observation.ObservationAutoConfiguration"
     })
 @ConditionalOnClass(MeterRegistry.class)
 @ConditionalOnSingleCandidate(MeterRegistry.class)
-@ConditionalOnBooleanProperty(name = "monolock.metrics.enabled", matchIfMissing = true)
+@Conditional(MetricsAutoConfiguration.Enabled.class)
 public final class MetricsAutoConfiguration {
 
   /** Created by Spring. */
@@ -43,5 +51,15 @@ public final class MetricsAutoConfiguration {
   @Bean
   SkipCounter monolockSkipCounter(MeterRegistry meters) {
     return new SkipCounter(meters);
+  }
+
+  /** Binds the value, unlike a property condition, which treats "true " or "on" as false. */
+  static final class Enabled implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return Binder.get(context.getEnvironment())
+          .bind("monolock.metrics.enabled", Boolean.class)
+          .orElseGet(() -> true);
+    }
   }
 }

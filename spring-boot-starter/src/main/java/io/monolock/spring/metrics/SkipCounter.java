@@ -22,7 +22,7 @@ record SkipCounter(MeterRegistry meters) implements SkipObserver {
 
   private Counter of(Method method) {
     return Counter.builder("monolock.skipped")
-        .description("calls of methods with @Locked that were skipped, as another holder had a key")
+        .description("@Locked calls that were skipped because the lock was busy")
         .tag("class", method.getDeclaringClass().getName())
         .tag("method", method.getName())
         .register(meters);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Locks in Micrometer: {@link io.monolock.spring.metrics.MetricsAutoConfiguration} connects them
- * with the meters and observations of the application.
+ * Micrometer meters and observations for locks. See {@link
+ * io.monolock.spring.metrics.MetricsAutoConfiguration}.
  */
 @NullMarked
 package io.monolock.spring.metrics;

@@ -11,9 +11,9 @@ import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.test.context.TestPropertySource;
 
 /**
- * Gives a test the locker of the application, over keys in memory instead of in Redis, and {@link
- * io.monolock.spring.Locked}. On a test of the whole application it replaces Redis, and only for
- * locks; a slice such as {@code @WebFluxTest} gets its locks by it.
+ * Configures an in-memory locker and {@link io.monolock.spring.Locked} for a test. Use it with
+ * {@code @SpringBootTest} or with a slice such as {@code @WebFluxTest}. The application's other
+ * uses of Redis are not affected.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)

@@ -10,14 +10,13 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.autoconfigure.OverrideAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTestContextBootstrapper;
-import org.springframework.boot.test.context.filter.annotation.TypeExcludeFilters;
 import org.springframework.test.context.BootstrapWith;
+import org.springframework.test.context.ContextCustomizerFactories;
 import org.springframework.test.context.junit.jupiter.SpringExtension;
 
 /**
- * A test of beans that lock, with nothing of the application but its locker, over keys in memory,
- * and {@link io.monolock.spring.Locked}. It scans for no components and configures nothing else, so
- * it says itself what it tests:
+ * A test slice with an in-memory locker and {@link io.monolock.spring.Locked}. Component scanning
+ * and other auto-configuration are disabled, so import the beans under test:
  *
  * <pre>{@code
  * @MonolockTest
@@ -41,6 +40,6 @@ import org.springframework.test.context.junit.jupiter.SpringExtension;
 @BootstrapWith(SpringBootTestContextBootstrapper.class)
 @ExtendWith(SpringExtension.class)
 @OverrideAutoConfiguration(enabled = false)
-@TypeExcludeFilters(NothingScanned.class)
+@ContextCustomizerFactories(NothingScanned.Factory.class)
 @AutoConfigureMonolock
 public @interface MonolockTest {}

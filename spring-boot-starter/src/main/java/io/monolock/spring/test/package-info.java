@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Tests of applications that lock, without Redis: {@link io.monolock.spring.test.MonolockTest} for
- * some of their beans, {@link io.monolock.spring.test.AutoConfigureMonolock} on any other test.
+ * Support for testing without Redis. {@link io.monolock.spring.test.MonolockTest} is a test slice,
+ * and {@link io.monolock.spring.test.AutoConfigureMonolock} adds in-memory locks to any other test.
  */
 @NullMarked
 package io.monolock.spring.test;

@@ -45,7 +45,7 @@ class WithoutRedisTest {
   @Test
   void theyAreAlsoIfThereIsAnotherServerOrStore() {
     memory
-        .withPropertyValues("monolock.redis.url=redis://localhost:1")
+        .withPropertyValues("monolock.redis.url=never-read")
         .withUserConfiguration(OwnStore.class)
         .run(
             context ->

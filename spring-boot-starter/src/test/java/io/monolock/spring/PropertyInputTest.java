@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.monolock.Lock;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.micrometer.MicrometerLockObserver;
+import io.monolock.spring.metrics.MetricsAutoConfiguration;
+import io.monolock.store.LockStore;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.env.YamlPropertySourceLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.core.io.ByteArrayResource;
+
+/** Properties that are deprecated, misspelled or padded with whitespace. */
+@ExtendWith(OutputCaptureExtension.class)
+class PropertyInputTest {
+
+  /** Adds the values as they are; {@code withPropertyValues} would trim them. */
+  private static ApplicationContextRunner with(Map<String, Object> properties) {
+    return with(new MapPropertySource("typed", properties));
+  }
+
+  private static ApplicationContextRunner with(PropertySource<?> source) {
+    return new ApplicationContextRunner()
+        .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class))
+        .withPropertyValues("monolock.store=memory")
+        .withInitializer(
+            context -> {
+              context.getEnvironment().getPropertySources().remove("systemEnvironment");
+              context.getEnvironment().getPropertySources().addFirst(source);
+            });
+  }
+
+  private static void start(ApplicationContextRunner runner) {
+    runner.run(context -> assertThat(context).hasSingleBean(ReactiveLocker.class));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "redis.key-prefix, key-prefix",
+    "key-prefx, key-prefix",
+    "key.prefix, key-prefix",
+    "prefix, key-prefix",
+    "redis.db, redis.database",
+    "redis.host, redis.url",
+    "redis.uri, redis.url",
+    "url, redis.url",
+    "redis.pasword, redis.password",
+    "redis.ttl, ttl",
+    "wait, wait-at-most"
+  })
+  void anUnknownNameIsReportedWithTheNearestOne(
+      String typed, String nearest, CapturedOutput output) {
+    start(with(Map.of("monolock." + typed, "secret")));
+
+    assertThat(output)
+        .containsOnlyOnce(
+            "monolock." + typed + " is ignored. Did you mean monolock." + nearest + "?")
+        .doesNotContain("secret");
+  }
+
+  @Test
+  void relaxedNamesAndEmptyGroupsAreKnown(CapturedOutput output) {
+    start(with(Map.of("monolock.keyPrefix", "a", "monolock.max_hold", "1h", "monolock.web", "")));
+    start(
+        with(
+            new SystemEnvironmentPropertySource(
+                "systemEnvironment",
+                Map.of(
+                    "MONOLOCK_KEY_PREFIX", "a", "MONOLOCK_MAXHOLD", "1h", "MONOLOCK_TTLL", "1s"))));
+
+    assertThat(output).containsOnlyOnce("Unknown property").contains("monolock.ttll");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"memory ", " Memory\t", "MEMORY\u00a0"})
+  void theStoreIsTrimmed(String value) {
+    with(Map.of("monolock.store", value))
+        .run(context -> assertThat(context).hasSingleBean(InMemoryLockStore.class));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"monolock.key-prefix", "monolock.hash-tag-auxiliary-keys"})
+  void storeSettingsAreRejectedWithACustomStore(String property) {
+    with(Map.of("monolock.store", "redis ", property, "true"))
+        .withBean(LockStore.class, InMemoryLockStore::create)
+        .run(
+            context ->
+                assertThat(context).getFailure().rootCause().hasMessageStartingWith(property));
+  }
+
+  @Test
+  void durationsAndSwitchesAreTrimmed() {
+    with(Map.of("monolock.ttl", "11s ", "monolock.metrics.enabled", "true "))
+        .withConfiguration(AutoConfigurations.of(MetricsAutoConfiguration.class))
+        .withBean(SimpleMeterRegistry.class, SimpleMeterRegistry::new)
+        .run(
+            context -> {
+              assertThat(context.getBean(ReactiveLocker.class).defaults().ttl()).hasSeconds(11);
+              assertThat(context).hasSingleBean(MicrometerLockObserver.class);
+            });
+    with(Map.of("monolock.ttl", "11 "))
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("with a unit"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"lock: ", " lock:", "lock:\n", "lock:\u00a0", "\"lock:\""})
+  @ExtendWith(RedisExtension.class)
+  void aPaddedKeyPrefixIsKeptWithAWarning(String prefix, CapturedOutput output, RedisServer redis) {
+    with(Map.of(
+            "monolock.store",
+            "redis",
+            "monolock.redis.url",
+            redis.uri(),
+            "monolock.key-prefix",
+            prefix))
+        .run(
+            context -> {
+              context.getBean(ReactiveLocker.class).acquire("a").block();
+              assertThat(redis.commandAsLong("EXISTS", prefix + "a")).isOne();
+            });
+
+    assertThat(output).containsOnlyOnce("starts or ends with whitespace");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "hand-overs=3, 100",
+    "hand-overs=0, 0",
+    "hand-over-time=1s, 1000",
+    "hand-over-time=1s hand-overs=0, 0",
+    "step-back=3ms, 100",
+    "hand-overs=0 turn=100ms, 100"
+  })
+  void deprecatedPropertiesMapToTheTurn(String settings, long millis, CapturedOutput output) {
+    with(Map.of())
+        .withPropertyValues(
+            Stream.of(settings.split(" ")).map("monolock."::concat).toArray(String[]::new))
+        .run(
+            context -> {
+              assertThat(context.getBean(ReactiveLocker.Builder.class))
+                  .hasFieldOrPropertyWithValue("turn", Duration.ofMillis(millis));
+            });
+
+    assertThat(output)
+        .containsOnlyOnce(settings.substring(0, settings.indexOf('=')) + " is deprecated");
+  }
+
+  @Test
+  void limitsDefaultToThoseOfTheLibrary() {
+    with(Map.of())
+        .run(
+            context -> {
+              MonolockProperties properties = context.getBean(MonolockProperties.class);
+              assertThat(properties.maxWaiters())
+                  .isEqualTo(ReactiveLocker.Builder.DEFAULT_MAX_WAITERS);
+              assertThat(properties.maxAwaitedKeySets())
+                  .isEqualTo(ReactiveLocker.Builder.DEFAULT_MAX_AWAITED_KEY_SETS);
+              assertThat(properties.maxRequestBytes().toBytes())
+                  .isEqualTo(ReactiveLocker.Builder.DEFAULT_MAX_REQUEST_BYTES);
+            });
+  }
+
+  @Test
+  @ExtendWith(RedisExtension.class)
+  void theDocumentedYamlNamesTheHolder(RedisServer redis, CapturedOutput output)
+      throws IOException {
+    Matcher yaml =
+        Pattern.compile("(?s)```yaml\n(.*?)```")
+            .matcher(Files.readString(Path.of("../docs/spring.md")));
+    assertThat(yaml.find()).isTrue();
+    var resource = new ByteArrayResource(yaml.group(1).getBytes(StandardCharsets.UTF_8));
+
+    with(new YamlPropertySourceLoader().load("docs", resource).get(0))
+        .withPropertyValues("monolock.store=redis", "REDIS_URL=" + redis.uri(), "HOSTNAME=node-7")
+        .run(
+            context -> {
+              Lock lock = context.getBean(ReactiveLocker.class).acquire("order:42").block();
+              assertThat(redis.commandAsString("GET", "lock:order:42"))
+                  .isEqualTo(lock.token() + "orders@node-7");
+            });
+
+    assertThat(output).doesNotContain("PropertyWarnings");
+  }
+}
