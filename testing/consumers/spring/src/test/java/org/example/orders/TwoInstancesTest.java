@@ -5,20 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.store.LockStore;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.SpringApplication;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.http.client.reactive.JdkClientHttpConnector;
 import org.springframework.test.web.reactive.server.WebTestClient;
 import reactor.core.publisher.Mono;
 
-/** The whole application, twice, over one Redis. */
+/** Two instances on one Redis: the first runs on WebFlux, the second on Spring MVC. */
 class TwoInstancesTest {
 
-  /** Those that end first: a server that ends takes the threads of all servers in this JVM. */
+  /** Stopping a Netty server would stop the event loops of every server in this JVM. */
   private static final String WITHOUT_SERVER = "--spring.main.web-application-type=none";
 
   private static RedisServer redis;
@@ -29,7 +32,7 @@ class TwoInstancesTest {
   static void start() {
     redis = RedisServer.start();
     one = instance();
-    two = instance();
+    two = instance("--spring.main.web-application-type=servlet");
   }
 
   @AfterAll
@@ -48,7 +51,7 @@ class TwoInstancesTest {
   }
 
   private static WebTestClient client(ConfigurableApplicationContext instance) {
-    return WebTestClient.bindToServer()
+    return WebTestClient.bindToServer(new JdkClientHttpConnector())
         .baseUrl("http://localhost:" + instance.getEnvironment().getProperty("local.server.port"))
         .responseTimeout(Duration.ofSeconds(30))
         .build();
@@ -63,14 +66,19 @@ class TwoInstancesTest {
     Mono<Void> paidElsewhere =
         Mono.fromRunnable(
             () -> {
-              client(two)
-                  .post()
-                  .uri("/orders/42/payment")
-                  .exchange()
-                  .expectStatus()
-                  .isEqualTo(423)
-                  .expectHeader()
-                  .exists("Retry-After");
+              for (var instance : List.of(one, two)) {
+                client(instance)
+                    .post()
+                    .uri("/orders/42/payment")
+                    .exchange()
+                    .expectStatus()
+                    .isEqualTo(423)
+                    .expectHeader()
+                    .exists("Retry-After")
+                    .expectBody()
+                    .jsonPath("$.title")
+                    .isEqualTo("Locked");
+              }
               client(one)
                   .get()
                   .uri("/actuator/locks")
@@ -127,5 +135,46 @@ class TwoInstancesTest {
   void aTimeWithoutAUnitFailsTheStart() {
     assertThatThrownBy(() -> instance(WITHOUT_SERVER, "--monolock.ttl=30"))
         .hasStackTraceContaining("monolock.ttl must be a time with a unit");
+  }
+
+  @Test
+  void healthFollowsTheStore() {
+    for (var instance : List.of(one, two)) {
+      client(instance)
+          .get()
+          .uri("/actuator/health/monolock")
+          .exchange()
+          .expectBody()
+          .json("{status: 'UP', details: {topology: 'standalone'}}");
+    }
+    try (var three = instance("--spring.main.web-application-type=servlet")) {
+      three.getBean(LockStore.class).close().block();
+      client(three)
+          .get()
+          .uri("/actuator/health/monolock")
+          .exchange()
+          .expectBody()
+          .json("{status: 'DOWN'}");
+    }
+  }
+
+  @Test
+  void everyInstanceListsALock() {
+    locker(one).acquire("listed", Duration.ofHours(1)).block();
+
+    for (var instance : List.of(one, two)) {
+      client(instance)
+          .get()
+          .uri("/actuator/locks?prefix=list")
+          .exchange()
+          .expectBody()
+          .json("{locks: [{key: 'listed', mode: 'exclusive'}], truncated: false}");
+      client(instance)
+          .delete()
+          .uri("/actuator/locks?key=listed")
+          .exchange()
+          .expectStatus()
+          .isForbidden();
+    }
   }
 }

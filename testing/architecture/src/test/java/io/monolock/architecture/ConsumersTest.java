@@ -12,14 +12,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Services that know nothing of this build, in {@code testing/strangers}, are built as their
- * authors would, with the artifacts of a release.
- */
+/** Builds the standalone projects in {@code testing/consumers} against the release artifacts. */
 @Tag("thorough")
-class StrangersTest {
+class ConsumersTest {
 
-  private static final Path TARGET = Path.of("target", "strangers").toAbsolutePath();
+  private static final Path TARGET = Path.of("target", "consumers").toAbsolutePath();
   private static final Path REPOSITORY = TARGET.resolve("repository");
 
   @BeforeAll
@@ -32,8 +29,8 @@ class StrangersTest {
   }
 
   /**
-   * A local repository that has all that the user's has, and keeps there what it downloads, but for
-   * one folder: what is released here never gets into the user's.
+   * Mirrors the user's local repository with symbolic links, except for one folder, so that
+   * downloads are shared but the test release is never installed there.
    */
   private static void link(Path users, Path without) throws IOException {
     Path folder = Files.createDirectories(REPOSITORY);
@@ -52,7 +49,7 @@ class StrangersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"4.0.10", "4.1.3"})
+  @ValueSource(strings = {"3.5.16", "4.0.10", "4.2.0"})
   void aServiceOfSpringBoot(String version) throws Exception {
     Path project = copy("spring", version);
     Path pom = project.resolve("pom.xml");
@@ -70,7 +67,7 @@ class StrangersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"7.7.0", "7.3.2", "7.0.0", "6.8.2"})
+  @ValueSource(strings = {"7.7.0", "7.3.2", "7.0.0", "6.6.0"})
   void aServiceWithLettuce(String version) throws Exception {
     Path project = TARGET.resolve("reactor");
     if (Files.notExists(project)) {
@@ -87,6 +84,7 @@ class StrangersTest {
             .with("-Dmaven.repo.local=" + REPOSITORY)
             .with("-Dmonolock.version=" + Release.VERSION)
             .with("-Dkotlin.compiler.daemon=false")
+            .with("-DargLine=-XX:TieredStopAtLevel=1")
             .with(arguments)
             .run();
 
@@ -94,7 +92,7 @@ class StrangersTest {
   }
 
   private static Path copy(String name, String version) throws IOException {
-    Path from = Pom.ROOT.resolve("testing/strangers").resolve(name);
+    Path from = Pom.ROOT.resolve("testing/consumers").resolve(name);
     Path to = TARGET.resolve(name + version);
     try (Stream<Path> files = Files.walk(from)) {
       for (Path file : files.filter(file -> !file.startsWith(from.resolve("target"))).toList()) {

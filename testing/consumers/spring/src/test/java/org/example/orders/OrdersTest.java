@@ -8,6 +8,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.test.MonolockTest;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Import;
 import reactor.test.StepVerifier;
 
@@ -34,5 +35,10 @@ class OrdersTest {
   @Test
   void aPriceIsAskedForOnce() {
     assertThat(orders.price("book").block()).isEqualTo(orders.price("book").block());
+  }
+
+  @Test
+  void theSliceScansNoComponents(@Autowired ApplicationContext context) {
+    assertThat(context.getBeanNamesForType(OrderController.class)).isEmpty();
   }
 }

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package org.example.orders;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.ReactiveLocker;
+import io.monolock.test.Certificates;
+import io.monolock.test.RedisSentinels;
+import io.monolock.test.RedisServer;
+import io.monolock.test.ServerNode;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+
+/** The locks are where the application's own Redis connection finds them. */
+class ConnectionTest {
+
+  private static SpringApplicationBuilder application(String... properties) {
+    return new SpringApplicationBuilder(OrdersApplication.class).properties(properties);
+  }
+
+  private static void assertApplicationSeesLock(SpringApplicationBuilder application) {
+    try (var context =
+        application
+            .properties("spring.data.redis.timeout=30s")
+            .run("--spring.main.web-application-type=none")) {
+      Lock lock = context.getBean(ReactiveLocker.class).acquire("order:42").block();
+      assertThat(context.getBean(StringRedisTemplate.class).opsForValue().get("lock:order:42"))
+          .isEqualTo(lock.token());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"lettuce", "jedis"})
+  void withTlsPasswordAndDatabase(String client) {
+    try (RedisServer redis = RedisServer.builder().tls().config("requirepass", "secret").start()) {
+      assertApplicationSeesLock(
+          application(
+              "spring.data.redis.client-type=" + client,
+              "spring.data.redis.url=rediss://:secret@" + redis.host() + ":" + redis.port() + "/3",
+              "spring.data.redis.ssl.bundle=redis",
+              "spring.ssl.bundle.pem.redis.truststore.certificate=file:"
+                  + Certificates.ofServers().authority()));
+    }
+  }
+
+  @Test
+  void withSentinelAndDatabase() {
+    try (RedisSentinels redis = RedisSentinels.start()) {
+      ServerNode sentinel = redis.sentinels().get(0);
+      for (String client : List.of("lettuce", "jedis")) {
+        assertApplicationSeesLock(
+            application(
+                "spring.data.redis.client-type=" + client,
+                "spring.data.redis.database=3",
+                "spring.data.redis.sentinel.master=" + redis.masterName(),
+                "spring.data.redis.sentinel.nodes=" + sentinel.host() + ":" + sentinel.port()));
+      }
+    }
+  }
+
+  @Test
+  void withAFactoryFromAUri() {
+    try (RedisServer redis = RedisServer.start()) {
+      var configuration = LettuceConnectionFactory.createRedisConfiguration(redis.uri() + "/3");
+      assertApplicationSeesLock(
+          application()
+              .initializers(
+                  context ->
+                      ((GenericApplicationContext) context)
+                          .registerBean(
+                              LettuceConnectionFactory.class,
+                              () -> new LettuceConnectionFactory(configuration))));
+    }
+  }
+}
