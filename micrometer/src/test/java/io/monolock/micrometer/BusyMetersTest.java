@@ -13,6 +13,7 @@ import io.monolock.memory.InMemoryLockStore;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -65,6 +66,7 @@ class BusyMetersTest {
   }
 
   @Test
+  @Tag("thorough")
   void metersDelayOnlyTheirOwnEvents() {
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     ObservationRegistry observations = ObservationRegistry.create();

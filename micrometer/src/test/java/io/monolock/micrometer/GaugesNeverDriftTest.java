@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -171,6 +172,7 @@ class GaugesNeverDriftTest {
   }
 
   @Test
+  @Tag("thorough")
   void afterThousandsOfRandomOutcomesNothingIsLeft() {
     makeTheStoreFail();
 
@@ -190,9 +192,10 @@ class GaugesNeverDriftTest {
   @Test
   void lockerThatClosesInTheMiddleOfItLeavesNothing() {
     makeTheStoreFail();
-    Mono<Void> closing = Mono.delay(Duration.ofMillis(150)).then(Mono.defer(locker::close));
 
-    Mono.when(closing, Mono.fromRunnable(this::runAll)).block(LIMIT);
+    Flux.range(0, 1_000)
+        .flatMap(i -> i == 500 ? locker.close() : randomUsage().onErrorComplete(), AT_ONCE)
+        .blockLast(LIMIT);
 
     assertNothingIsLeft();
     assertThat(outcomes("closed")).isPositive();

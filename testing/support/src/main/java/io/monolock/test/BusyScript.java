@@ -4,7 +4,7 @@ package io.monolock.test;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 
-/** A script that keeps a {@link RedisServer} busy until it is ended. */
+/** A running Lua script that makes a {@link RedisServer} reply {@code BUSY}. */
 public final class BusyScript implements AutoCloseable {
 
   static final Duration ENDLESS = Duration.ofDays(1);
@@ -42,8 +42,8 @@ public final class BusyScript implements AutoCloseable {
   }
 
   /**
-   * Ends the script if it still runs, and waits until Redis answers again. Does nothing if it has
-   * ended, or the server has.
+   * Kills the script and waits until Redis accepts commands again. Does nothing if the script or
+   * the server has already stopped.
    */
   public void end() {
     if (server.isRunning()) {
@@ -54,7 +54,7 @@ public final class BusyScript implements AutoCloseable {
     connection.close();
   }
 
-  /** Ends the script. */
+  /** Calls {@link #end()}. */
   @Override
   public void close() {
     end();

@@ -7,19 +7,19 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.util.List;
 
-/** The standard error of this JVM, captured until it is closed. */
+/** Captures this JVM's standard error stream until closed. */
 public final class CapturedLog implements AutoCloseable {
 
   private final PrintStream before = System.err;
   private final ByteArrayOutputStream written = new ByteArrayOutputStream();
 
-  /** Begins to capture. */
+  /** Starts capturing. */
   public CapturedLog() {
     System.setErr(new PrintStream(written, true, UTF_8));
   }
 
   /**
-   * The captured lines of a level.
+   * Returns the captured lines of one log level.
    *
    * @param level the level as slf4j-simple writes it, such as {@code WARN}
    * @return the lines so far

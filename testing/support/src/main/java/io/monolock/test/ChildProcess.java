@@ -44,7 +44,7 @@ final class ChildProcess {
       reaper.guard(process.toHandle());
       return new ChildProcess(process);
     } catch (IOException e) {
-      throw new UncheckedIOException(builder.command().get(0) + " does not start", e);
+      throw new UncheckedIOException(builder.command().get(0) + " failed to start", e);
     }
   }
 
@@ -93,7 +93,7 @@ final class ChildProcess {
   void kill() {
     process.toHandle().destroyForcibly();
     if (!endsWithin(TIMEOUT)) {
-      throw new IllegalStateException("Process " + pid() + " does not end");
+      throw new IllegalStateException("Process " + pid() + " did not exit in time");
     }
   }
 
@@ -144,10 +144,10 @@ final class ChildProcess {
               .redirectError(Redirect.DISCARD)
               .start();
       if (!endsWithin(shell, TIMEOUT) || shell.exitValue() != 0) {
-        throw new IllegalStateException("Process " + pid() + " does not take signal " + name);
+        throw new IllegalStateException("Process " + pid() + " could not be sent signal " + name);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException("sh does not start", e);
+      throw new UncheckedIOException("sh failed to start", e);
     }
   }
 

@@ -7,15 +7,15 @@ import java.net.URLClassLoader;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The class path of this program, for other JVMs that run parts of it. */
+/** Determines the class path for child JVMs. */
 public final class ClassPath {
 
   private ClassPath() {}
 
   /**
-   * The class path of this JVM, or of the class loader of a program that Maven runs in its own.
+   * Returns the class path of this program, even if it runs inside Maven's JVM.
    *
-   * @return the entries as {@code java -cp} takes them
+   * @return the entries in the format of {@code java -cp}
    */
   public static String ofThisProgram() {
     if (ClassPath.class.getClassLoader() instanceof URLClassLoader loader) {

@@ -16,21 +16,21 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Another JVM with the class path of the test, that reads and prints lines, and can be frozen as a
- * long pause of its garbage collector would, or killed. It ends at the latest with this JVM.
+ * A child JVM that uses the test's class path and exchanges lines of text with it. It can be paused
+ * to simulate a long garbage collection, or killed. It never outlives this JVM.
  *
  * <pre>{@code
  * try (ClientJvm jvm = ClientJvm.start(Holder.class, server.uri())) {
  *   assertThat(jvm.readLine()).isEqualTo("acquired");
  *   jvm.pause();
- *   // what do other clients see now?
+ *   // assert what other clients observe
  *   jvm.resume();
  *   jvm.send("release");
  * }
  * }</pre>
  *
- * <p>What it writes to its standard error appears in that of this JVM. The standard output is read
- * all the time, so that it never waits for the test.
+ * <p>The child inherits standard error. Its standard output is buffered continuously, so printing
+ * never blocks it.
  */
 public final class ClientJvm implements AutoCloseable {
 
@@ -47,10 +47,10 @@ public final class ClientJvm implements AutoCloseable {
   }
 
   /**
-   * Starts a JVM; returns at once.
+   * Starts a JVM without waiting for it to initialize.
    *
-   * @param main the class whose {@code main} method it runs; it and the method must be public
-   * @param arguments the arguments of that method
+   * @param main a public class with a public {@code main} method
+   * @param arguments the program arguments
    * @return the JVM
    */
   public static ClientJvm start(Class<?> main, String... arguments) {
@@ -58,11 +58,11 @@ public final class ClientJvm implements AutoCloseable {
   }
 
   /**
-   * Starts a JVM with options; returns at once.
+   * Starts a JVM with options, without waiting for it to initialize.
    *
-   * @param options options of the JVM, such as {@code -Dkey=value}
-   * @param main the class whose {@code main} method it runs; it and the method must be public
-   * @param arguments the arguments of that method
+   * @param options JVM options, such as {@code -Dkey=value}
+   * @param main a public class with a public {@code main} method
+   * @param arguments the program arguments
    * @return the JVM
    */
   public static ClientJvm start(List<String> options, Class<?> main, String... arguments) {
@@ -83,28 +83,28 @@ public final class ClientJvm implements AutoCloseable {
   }
 
   /**
-   * The id of the process.
+   * Returns the process ID.
    *
-   * @return the id
+   * @return the PID of the child
    */
   public long pid() {
     return process.pid();
   }
 
   /**
-   * Whether the process is there, paused or not.
+   * Checks whether the process is alive.
    *
-   * @return false once it has ended
+   * @return {@code true} if it is running or paused
    */
   public boolean isRunning() {
     return process.isAlive();
   }
 
   /**
-   * Sends a line to its standard input.
+   * Writes a line to the child's standard input.
    *
-   * @param line the line, without its end
-   * @throws UncheckedIOException if it has ended
+   * @param line the text without a line terminator
+   * @throws UncheckedIOException if the child has exited
    */
   public synchronized void send(String line) {
     try {
@@ -116,52 +116,52 @@ public final class ClientJvm implements AutoCloseable {
   }
 
   /**
-   * Takes the next line that it has printed, and waits for it 30 seconds at most.
+   * Reads the next line of output, waiting up to 30 seconds.
    *
-   * @return the line, without its end
-   * @throws IllegalStateException if it has ended, or prints nothing in that time
+   * @return the text without a line terminator
+   * @throws IllegalStateException on timeout or at the end of the output
    */
   public String readLine() {
     return readLine(TIMEOUT);
   }
 
   /**
-   * Takes the next line that it has printed, and waits for it.
+   * Reads the next line of output.
    *
-   * @param timeout how long to wait at most; zero for not at all
-   * @return the line, without its end
-   * @throws IllegalStateException if it has ended, or prints nothing in that time
+   * @param timeout the maximum wait; may be zero
+   * @return the text without a line terminator
+   * @throws IllegalStateException on timeout or at the end of the output
    */
   public String readLine(Duration timeout) {
     Optional<String> line = poll(timeout);
     if (line.isEmpty()) {
       lines.add(line);
-      throw new IllegalStateException("The JVM must print a line, but has ended");
+      throw new IllegalStateException("Cannot read a line: the child JVM has ended");
     }
     return line.get();
   }
 
   /**
-   * Freezes it, as {@code SIGSTOP} does, until {@link #resume()}.
+   * Suspends the process with {@code SIGSTOP} until {@link #resume()} is called.
    *
-   * @throws IllegalStateException if it has ended
+   * @throws IllegalStateException if the child has exited
    */
   public synchronized void pause() {
     process.pause();
   }
 
-  /** Lets it go on. Does nothing if it is not paused. */
+  /** Resumes the process if it is paused. */
   public synchronized void resume() {
     process.resume();
   }
 
-  /** Ends it at once, as {@code kill -9} does. Does nothing if it has ended. */
+  /** Kills the process with {@code SIGKILL} if it is alive. */
   public synchronized void kill() {
     process.kill();
   }
 
   /**
-   * Asks it to end, as {@code SIGTERM} does, so that its shutdown hooks run; does not wait.
+   * Sends {@code SIGTERM}, which runs the shutdown hooks, and returns without waiting.
    *
    * @see #awaitEnd()
    */
@@ -171,19 +171,19 @@ public final class ClientJvm implements AutoCloseable {
   }
 
   /**
-   * Waits until it has ended, 30 seconds at most.
+   * Waits up to 30 seconds for the process to exit.
    *
-   * @return its exit value
-   * @throws IllegalStateException if it does not end in that time
+   * @return the exit code
+   * @throws IllegalStateException on timeout
    */
   public int awaitEnd() {
     if (!process.endsWithin(TIMEOUT)) {
-      throw new IllegalStateException("The JVM must end within " + TIMEOUT + ", did not");
+      throw new IllegalStateException("The child JVM did not exit within " + TIMEOUT);
     }
     return process.exitValue();
   }
 
-  /** Ends it at once, paused or not. */
+  /** Kills the process, even if it is paused. */
   @Override
   public void close() {
     kill();

@@ -115,7 +115,8 @@ final class ClusterViews {
           boolean isAwake = views.containsKey(other);
           Predicate<NodeLine> expected = isAwake ? NodeLine::isWell : NodeLine::isFailed;
           if (view.line(other).filter(expected).isEmpty()) {
-            missing.add("%s takes %s for %s".formatted(node, known, isAwake ? "failed" : "well"));
+            missing.add(
+                "%s considers %s %s".formatted(node, known, isAwake ? "failed" : "healthy"));
           }
         });
     view.owned()
@@ -123,7 +124,7 @@ final class ClusterViews {
             (owner, slots) -> {
               ClusterView own = views.get(owner);
               if (own == null || !slots.equals(own.self().slots())) {
-                missing.add("%s is wrong in what %s owns".formatted(node, nodes.get(owner)));
+                missing.add("%s disagrees about the slots of %s".formatted(node, nodes.get(owner)));
               }
             });
     if (view.self().isMaster()) {

@@ -8,18 +8,18 @@ import picocli.CommandLine.IExecutionExceptionHandler;
 import picocli.CommandLine.Option;
 
 /**
- * The command line of a program: the option {@code --help}, and one line of error output and an
- * exit code instead of a stack trace. Needs Picocli, which the program has to bring.
+ * Adds {@code --help} and one-line error reporting with exit codes to a picocli command. The
+ * program must declare the picocli dependency itself.
  *
  * <pre>{@code
  * public static void main(String[] args) {
- *   CommandLineProgram.run(CommandLineProgram.of(new Sale(), "The sale broke off"), args);
+ *   CommandLineProgram.run(CommandLineProgram.of(new Sale(), "The sale failed"), args);
  * }
  * }</pre>
  */
 public final class CommandLineProgram {
 
-  /** The exit code of a program with a wrong option. */
+  /** The exit code for an invalid option. */
   public static final int WRONG_OPTION = 2;
 
   /** The exit code of a program that failed with an exception. */
@@ -28,12 +28,12 @@ public final class CommandLineProgram {
   private CommandLineProgram() {}
 
   /**
-   * Creates the command line of a program. Values of enums are accepted in any case. A program may
-   * replace how exceptions are {@linkplain
-   * CommandLine#setExecutionExceptionHandler(IExecutionExceptionHandler) reported}.
+   * Creates a command line that accepts enum values in any case. The caller can replace its
+   * {@linkplain CommandLine#setExecutionExceptionHandler(IExecutionExceptionHandler) exception
+   * handler}.
    *
-   * @param program the command, whose value is its exit code; has no option {@code --help} itself
-   * @param failure the text before the exception that ended the program
+   * @param program the command, which returns its exit code and must not define {@code --help}
+   * @param failure the message prefix for an uncaught exception
    * @return the command line
    */
   public static CommandLine of(Callable<Integer> program, String failure) {
@@ -47,7 +47,7 @@ public final class CommandLineProgram {
   }
 
   /**
-   * Runs a program, and ends this JVM if its exit code is not 0.
+   * Runs a program and exits the JVM if the exit code is not zero.
    *
    * @param program the command line
    * @param args the arguments of {@code main}

@@ -13,8 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Stands before a server and reads the commands that clients send to it, so that a test can refuse
- * some of them, as managed services and proxies of the real world do, or hold one back.
+ * A proxy that can reject or delay individual Redis commands, for example to simulate the
+ * restrictions of a managed service.
  *
  * <pre>{@code
  * CommandProxy.Rule withoutInfo =
@@ -27,9 +27,8 @@ import java.util.function.Supplier;
  * }
  * }</pre>
  *
- * <p>Commands and replies, push messages too, keep their order; a reply of the proxy comes after
- * those of the server to earlier commands. It speaks no TLS, and what is no command, as the stream
- * between a primary and its replica, must not go through it.
+ * <p>It preserves the order of commands, replies and push messages. It supports neither TLS nor
+ * replication traffic.
  */
 public final class CommandProxy implements AutoCloseable {
 
@@ -44,26 +43,25 @@ public final class CommandProxy implements AutoCloseable {
     this.listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
   }
 
-  /** What becomes of the commands of a connection. */
+  /** Decides how to handle the commands of one connection. */
   @FunctionalInterface
   public interface Rule {
 
     /**
-     * Asked for each command, in the order of the connection. While it blocks, nothing goes from
-     * this connection to the server; other connections go on.
+     * Handles one command. Commands arrive in order, and blocking here stalls only this connection.
      *
-     * @param command its name in upper case, and its arguments
-     * @return what the client is answered in place of the server, one line of RESP without its end,
-     *     such as {@code -ERR unknown command}; empty to let the server answer
+     * @param command the upper-case command name, followed by its arguments
+     * @return a one-line RESP reply without a terminator, such as {@code -ERR unknown command}, or
+     *     empty to forward the command
      */
     Optional<String> reply(List<String> command);
   }
 
   /**
-   * Starts a proxy before a server.
+   * Starts a proxy in front of a server.
    *
    * @param server the server, without TLS; it may stop and restart
-   * @param rules gives each connection what decides on its commands
+   * @param rules supplies the rule for each new connection
    * @return the proxy
    * @throws UncheckedIOException if no port is free
    */
@@ -78,7 +76,7 @@ public final class CommandProxy implements AutoCloseable {
   }
 
   /**
-   * The address of the proxy in the form that clients take.
+   * Returns the URI that clients connect to.
    *
    * @return a URI such as {@code redis://127.0.0.1:12345}
    */
@@ -86,7 +84,7 @@ public final class CommandProxy implements AutoCloseable {
     return "redis://" + Launcher.HOST + ":" + listener.getLocalPort();
   }
 
-  /** Cuts all connections and frees the port. Closing again does nothing. */
+  /** Closes all connections and frees the port. Closing is idempotent. */
   @Override
   public void close() {
     CommandLink.close(listener);

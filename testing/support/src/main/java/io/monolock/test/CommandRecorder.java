@@ -12,14 +12,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
- * Records the commands that a server has executed, from when it is started until it is closed or
- * the server ends.
+ * Records the commands that a server executes, using {@code MONITOR} on a dedicated connection,
+ * until the recorder is closed or the server stops.
  *
- * <p>It reads {@code MONITOR} on a connection of its own. A query first waits until everything is
- * recorded that the server executed before it, so that a test may also rely on what is missing; if
- * the server does not answer, the query returns what was recorded so far. Left out are the commands
- * of {@link RedisServer#command(String...)}, commands that Redis hides, such as {@code AUTH}, and
- * commands that it refuses before it executes them, as it does while it is {@code LOADING}.
+ * <p>Each query first waits for the recording to catch up, so tests can also assert that a command
+ * was not sent. If the server does not respond, the query returns the commands recorded so far.
+ *
+ * <p>The recording omits commands sent by {@link RedisServer#command(String...)}, commands that
+ * Redis hides, such as {@code AUTH}, and commands rejected before execution, as with {@code
+ * LOADING}.
  */
 public final class CommandRecorder implements AutoCloseable {
 
@@ -28,9 +29,9 @@ public final class CommandRecorder implements AutoCloseable {
   private static final AtomicLong MARKS = new AtomicLong();
 
   /**
-   * A moment in a recording.
+   * A position in a recording.
    *
-   * @param index how many commands were recorded before
+   * @param index the number of commands recorded before it
    */
   public record Mark(int index) {}
 
@@ -47,7 +48,7 @@ public final class CommandRecorder implements AutoCloseable {
   }
 
   /**
-   * Starts to record.
+   * Starts recording.
    *
    * @param server a running server
    * @return the recorder
@@ -67,28 +68,28 @@ public final class CommandRecorder implements AutoCloseable {
   }
 
   /**
-   * All that was executed so far.
+   * Returns all commands executed so far.
    *
-   * @return the commands in the order of their execution
+   * @return the commands in execution order
    */
   public List<RecordedCommand> commands() {
     return since(new Mark(0));
   }
 
   /**
-   * All of one name that was executed so far.
+   * Returns all executions of one command so far.
    *
-   * @param name the name of the command in any case, such as {@code evalsha}
-   * @return the commands in the order of their execution
+   * @param name the case-insensitive command name, such as {@code evalsha}
+   * @return the commands in execution order
    */
   public List<RecordedCommand> commands(String name) {
     return since(new Mark(0), name);
   }
 
   /**
-   * Marks this moment.
+   * Marks the current position.
    *
-   * @return a mark behind all that was executed so far
+   * @return a mark after all commands executed so far
    */
   public Mark mark() {
     awaitAll();
@@ -98,10 +99,10 @@ public final class CommandRecorder implements AutoCloseable {
   }
 
   /**
-   * All that was executed after a moment.
+   * Returns the commands executed after a mark.
    *
-   * @param mark the moment
-   * @return the commands in the order of their execution
+   * @param mark the start position
+   * @return the commands in execution order
    */
   public List<RecordedCommand> since(Mark mark) {
     awaitAll();
@@ -111,18 +112,18 @@ public final class CommandRecorder implements AutoCloseable {
   }
 
   /**
-   * All of one name that was executed after a moment.
+   * Returns the executions of one command after a mark.
    *
-   * @param mark the moment
-   * @param name the name of the command in any case, such as {@code evalsha}
-   * @return the commands in the order of their execution
+   * @param mark the start position
+   * @param name the case-insensitive command name, such as {@code evalsha}
+   * @return the commands in execution order
    */
   public List<RecordedCommand> since(Mark mark, String name) {
     String lowerCase = name.toLowerCase(Locale.ROOT);
     return since(mark).stream().filter(command -> command.name().equals(lowerCase)).toList();
   }
 
-  /** Ends the recording; what was recorded can still be read. */
+  /** Stops recording. Recorded commands remain available. */
   @Override
   public void close() {
     connection.close();
@@ -181,7 +182,8 @@ public final class CommandRecorder implements AutoCloseable {
       while (!isEnded && !seenMarks.remove(mark)) {
         long millis = Duration.ofNanos(end - System.nanoTime()).toMillis();
         if (millis <= 0) {
-          throw new IllegalStateException("MONITOR must show all within " + TIMEOUT);
+          throw new IllegalStateException(
+              "The MONITOR recording did not catch up within " + TIMEOUT);
         }
         try {
           recorded.wait(millis);

@@ -11,8 +11,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import reactor.core.publisher.Hooks;
 
 /**
- * Fails a test during which Reactor dropped an error or a value because no subscriber could take
- * it.
+ * A JUnit extension that fails a test if Reactor drops an error or a value.
  *
  * <pre>{@code
  * @ExtendWith(DroppedSignals.class)
@@ -29,10 +28,9 @@ import reactor.core.publisher.Hooks;
  * }
  * }</pre>
  *
- * <p>It counts from before the test's {@code @BeforeEach} methods until after its
- * {@code @AfterEach} methods, in all threads; signals that are dropped later do not count, so a
- * test first waits for what it started. The hooks are global in the JVM: tests must not run in
- * parallel, and other hooks for dropped signals are reset after a test.
+ * <p>It covers all threads, including {@code @BeforeEach} and {@code @AfterEach} methods. Later
+ * signals are missed, so a test should await the work it starts. Reactor's hooks are global: tests
+ * must not run in parallel, and other dropped-signal hooks are reset after each test.
  */
 public final class DroppedSignals
     implements BeforeEachCallback, AfterEachCallback, ParameterResolver {
@@ -41,7 +39,7 @@ public final class DroppedSignals
   private final List<Object> values = new CopyOnWriteArrayList<>();
   private volatile boolean isAllowed;
 
-  /** JUnit creates one for each class that it extends. */
+  /** Creates the extension; called by JUnit. */
   public DroppedSignals() {}
 
   /** Lets this test pass even if signals are dropped. */
@@ -50,7 +48,7 @@ public final class DroppedSignals
   }
 
   /**
-   * The errors that were dropped during this test so far.
+   * Returns the errors dropped so far in this test.
    *
    * @return the errors, in the order in which they were dropped
    */
@@ -59,7 +57,7 @@ public final class DroppedSignals
   }
 
   /**
-   * The values that were dropped during this test so far.
+   * Returns the values dropped so far in this test.
    *
    * @return the values, in the order in which they were dropped
    */

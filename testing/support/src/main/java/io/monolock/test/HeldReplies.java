@@ -2,24 +2,22 @@
 package io.monolock.test;
 
 /**
- * Replies that a {@link FaultProxy} holds back until they are released.
- *
- * <p>Replies behind a held one on the same connection wait, too; nothing is lost, and the order is
- * kept.
+ * Controls replies that a {@link FaultProxy} is delaying. Later replies on the same connection
+ * queue behind them; none is dropped or reordered.
  */
 public interface HeldReplies extends AutoCloseable {
 
   /**
-   * Whether a reply has arrived that is held now.
+   * Checks whether a reply is being held.
    *
    * @return true from the arrival of the first held reply until {@link #release()}
    */
   boolean isHolding();
 
-  /** Lets all held replies go and holds no more. Releasing again does nothing. */
+  /** Forwards all held replies and stops holding. Releasing is idempotent. */
   void release();
 
-  /** Releases. */
+  /** Calls {@link #release()}. */
   @Override
   default void close() {
     release();

@@ -3,7 +3,7 @@ package io.monolock.test;
 
 import java.util.List;
 
-/** Lists the keys of a server, and which of them never expire. */
+/** Lists the keys on a server, to detect leftovers and keys without a TTL. */
 public final class KeyScanner {
 
   private static final long NO_TTL = -1;
@@ -15,9 +15,9 @@ public final class KeyScanner {
   }
 
   /**
-   * Creates a scanner of database 0.
+   * Creates a scanner for database 0.
    *
-   * @param server the server; each call reads its present keys
+   * @param server the server, which is queried on each call
    * @return the scanner
    */
   public static KeyScanner of(RedisServer server) {
@@ -25,9 +25,9 @@ public final class KeyScanner {
   }
 
   /**
-   * The present keys.
+   * Lists the keys that match a pattern.
    *
-   * @param pattern a pattern of {@code KEYS}, such as {@code lock:*}
+   * @param pattern a {@code KEYS} glob pattern, such as {@code lock:*}
    * @return their names, sorted
    */
   public List<String> matching(String pattern) {
@@ -37,9 +37,9 @@ public final class KeyScanner {
   }
 
   /**
-   * The present keys that never expire.
+   * Lists the matching keys that have no TTL.
    *
-   * @param pattern a pattern of {@code KEYS}, such as {@code lock:*}
+   * @param pattern a {@code KEYS} glob pattern, such as {@code lock:*}
    * @return their names, sorted
    */
   public List<String> withoutTtl(String pattern) {

@@ -8,12 +8,11 @@ import org.reactivestreams.Subscriber;
 import org.reactivestreams.Subscription;
 
 /**
- * A publisher whose signals a test sends by hand, also after the subscriber has cancelled.
+ * A manually driven publisher that can signal after cancellation, as Reactive Streams rule 2.8
+ * allows.
  *
- * <p>Reactive Streams allow that (rule 2.8): a cancellation may be on its way while a signal is.
- * Signals that they forbid are refused with {@link IllegalStateException}: a value that was not
- * requested, and a signal after the last. A subscriber gets each signal that is sent after it has
- * subscribed, in the thread that sends it; signals must be sent one at a time.
+ * <p>Emitting without demand or after a terminal signal throws {@link IllegalStateException}.
+ * Signals are delivered on the calling thread, are not replayed and must not be sent concurrently.
  *
  * @param <T> the type of the values
  */
@@ -65,7 +64,7 @@ public final class LatePublisher<T> implements Publisher<T> {
   }
 
   /**
-   * How many subscribers there have been so far.
+   * Returns the number of subscriptions so far.
    *
    * @return the count, cancelled subscribers included
    */
@@ -74,7 +73,7 @@ public final class LatePublisher<T> implements Publisher<T> {
   }
 
   /**
-   * How many subscribers have cancelled so far.
+   * Returns the number of cancelled subscriptions.
    *
    * @return the count; a subscriber that cancels twice counts once
    */
@@ -93,7 +92,7 @@ public final class LatePublisher<T> implements Publisher<T> {
 
   private void checkNotEnded() {
     if (isEnded) {
-      throw new IllegalStateException("The last signal is sent already");
+      throw new IllegalStateException("The publisher has already terminated");
     }
   }
 

@@ -127,7 +127,7 @@ final class Launcher {
     long end = System.nanoTime() + START_TIMEOUT.toNanos();
     while (System.nanoTime() - end < 0) {
       if (process.endsWithin(POLL_INTERVAL)) {
-        throw failure("ended before it answered", port, logStart);
+        throw failure("exited during startup", port, logStart);
       }
       Optional<ServerStatus> status = ServerStatus.of(sockets, HOST, port);
       // another server may have taken the port

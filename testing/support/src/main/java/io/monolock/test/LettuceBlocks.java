@@ -6,9 +6,8 @@ import reactor.blockhound.BlockingOperationError;
 import reactor.blockhound.integration.BlockHoundIntegration;
 
 /**
- * Allows the blocking calls of Lettuce, Netty and the JDK that are harmless, and prints all others.
- *
- * <p>Netty and Lettuce swallow what BlockHound throws, so it is printed, too.
+ * A BlockHound integration that allows known harmless blocking calls in Lettuce, Netty and the JDK.
+ * Other violations are printed as well as thrown, because Netty and Lettuce can swallow the error.
  */
 public final class LettuceBlocks implements BlockHoundIntegration {
 
@@ -21,7 +20,7 @@ public final class LettuceBlocks implements BlockHoundIntegration {
     builder.allowBlockingCallsInside(
         "io.lettuce.core.SslConnectionBuilder$SslChannelInitializer", "initializeSSLEngine");
     // takes a lock that is held for a moment only; an error thrown there would leave its count of
-    // writers wrong, and the next writer would wait for ever
+    // writers wrong, and the next writer would wait indefinitely
     builder.allowBlockingCallsInside("io.lettuce.core.protocol.SharedLock", "incrementWriters");
     builder.allowBlockingCallsInside("io.lettuce.core.protocol.SharedLock", "doExclusive");
     // take locks that are held for a moment only

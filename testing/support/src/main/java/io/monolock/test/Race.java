@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Two actions that run against each other in two threads, again and again, with another offset
- * between their starts each time.
+ * Runs two actions concurrently for many rounds, with a random offset between their start times, to
+ * expose race conditions.
  *
  * <pre>{@code
  * Race.run(
@@ -26,9 +26,8 @@ import org.jspecify.annotations.Nullable;
  *     });
  * }</pre>
  *
- * <p>Either may be the first. The offset is random and about a millisecond at most; as many are
- * below a microsecond as above. A failure says the round and the offset. The same seed gives the
- * same offsets, but not the same schedule of the threads.
+ * <p>Either action may start first. Offsets are distributed logarithmically up to about one
+ * millisecond. A seed reproduces the offsets, but not the thread scheduling.
  */
 public final class Race {
 
@@ -46,14 +45,14 @@ public final class Race {
     this.random = new Random(seed);
   }
 
-  /** What one of the two does, or what must be true in the end. */
+  /** A racing action or a final check. */
   @FunctionalInterface
   public interface Action {
 
     /**
-     * Runs.
+     * Runs the action.
      *
-     * @throws Exception if it fails, and with it the race
+     * @throws Exception to fail the race
      */
     void run() throws Exception;
   }
@@ -61,16 +60,16 @@ public final class Race {
   /**
    * One round of a race.
    *
-   * @param first what one thread does
-   * @param second what the other does
-   * @param check fails if something is wrong when both are done; runs in the thread of the caller
+   * @param first the first thread's action
+   * @param second the second thread's action
+   * @param check the assertion to run on the calling thread after both actions finish
    */
   public record Round(Action first, Action second, Action check) {
 
     /**
      * Replaces the check.
      *
-     * @param check fails if something is wrong when both are done
+     * @param check the assertion to run after both actions finish
      * @return the round with that check
      */
     public Round thenCheck(Action check) {
@@ -81,8 +80,8 @@ public final class Race {
   /**
    * Describes a round without a check.
    *
-   * @param first what one thread does
-   * @param second what the other does
+   * @param first the first thread's action
+   * @param second the second thread's action
    * @return the round
    */
   public static Round between(Action first, Action second) {
@@ -90,23 +89,23 @@ public final class Race {
   }
 
   /**
-   * Runs a race with offsets that are new each time.
+   * Runs a race with a new seed.
    *
-   * @param rounds how many, 1 or more
-   * @param each prepares a round, in the thread of the caller
-   * @throws AssertionError if a round fails, or one of its actions takes more than 30 seconds; the
-   *     message says which round, with which offset and seed, the cause why
+   * @param rounds the number of rounds, 1 or more
+   * @param each prepares each round on the calling thread
+   * @throws AssertionError if a round fails or an action exceeds 30 seconds; the message includes
+   *     the round, offset and seed
    */
   public static void run(int rounds, Callable<Round> each) {
     run(rounds, System.nanoTime(), each);
   }
 
   /**
-   * Runs a race with the offsets of an earlier one.
+   * Runs a race with a fixed seed.
    *
-   * @param rounds how many, 1 or more
-   * @param seed the seed that the message of a failure names
-   * @param each prepares a round, in the thread of the caller
+   * @param rounds the number of rounds, 1 or more
+   * @param seed the seed, for example from a failure message
+   * @param each prepares each round on the calling thread
    * @throws AssertionError as {@link #run(int, Callable)} does
    */
   public static void run(int rounds, long seed, Callable<Round> each) {

@@ -64,7 +64,7 @@ final class Reaper {
               .start()
               .outputWriter(StandardCharsets.UTF_8);
     } catch (IOException e) {
-      throw new UncheckedIOException("sh does not start", e);
+      throw new UncheckedIOException("sh failed to start", e);
     }
     Runtime.getRuntime().addShutdownHook(new Thread(this::cleanUp, "monolock-reaper"));
   }

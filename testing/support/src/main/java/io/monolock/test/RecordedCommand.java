@@ -11,13 +11,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A command that has reached Redis.
+ * A command that Redis executed.
  *
- * @param time when, by the clock of the server
+ * @param time the execution time on the server's clock
  * @param connection the address of the client, such as {@code 127.0.0.1:12345}, or {@code lua} if a
  *     script sent it
- * @param words the command and its arguments; Valkey 8.1 shows quotes and backslashes ambiguously,
- *     so that they may be wrong there
+ * @param words the command and its arguments; quotes and backslashes may be inaccurate on Valkey
+ *     8.1, which does not escape them
  */
 public record RecordedCommand(Instant time, String connection, List<String> words) {
 
@@ -28,7 +28,7 @@ public record RecordedCommand(Instant time, String connection, List<String> word
       Pattern.compile("\\+(\\d+)\\.(\\d+) \\[\\d+ ([^\\]]+)\\](.*)", Pattern.DOTALL);
 
   /**
-   * The name of the command.
+   * Returns the command name.
    *
    * @return the first word in lower case, such as {@code evalsha}
    */
@@ -37,7 +37,7 @@ public record RecordedCommand(Instant time, String connection, List<String> word
   }
 
   /**
-   * Whether a script sent it and not a client.
+   * Checks whether a Lua script issued the command.
    *
    * @return true for the inner commands of a script
    */
@@ -49,7 +49,7 @@ public record RecordedCommand(Instant time, String connection, List<String> word
   static RecordedCommand parse(String line) {
     Matcher parts = LINE.matcher(line);
     if (!parts.matches()) {
-      throw new IllegalArgumentException("line must be one of MONITOR, was " + line);
+      throw new IllegalArgumentException("line must be MONITOR output, was " + line);
     }
     Instant time =
         Instant.ofEpochSecond(

@@ -82,14 +82,14 @@ record RedisBinary(Path path, int majorVersion) {
             .orElseThrow(
                 () ->
                     new IllegalStateException(
-                        ("No bundled %s fits this platform (%s, %s): set %s to the path of"
+                        ("No bundled %s is available for this platform (%s, %s): set %s to the path of"
                                 + " a redis-server or valkey-server")
                             .formatted(redis, os, arch, VARIABLE)));
     try {
       Path path = BundledRedis.extract(resource);
       return new RedisBinary(path, majorVersion(path));
     } catch (IOException e) {
-      throw new UncheckedIOException("The bundled " + resource + " does not start", e);
+      throw new UncheckedIOException("The bundled " + resource + " failed to start", e);
     }
   }
 
@@ -98,13 +98,13 @@ record RedisBinary(Path path, int majorVersion) {
         new ProcessBuilder(path.toString(), "--version").redirectErrorStream(true).start();
     process.getOutputStream().close();
     if (!exits(process)) {
-      throw new IOException(path + " --version does not end");
+      throw new IOException(path + " --version did not exit in time");
     }
     String answer =
         new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
     Matcher version = VERSION.matcher(answer);
     if (!version.find()) {
-      throw new IOException(path + " --version says no version of a server: " + answer);
+      throw new IOException(path + " --version did not print a server version: " + answer);
     }
     return Integer.parseInt(version.group(1));
   }

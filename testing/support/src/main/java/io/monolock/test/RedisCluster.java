@@ -13,8 +13,8 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
- * A Redis Cluster of three masters, each with a replica, whose nodes can fail, change roles and
- * hand over slots.
+ * A Redis Cluster of three primaries with one replica each, for testing failover and slot
+ * migration.
  *
  * <pre>{@code
  * try (RedisCluster cluster = RedisCluster.start()) {
@@ -25,26 +25,23 @@ import java.util.stream.IntStream;
  * }
  * }</pre>
  *
- * <p>It is ready in a little more than two seconds: for so long a new master refuses all commands,
- * and no setting changes that. A master that does not answer for a second counts as failed, and its
- * replica takes over in one to three seconds. Methods block until what they say is true, for 30
- * seconds at most, and then throw {@link IllegalStateException} with what is missing.
+ * <p>Startup takes just over two seconds because of a fixed delay in Redis. A primary is considered
+ * failed after one second of silence, and failover takes one to three seconds. Methods that wait
+ * for a state throw {@link IllegalStateException} after 30 seconds.
  *
- * <h2>Behind proxies</h2>
+ * <h2>Proxies</h2>
  *
- * <p>The nodes announce the addresses of their proxies, to clients and to each other: a replica
- * replicates through its master's proxy. The bus of the cluster, with its failure detection, does
- * not go through proxies. So a node whose proxy is cut stays a healthy master, whose replica gets
- * no more writes.
+ * <p>Nodes behind proxies announce the proxy addresses, so client and replication traffic passes
+ * through them. The cluster bus does not. Cutting a primary's proxy therefore stops its replication
+ * but causes no failover.
  *
- * <h2>What is easily overlooked</h2>
+ * <h2>Pitfalls</h2>
  *
  * <ul>
- *   <li>While one master is gone, all others answer {@code CLUSTERDOWN}, until it is replaced.
- *   <li>A master that is started again before its replica has taken over comes back without data,
- *       and its replica drops its own.
- *   <li>A node that {@linkplain RedisServer#restartEmpty() lost its files} is no longer a member.
- *   <li>Replication is asynchronous: a replica that takes over may lack the last writes.
+ *   <li>All nodes reply {@code CLUSTERDOWN} until a failed primary is replaced.
+ *   <li>A primary that restarts before failover comes back empty and wipes its replica.
+ *   <li>{@link RedisServer#restartEmpty()} removes a node's cluster membership.
+ *   <li>Replication is asynchronous, so a promoted replica may lack the latest writes.
  * </ul>
  */
 public final class RedisCluster implements AutoCloseable {
@@ -69,41 +66,40 @@ public final class RedisCluster implements AutoCloseable {
    * Starts a cluster with the default settings and waits until it serves all slots.
    *
    * @return the running cluster
-   * @throws IllegalStateException if a server does not start, or they do not become a cluster
+   * @throws IllegalStateException if a server fails to start or the cluster fails to form
    */
   public static RedisCluster start() {
     return start(RedisServer.builder());
   }
 
   /**
-   * Starts a cluster of servers of a kind and waits until it serves all slots.
+   * Starts a cluster with custom server settings and waits until it serves all slots.
    *
-   * @param kind the settings of each server; its port must be the default
+   * @param kind the settings for every server, without a fixed port
    * @return the running cluster
-   * @throws IllegalStateException if a server does not start, or they do not become a cluster
+   * @throws IllegalStateException if a server fails to start or the cluster fails to form
    */
   public static RedisCluster start(RedisServer.Builder kind) {
     return start(kind, false);
   }
 
   /**
-   * Starts a cluster with the default settings, each node behind a proxy of its own, and waits
-   * until it serves all slots.
+   * Starts a cluster with a {@link FaultProxy} per node and waits until it serves all slots.
    *
    * @return the running cluster
-   * @throws IllegalStateException if a server does not start, or they do not become a cluster
+   * @throws IllegalStateException if a server fails to start or the cluster fails to form
    */
   public static RedisCluster startBehindProxies() {
     return startBehindProxies(RedisServer.builder());
   }
 
   /**
-   * Starts a cluster of servers of a kind, each behind a proxy of its own, and waits until it
-   * serves all slots.
+   * Starts a cluster with custom server settings and a {@link FaultProxy} per node, and waits until
+   * it serves all slots.
    *
-   * @param kind the settings of each server; its port must be the default
+   * @param kind the settings for every server, without a fixed port
    * @return the running cluster
-   * @throws IllegalStateException if a server does not start, or they do not become a cluster
+   * @throws IllegalStateException if a server fails to start or the cluster fails to form
    */
   public static RedisCluster startBehindProxies(RedisServer.Builder kind) {
     return start(kind, true);
@@ -171,8 +167,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * All nodes, in an order that stays: first the initial masters, then their initial replicas, in
-   * the same order.
+   * Returns all nodes in a fixed order: the initial primaries, then their respective replicas.
    *
    * @return six nodes, running or not
    */
@@ -181,7 +176,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The addresses of all nodes, or of their proxies if there are any.
+   * Returns the URIs that clients connect to, which are the proxies' if proxies are used.
    *
    * @return one URI such as {@code redis://127.0.0.1:12345} for each node
    */
@@ -190,7 +185,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The nodes that own slots, determined as in {@link #ownerOf(int)}.
+   * Returns the nodes that own slots according to {@link #ownerOf(int)}.
    *
    * @return three nodes; one of them may have failed and not be replaced yet
    */
@@ -199,17 +194,17 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The present replicas of a master.
+   * Returns the current replicas of a primary.
    *
-   * @param master the master
-   * @return the replicas that run and are not paused; empty if the node is no master
+   * @param master the primary
+   * @return the replicas that are running and not paused; empty if the node is not a primary
    */
   public List<ServerNode> replicasOf(ServerNode master) {
     return views().replicasOf(idOf(master));
   }
 
   /**
-   * The slot of a key, as the servers compute it.
+   * Asks the cluster for the hash slot of a key.
    *
    * @param key the key
    * @return 0 to 16383
@@ -219,7 +214,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The owner of a slot, by the newest configuration among the nodes.
+   * Returns the owner of a slot according to the newest configuration among the nodes.
    *
    * @param slot 0 to 16383
    * @return the node, which may have failed and not be replaced yet
@@ -233,7 +228,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The owner of the slot of a key, by the newest configuration among the nodes.
+   * Returns the owner of a key's slot, like {@link #ownerOf(int)}.
    *
    * @param key the key
    * @return the node, which may have failed and not be replaced yet
@@ -244,9 +239,9 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * The slots of which a node takes itself for the owner, with or without the consent of others.
+   * Returns the slots that a node claims, whether or not the other nodes agree.
    *
-   * @param node a node that runs
+   * @param node a running node
    * @return the slots, 0 to 16383; empty if the node is a replica
    * @throws RedisException if the node does not answer
    */
@@ -256,8 +251,7 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Resumes nodes that are paused, starts nodes that do not run, and waits until the cluster is
-   * settled.
+   * Resumes paused nodes, restarts stopped nodes and calls {@link #awaitSettled()}.
    *
    * @throws IllegalStateException if a node does not start, or the cluster does not settle
    */
@@ -267,11 +261,10 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Waits until all nodes that run, and are not paused, agree on a cluster that works: each slot
-   * has an owner that runs, each other node replicates from one of the owners, and nodes that do
-   * not run are known to have failed.
+   * Waits until all responsive nodes agree on a healthy cluster: every slot has a running owner,
+   * all other running nodes are replicas, and stopped nodes are marked as failed.
    *
-   * @throws IllegalStateException if they do not within 30 seconds
+   * @throws IllegalStateException after 30 seconds
    */
   public void awaitSettled() {
     awaitSettled(TIMEOUT);
@@ -282,11 +275,10 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Starts a node again, and waits until the cluster is settled with it. It becomes a replica if
-   * another node has taken over from it; otherwise it keeps its role, and loses its data unless it
-   * is persistent.
+   * Restarts a node and waits until the cluster settles. The node becomes a replica if it has been
+   * replaced. Otherwise it keeps its role, and loses its data unless it is persistent.
    *
-   * @param node the node, which may run
+   * @param node a running or stopped node
    * @throws IllegalStateException if it does not start, or the cluster does not settle
    */
   public void restart(ServerNode node) {
@@ -295,12 +287,11 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Lets a replica change places with its master in an orderly way, with {@code CLUSTER FAILOVER}:
-   * the master hands over all data, nothing is lost, and its clients stay connected to what is now
-   * a replica.
+   * Promotes a replica with {@code CLUSTER FAILOVER}. No data is lost, and clients stay connected
+   * to the demoted primary.
    *
-   * @param replica a replica whose master runs
-   * @throws IllegalStateException if the node is no replica, or is not the master within 30 seconds
+   * @param replica a replica whose primary is running
+   * @throws IllegalStateException if the node is not a replica or is not promoted within 30 seconds
    */
   public void failOver(ServerNode replica) {
     promote(replica, "CLUSTER", "FAILOVER");
@@ -308,23 +299,23 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Makes a replica the owner of its master's slots at once, with {@code CLUSTER FAILOVER
-   * TAKEOVER}: it needs neither its master nor a vote of the others, so what was not replicated is
-   * lost, and it works while most masters are down. Waits until all nodes that run know it.
+   * Promotes a replica with {@code CLUSTER FAILOVER TAKEOVER} and waits until all running nodes
+   * agree. This works without the primary or a majority, and loses unreplicated writes.
    *
    * @param replica a replica
-   * @throws IllegalStateException if the node is no replica, or not all know it within 30 seconds
+   * @throws IllegalStateException if the node is not a replica or the nodes do not agree within 30
+   *     seconds
    */
   public void takeOver(ServerNode replica) {
     promote(replica, "CLUSTER", "FAILOVER", "TAKEOVER");
   }
 
   /**
-   * Begins to move a slot to another master.
+   * Starts migrating a slot to another primary.
    *
    * @param slot 0 to 16383
-   * @param target a master that does not own the slot
-   * @return the next steps
+   * @param target a primary that does not own the slot
+   * @return a handle that controls the remaining steps
    */
   public SlotMigration beginMigration(int slot, ServerNode target) {
     checkSlot(slot);
@@ -332,17 +323,17 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Moves a slot with its keys to another master, and waits until all nodes know it.
+   * Migrates a slot and its keys to another primary, and waits until all nodes agree.
    *
    * @param slot 0 to 16383
-   * @param target a master that does not own the slot
-   * @throws IllegalStateException if they do not know it within 30 seconds
+   * @param target a primary that does not own the slot
+   * @throws IllegalStateException if the nodes do not agree within 30 seconds
    */
   public void migrate(int slot, ServerNode target) {
     beginMigration(slot, target).finish();
   }
 
-  /** Ends all nodes and their proxies. Closing again does nothing. */
+  /** Stops all nodes and proxies. Closing is idempotent. */
   @Override
   public void close() {
     group.close();
@@ -378,7 +369,7 @@ public final class RedisCluster implements AutoCloseable {
         .map(Map.Entry::getKey)
         .findFirst()
         .orElseThrow(
-            () -> new IllegalArgumentException("node must be of this cluster, was " + node));
+            () -> new IllegalArgumentException("node must belong to this cluster, was " + node));
   }
 
   void awaitOwner(int slot, ServerNode node) {
@@ -397,7 +388,9 @@ public final class RedisCluster implements AutoCloseable {
         view.line(view.self().master())
             .map(NodeLine::slots)
             .orElseThrow(
-                () -> new IllegalStateException(replica + " must be a replica, was a master"));
+                () ->
+                    new IllegalStateException(
+                        replica + " cannot be promoted: it is already a primary"));
     replica.server().command(words);
     awaitOwner(slots, replica);
   }
@@ -409,7 +402,7 @@ public final class RedisCluster implements AutoCloseable {
   private ServerNode anyAwake() {
     return group.awake().stream()
         .findFirst()
-        .orElseThrow(() -> new IllegalStateException("One node must run, none does"));
+        .orElseThrow(() -> new IllegalStateException("No cluster node is running; call recover()"));
   }
 
   private static void checkSlot(int slot) {

@@ -16,9 +16,8 @@ import org.junit.jupiter.api.extension.TestWatcher;
 import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
- * Gives the tests of a class a {@link RedisServer}, as a parameter of the constructor or of any
- * test or lifecycle method; or a {@link RedisCluster}, {@link RedisSentinels} or {@link
- * RedisMasters}, or several of these.
+ * A JUnit extension that injects a {@link RedisServer}, {@link RedisCluster}, {@link
+ * RedisSentinels} or {@link RedisMasters} into constructors, tests and lifecycle methods.
  *
  * <pre>{@code
  * @ExtendWith(RedisExtension.class)
@@ -30,19 +29,19 @@ import org.junit.platform.commons.support.AnnotationSupport;
  * }
  * }</pre>
  *
- * <p>A class and the classes nested in it share one server; it is started for the first parameter
- * and closed after the class. Before each test, ahead of its {@code @BeforeEach} methods, the
- * server loses its data and scripts, and is started or resumed if a test has stopped or paused it.
- * Settings that a test changed with {@link RedisServer#configure(String, String)} are restored,
- * changes by {@code CONFIG SET} stay. When a test fails, the end of the server's log is printed and
- * the log file kept. Tests of one class must therefore not run in parallel; classes may.
+ * <p>A fixture starts on first use, is shared by a test class and its nested classes, and is closed
+ * after the class. Tests in one class must therefore run sequentially; classes can run in parallel.
  *
- * <p>The same goes for several servers that belong together. Before each test, faults of their
- * proxies end too, and the servers settle: which takes no time unless a test has left one of them
- * down. Roles and owners of slots stay as the last test left them.
+ * <p>Before each test and its {@code @BeforeEach} methods, stopped or paused servers are brought
+ * back, and data and scripts are flushed. A single server's {@link RedisServer#configure(String,
+ * String)} changes are undone, but direct {@code CONFIG SET} changes are not. In a multi-server
+ * fixture, proxy faults are cleared and the topology settles, while roles and slot ownership carry
+ * over.
  *
- * <p>{@link RedisSetup} says which version runs, and whether there are proxies. A test with more
- * special needs starts a server of its own with {@link RedisServer#builder()}.
+ * <p>If a test fails, the end of each server log is printed and the file is kept.
+ *
+ * <p>Use {@link RedisSetup} to select the version and proxies, or {@link RedisServer#builder()} for
+ * other settings.
  */
 public final class RedisExtension
     implements ParameterResolver, BeforeEachCallback, AfterAllCallback, TestWatcher {
@@ -50,7 +49,7 @@ public final class RedisExtension
   private static final Namespace NAMESPACE = Namespace.create(RedisExtension.class);
   private static final int LOG_LINES = 30;
 
-  /** JUnit creates one for each class that it extends. */
+  /** Creates the extension; called by JUnit. */
   public RedisExtension() {}
 
   @Override

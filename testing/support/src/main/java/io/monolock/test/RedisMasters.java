@@ -4,16 +4,15 @@ package io.monolock.test;
 import java.util.List;
 
 /**
- * Independent servers without replication between them, as a quorum needs them.
+ * Independent Redis servers without replication, for testing a quorum.
  *
- * <p>They can be killed, paused and restarted one by one; a restart loses what a server had, unless
- * the builder said {@linkplain RedisServer.Builder#persistent() otherwise}. Ready in some tens of
- * milliseconds each.
+ * <p>Each can be killed, paused and restarted separately. A restart loses its data unless it is
+ * {@linkplain RedisServer.Builder#persistent() persistent}.
  *
  * <pre>{@code
  * try (RedisMasters masters = RedisMasters.start(3)) {
  *   masters.node(0).server().kill();
- *   // what do two of three say?
+ *   // assert that the majority still works
  *   masters.node(0).server().restart();
  * }
  * }</pre>
@@ -27,47 +26,47 @@ public final class RedisMasters implements AutoCloseable {
   }
 
   /**
-   * Starts servers with the default settings and waits until they answer.
+   * Starts servers with the default settings and waits until they are ready.
    *
-   * @param count how many, 1 or more
+   * @param count the number of servers, 1 or more
    * @return the running servers
-   * @throws IllegalStateException if one of them does not start; the others are ended
+   * @throws IllegalStateException if a server fails to start; the others are then stopped
    */
   public static RedisMasters start(int count) {
     return start(count, RedisServer.builder());
   }
 
   /**
-   * Starts servers of a kind and waits until they answer.
+   * Starts servers with custom settings and waits until they are ready.
    *
-   * @param count how many, 1 or more
-   * @param kind the settings of each; its port must be the default
+   * @param count the number of servers, 1 or more
+   * @param kind the settings for every server, without a fixed port
    * @return the running servers
-   * @throws IllegalStateException if one of them does not start; the others are ended
+   * @throws IllegalStateException if a server fails to start; the others are then stopped
    */
   public static RedisMasters start(int count, RedisServer.Builder kind) {
     return start(count, kind, false);
   }
 
   /**
-   * Starts servers with the default settings, each behind a proxy of its own, and waits until they
-   * answer.
+   * Starts servers with a {@link FaultProxy} each and waits until they are ready.
    *
-   * @param count how many, 1 or more
+   * @param count the number of servers, 1 or more
    * @return the running servers
-   * @throws IllegalStateException if one of them does not start; the others are ended
+   * @throws IllegalStateException if a server fails to start; the others are then stopped
    */
   public static RedisMasters startBehindProxies(int count) {
     return startBehindProxies(count, RedisServer.builder());
   }
 
   /**
-   * Starts servers of a kind, each behind a proxy of its own, and waits until they answer.
+   * Starts servers with custom settings and a {@link FaultProxy} each, and waits until they are
+   * ready.
    *
-   * @param count how many, 1 or more
-   * @param kind the settings of each; its port must be the default
+   * @param count the number of servers, 1 or more
+   * @param kind the settings for every server, without a fixed port
    * @return the running servers
-   * @throws IllegalStateException if one of them does not start; the others are ended
+   * @throws IllegalStateException if a server fails to start; the others are then stopped
    */
   public static RedisMasters startBehindProxies(int count, RedisServer.Builder kind) {
     return start(count, kind, true);
@@ -88,7 +87,7 @@ public final class RedisMasters implements AutoCloseable {
   }
 
   /**
-   * The servers, in an order that stays.
+   * Returns the servers in a fixed order.
    *
    * @return all servers that were started, running or not
    */
@@ -97,9 +96,9 @@ public final class RedisMasters implements AutoCloseable {
   }
 
   /**
-   * One of the servers.
+   * Returns one server.
    *
-   * @param index which one, 0 for the first
+   * @param index the zero-based position in {@link #nodes()}
    * @return the server
    */
   public ServerNode node(int index) {
@@ -107,7 +106,7 @@ public final class RedisMasters implements AutoCloseable {
   }
 
   /**
-   * The addresses of all servers, or of their proxies if there are any.
+   * Returns the URIs that clients connect to, which are the proxies' if proxies are used.
    *
    * @return one URI such as {@code redis://127.0.0.1:12345} for each server
    */
@@ -115,7 +114,7 @@ public final class RedisMasters implements AutoCloseable {
     return group.uris();
   }
 
-  /** Ends the servers and their proxies. Closing again does nothing. */
+  /** Stops all servers and proxies. Closing is idempotent. */
   @Override
   public void close() {
     group.close();

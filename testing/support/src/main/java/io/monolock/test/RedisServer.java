@@ -10,18 +10,17 @@ import javax.net.SocketFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A real Redis server on a port of this machine, for one test or for many.
+ * A real Redis server process on a loopback port.
  *
- * <p>It has a folder of its own, keeps its port until it is closed, and ends at the latest with
- * this JVM. By default it stores nothing on disk: a restart finds no data, unless the server is
- * {@linkplain Builder#persistent() persistent}. Its methods block and belong in the threads of
- * tests; several threads may share a server.
+ * <p>It has its own temporary directory, keeps its port across restarts and never outlives this
+ * JVM. A restart loses all data unless the server is {@linkplain Builder#persistent() persistent}.
+ * Methods are blocking and thread-safe.
  *
  * <pre>{@code
  * try (RedisServer server = RedisServer.start()) {
  *   server.command("SET", "key", "value", "PX", "1000");
  *   server.pause();
- *   // what does a client see now?
+ *   // assert the client's timeout behavior
  *   server.resume();
  * }
  * }</pre>
@@ -59,18 +58,18 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Starts a server with the default settings on a free port and waits until it answers.
+   * Starts a server with the default settings on a free port and waits until it is ready.
    *
    * @return the running server
-   * @throws IllegalStateException if no binary fits this platform or the server does not start; the
-   *     message holds its log
+   * @throws IllegalStateException if there is no binary for this platform or startup fails; the
+   *     message includes the server log
    */
   public static RedisServer start() {
     return builder().start();
   }
 
   /**
-   * Describes a server with settings of its own.
+   * Creates a builder for a server with custom settings.
    *
    * @return a new builder with the default settings
    */
@@ -79,7 +78,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * The address that the server listens on.
+   * Returns the address that the server listens on.
    *
    * @return always {@code 127.0.0.1}
    */
@@ -88,7 +87,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * The port that the server listens on; a restart does not change it.
+   * Returns the port, which stays the same across restarts.
    *
    * @return the port, 1 to 65535
    */
@@ -97,7 +96,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * The server's address in the form that clients take.
+   * Returns the URI that clients connect to.
    *
    * @return a URI such as {@code redis://127.0.0.1:12345}, or {@code rediss:} for TLS
    */
@@ -106,16 +105,16 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * The id of the server's process, another one after each restart.
+   * Returns the process ID, which changes with each restart.
    *
-   * @return the id of the running process, or of the last one
+   * @return the PID of the current or most recent process
    */
   public long pid() {
     return running.process().pid();
   }
 
   /**
-   * The version of Redis that the server reports, or is compatible with.
+   * Returns the Redis version that the server reports.
    *
    * @return {@code redis_version} of {@code INFO server}, such as {@code 7.0.15}
    */
@@ -124,7 +123,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Whether the server's process is alive, paused or not.
+   * Checks whether the process is alive. A paused process counts as alive.
    *
    * @return false after {@link #stop()}, {@link #kill()}, {@link #close()} or a crash
    */
@@ -132,27 +131,21 @@ public final class RedisServer implements AutoCloseable {
     return running.process().isAlive();
   }
 
-  /**
-   * Ends the server in an orderly way, as {@code SHUTDOWN} does, and waits for the end. Does
-   * nothing if it is not running.
-   */
+  /** Shuts the server down gracefully, if it is running, and waits for it to exit. */
   public synchronized void stop() {
     running.process().stop();
     control.close();
   }
 
-  /**
-   * Ends the server at once, as a crash or {@code kill -9} does, and waits for the end. Does
-   * nothing if it is not running.
-   */
+  /** Kills the server with {@code SIGKILL}, if it is running, and waits for it to exit. */
   public synchronized void kill() {
     running.process().kill();
     control.close();
   }
 
   /**
-   * Freezes the server: it keeps its connections, still accepts new ones, and answers nothing until
-   * {@link #resume()}.
+   * Suspends the process until {@link #resume()} is called. Connections stay open and new ones are
+   * accepted, but nothing is answered.
    *
    * @throws IllegalStateException if the server is not running
    */
@@ -163,14 +156,14 @@ public final class RedisServer implements AutoCloseable {
     running.process().pause();
   }
 
-  /** Lets a paused server go on. Does nothing if it is not paused. */
+  /** Resumes the process if it is paused. */
   public synchronized void resume() {
     running.process().resume();
   }
 
   /**
-   * Starts the server again on the same port, after an orderly stop if it is running. Only a
-   * {@linkplain Builder#persistent() persistent} server finds its data again.
+   * Restarts the server on the same port, stopping it gracefully first if necessary. Only a
+   * {@linkplain Builder#persistent() persistent} server keeps its data.
    *
    * @throws IllegalStateException if the server is closed or does not start
    */
@@ -182,7 +175,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Starts the server again on the same port without any data, after a kill if it is running.
+   * Kills the server, deletes its data and restarts it on the same port.
    *
    * @throws IllegalStateException if the server is closed or does not start
    */
@@ -228,10 +221,10 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Sends one command whose reply is a text or nil.
+   * Sends one command whose reply is a string or nil.
    *
    * @param words the command and its arguments, such as {@code "GET", "key"}; at least one
-   * @return the text, or null for nil
+   * @return the string, or null for nil
    * @throws IllegalStateException if the reply is anything else
    * @throws RedisException as {@link #command(String...)} does
    */
@@ -240,17 +233,16 @@ public final class RedisServer implements AutoCloseable {
     if (reply == null || reply instanceof String) {
       return (String) reply;
     }
-    throw unexpected("a text or nil", reply, words);
+    throw unexpected("a string or nil", reply, words);
   }
 
   /**
-   * Changes a setting with {@code CONFIG SET} and remembers what it was until {@link
-   * #restoreSettings()}; {@link RedisExtension} calls that before each test. A restart forgets the
-   * change as Redis does.
+   * Changes a setting with {@code CONFIG SET} until {@link #restoreSettings()} or a restart. {@link
+   * RedisExtension} restores settings before each test.
    *
-   * <p>{@code requirepass}, {@code maxmemory}, {@code maxmemory-policy} and {@code
-   * min-replicas-to-write} are settings that make Redis refuse commands. Commands of this class
-   * need no password of the default user.
+   * <p>Use {@code requirepass}, {@code maxmemory} or {@code min-replicas-to-write} to make Redis
+   * reject commands. This class connects as its own ACL user, so {@code requirepass} does not
+   * affect it.
    *
    * @param directive the name, such as {@code maxmemory}
    * @param value the value, such as {@code 2mb}
@@ -270,8 +262,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Runs a script that keeps Redis busy: from when this method returns until the script is ended,
-   * Redis answers commands with {@code BUSY}.
+   * Starts a script that makes Redis reply {@code BUSY} until the returned handle is closed.
    *
    * @return the handle that ends the script
    * @throws RedisException as {@link #command(String...)} does
@@ -281,10 +272,10 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Runs a script that keeps Redis busy: from when this method returns, for that time at least,
-   * Redis answers commands with {@code BUSY}.
+   * Starts a script that makes Redis reply {@code BUSY} for a limited time. It returns once Redis
+   * is busy.
    *
-   * @param time more than some milliseconds
+   * @param time the script's run time, which must be long enough for this method to observe it
    * @return the handle that ends the script early
    * @throws RedisException as {@link #command(String...)} does
    */
@@ -293,11 +284,10 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Starts the server again on the same port with its data, which it loads slowly: from when this
-   * method returns until the data are loaded, it answers commands with {@code LOADING}. For what to
-   * load, keys are added to database 15. The data are gone with the next restart.
+   * Restarts the server with its data and slows down loading, so that it replies {@code LOADING}.
+   * Filler keys are added to database 15. The next restart loses the data.
    *
-   * @param time how long loading takes at least, 20 ms or more
+   * @param time the minimum loading time, 20 ms or more
    * @throws IllegalStateException if the server is closed, {@linkplain Builder#persistent()
    *     persistent}, or does not start
    * @throws RedisException if the server cannot store its data first
@@ -312,7 +302,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * All that the server has logged so far, over all its restarts.
+   * Returns the server log, including output from before restarts.
    *
    * @return the text of {@link #logFile()}, empty once that is deleted
    */
@@ -321,7 +311,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * The file that the server logs to; deleted when the server is closed, unless it is kept.
+   * Returns the log file, which is deleted on close unless {@link #keepLog()} is called.
    *
    * @return the path of the file
    */
@@ -330,7 +320,7 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
-   * Moves the log to where {@link #close()} does not delete it.
+   * Moves the log file so that it survives {@link #close()}.
    *
    * @return the file's new path, the same for each call
    */
@@ -339,7 +329,7 @@ public final class RedisServer implements AutoCloseable {
     return files.log();
   }
 
-  /** Ends the server at once, paused or not, and deletes its files. Closing again does nothing. */
+  /** Kills the server, even if paused, and deletes its files. Closing is idempotent. */
   @Override
   public synchronized void close() {
     if (!closed) {
@@ -395,7 +385,7 @@ public final class RedisServer implements AutoCloseable {
         String.join(" ", words) + " must be answered with " + expected + ", was " + reply);
   }
 
-  /** Settings of a server that is not started yet. A builder can start several servers. */
+  /** Configures a server. One builder can start several servers. */
   public static final class Builder {
 
     private final List<String> configuration = new ArrayList<>();
@@ -430,9 +420,9 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * The version to run, one that comes as a Maven artifact. By default it is that of the system
-     * property {@code monolock.redis}, else the server that the environment variable {@code
-     * MONOLOCK_REDIS_SERVER} names, else 7.0.
+     * Selects a bundled Redis version. The default comes from the system property {@code
+     * monolock.redis}, then the binary named by the environment variable {@code
+     * MONOLOCK_REDIS_SERVER}, and is otherwise 7.0.
      *
      * @param version {@code 7.0} or {@code 6.2}
      * @return this builder
@@ -444,11 +434,11 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * Adds a line of {@code redis.conf}. Later lines win over earlier ones and over the defaults.
+     * Adds a line to {@code redis.conf}. Later lines override earlier ones and the defaults.
      *
      * @param directive the name, such as {@code maxmemory}
-     * @param value the value as it stands in the file, such as {@code 2mb}; the empty text becomes
-     *     {@code ""}
+     * @param value the value in configuration file syntax, such as {@code 2mb}; an empty string is
+     *     written as {@code ""}
      * @return this builder
      */
     public Builder config(String directive, String value) {
@@ -457,7 +447,7 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * The port to listen on. By default, and with 0, the server finds a free one.
+     * Sets the port. The default of 0 selects a free port.
      *
      * @param port 0 to 65535
      * @return this builder
@@ -471,7 +461,7 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * Speaks TLS only, with the certificate of {@link Certificates#ofServers()}.
+     * Requires TLS, using the server certificate from {@link Certificates#ofServers()}.
      *
      * @return this builder
      */
@@ -481,8 +471,7 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * Speaks TLS only, and only with clients that show a certificate of the authority of {@link
-     * Certificates#ofServers()}.
+     * Requires TLS and a client certificate signed by the CA of {@link Certificates#ofServers()}.
      *
      * @return this builder
      */
@@ -492,8 +481,8 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * Stores each write on disk before it is confirmed, so that data survive {@link
-     * RedisServer#kill()} and {@link RedisServer#restart()}. By default nothing is stored.
+     * Syncs each write to disk before acknowledging it, so that data survives {@link
+     * RedisServer#kill()} and {@link RedisServer#restart()}. Persistence is disabled by default.
      *
      * @return this builder
      */
@@ -502,11 +491,11 @@ public final class RedisServer implements AutoCloseable {
     }
 
     /**
-     * Starts a server and waits until it answers.
+     * Starts a server and waits until it is ready.
      *
      * @return the running server
-     * @throws IllegalStateException if no binary fits this platform or the server does not start;
-     *     the message holds its log
+     * @throws IllegalStateException if there is no binary for this platform or startup fails; the
+     *     message includes the server log
      */
     public RedisServer start() {
       return new RedisServer(this);

@@ -9,8 +9,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * What the {@link RedisExtension} starts for a test class, if not the default. Stands on the class,
- * a superclass or an interface of it; nested classes have that of the outermost one.
+ * Configures the fixtures of {@link RedisExtension}. Place it on the test class, a superclass or an
+ * interface. Nested classes use the configuration of the outermost class.
  */
 @Documented
 @Inherited
@@ -19,22 +19,22 @@ import java.lang.annotation.Target;
 public @interface RedisSetup {
 
   /**
-   * The version of all servers, as {@link RedisServer.Builder#version(String)} takes it.
+   * Selects the Redis version; see {@link RedisServer.Builder#version(String)}.
    *
-   * @return {@code 7.0}, {@code 6.2}, or by default the empty text for what the environment says
+   * @return {@code 7.0}, {@code 6.2}, or an empty string for the default
    */
   String version() default "";
 
   /**
-   * Whether clients of a {@link RedisCluster}, {@link RedisSentinels} or {@link RedisMasters} come
-   * through proxies.
+   * Places a {@link FaultProxy} in front of each node of a {@link RedisCluster}, {@link
+   * RedisSentinels} or {@link RedisMasters}.
    *
-   * @return by default false
+   * @return whether to use proxies
    */
   boolean behindProxies() default false;
 
   /**
-   * How many servers {@link RedisMasters} has.
+   * Sets the number of servers in {@link RedisMasters}.
    *
    * @return 1 or more, by default 3
    */

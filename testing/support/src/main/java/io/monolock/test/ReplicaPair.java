@@ -6,11 +6,10 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * A primary and its replica, between which replication can be cut and whose roles can change.
+ * A primary and a replica, for testing replication outages and failover.
  *
- * <p>The replica connects through a {@link FaultProxy}, as does the primary once it has become a
- * replica; clients connect to the servers themselves. Methods block until what they say is true,
- * for 15 seconds at most, and then throw {@link IllegalStateException}.
+ * <p>Replication passes through a {@link FaultProxy}, while clients connect directly. Methods that
+ * wait for a state throw {@link IllegalStateException} after 15 seconds.
  */
 public final class ReplicaPair implements AutoCloseable {
 
@@ -53,7 +52,7 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Starts two servers with the default settings, the second a replica of the first and in sync.
+   * Starts a pair with the default settings and waits for the initial synchronization.
    *
    * @return the pair
    */
@@ -62,10 +61,10 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Starts two servers of a kind, the second a replica of the first and in sync.
+   * Starts a pair with custom settings and waits for the initial synchronization.
    *
-   * @param builder the settings of both; its port must be the default; gains settings that make the
-   *     first synchronisation quick
+   * @param builder the settings for both servers, without a fixed port; modified to speed up
+   *     synchronization
    * @return the pair
    */
   public static ReplicaPair start(RedisServer.Builder builder) {
@@ -78,7 +77,7 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * The server that is the primary, or was promoted last.
+   * Returns the initial primary, or the most recently promoted server.
    *
    * @return the server
    */
@@ -87,7 +86,7 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * The other server.
+   * Returns the server that is not the {@link #primary()}.
    *
    * @return the server
    */
@@ -95,7 +94,7 @@ public final class ReplicaPair implements AutoCloseable {
     return replica.server();
   }
 
-  /** Waits until the replica has all that the primary had when this method was called. */
+  /** Waits until the replica has received all writes made before this call. */
   public synchronized void awaitInSync() {
     long offset = Long.parseLong(primary.info("master_repl_offset"));
     ProxiedServer follower = replica;
@@ -107,8 +106,7 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Cuts the replication: the replica keeps its data and receives no more, until {@link
-   * #mendReplication()}.
+   * Interrupts replication until {@link #mendReplication()} is called. The replica keeps its data.
    */
   public synchronized void cutReplication() {
     for (ProxiedServer server : new ProxiedServer[] {primary, replica}) {
@@ -120,7 +118,10 @@ public final class ReplicaPair implements AutoCloseable {
     }
   }
 
-  /** Lets the replica connect again and waits until it is in sync; Redis tries once a second. */
+  /**
+   * Restores replication and waits until the replica is in sync. Redis retries the connection once
+   * a second.
+   */
   public synchronized void mendReplication() {
     primary.proxy().accept();
     replica.proxy().accept();
@@ -130,9 +131,8 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Makes the replica a primary, with what it has got until now, and {@link #primary()} and {@link
-   * #replica()} change places. The former primary is not informed: it still takes writes, until
-   * {@link #rejoin()}, which discards them.
+   * Promotes the replica without notifying the primary, and swaps {@link #primary()} and {@link
+   * #replica()}. Both servers accept writes until {@link #rejoin()} is called.
    */
   public synchronized void promote() {
     replica.server().command("REPLICAOF", "NO", "ONE");
@@ -140,8 +140,8 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Makes the former primary a replica of the promoted one and waits until it is in sync; what only
-   * it has is gone. Its clients stay connected; only errors show them that it is a replica now.
+   * Demotes the former primary and waits until it is in sync, discarding its unreplicated writes.
+   * Its clients stay connected and notice the change only through errors.
    */
   public synchronized void rejoin() {
     replica.follow(primary);
@@ -149,8 +149,8 @@ public final class ReplicaPair implements AutoCloseable {
   }
 
   /**
-   * Changes the roles in an orderly way, with {@code FAILOVER}: nothing is lost, and clients stay
-   * connected to what is now a replica. The replication must not be cut.
+   * Swaps the roles with {@code FAILOVER}, which requires working replication. No data is lost, and
+   * clients stay connected to the demoted primary.
    */
   public synchronized void failOver() {
     awaitInSync();
@@ -161,7 +161,7 @@ public final class ReplicaPair implements AutoCloseable {
     awaitInSync();
   }
 
-  /** Ends both servers and their proxies. Closing again does nothing. */
+  /** Stops both servers and their proxies. Closing is idempotent. */
   @Override
   public synchronized void close() {
     primary.close();

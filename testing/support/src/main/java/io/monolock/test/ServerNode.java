@@ -5,10 +5,8 @@ import io.lettuce.core.RedisException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One server of a topology, and the proxy before it, if clients connect through one.
- *
- * <p>The server can be killed, paused and queried as any other. The address is the one that clients
- * see: of the proxy if there is one.
+ * One server in a multi-server fixture, with its optional proxy. If there is a proxy, the node's
+ * address is that of the proxy.
  */
 public final class ServerNode {
 
@@ -58,7 +56,7 @@ public final class ServerNode {
   }
 
   /**
-   * The server itself.
+   * Returns the underlying server, which can be killed, paused and queried directly.
    *
    * @return the server
    */
@@ -67,20 +65,21 @@ public final class ServerNode {
   }
 
   /**
-   * The proxy that clients connect through.
+   * Returns the proxy that clients connect through.
    *
    * @return the proxy
    * @throws IllegalStateException if the servers were started without proxies
    */
   public FaultProxy proxy() {
     if (proxy == null) {
-      throw new IllegalStateException(this + " must be behind a proxy, was not");
+      throw new IllegalStateException(
+          this + " has no proxy; start the fixture with startBehindProxies");
     }
     return proxy;
   }
 
   /**
-   * The host that clients connect to.
+   * Returns the host that clients connect to.
    *
    * @return always {@code 127.0.0.1}
    */
@@ -89,7 +88,7 @@ public final class ServerNode {
   }
 
   /**
-   * The port that clients connect to; a restart does not change it.
+   * Returns the port that clients connect to, which stays the same across restarts.
    *
    * @return the port of the proxy, if there is one, else that of the server
    */
@@ -98,7 +97,7 @@ public final class ServerNode {
   }
 
   /**
-   * The address in the form that clients take.
+   * Returns the URI that clients connect to.
    *
    * @return a URI such as {@code redis://127.0.0.1:12345}, or {@code rediss:} for TLS
    */
@@ -106,7 +105,7 @@ public final class ServerNode {
     return server.transport().uri(host(), port());
   }
 
-  /** Names the node by the port that clients know. */
+  /** Returns a description with the client-facing port. */
   @Override
   public String toString() {
     return "Redis on port " + port();

@@ -50,6 +50,7 @@ final class ServerSettings {
     if (reply instanceof List<?> pair && pair.size() == 2) {
       return String.valueOf(pair.get(1));
     }
-    throw new IllegalArgumentException("directive must be a setting of Redis, was " + directive);
+    throw new IllegalArgumentException(
+        "directive must be a Redis configuration parameter, was " + directive);
   }
 }

@@ -49,7 +49,7 @@ record ServerStatus(long pid, String version, boolean isLoading) {
     while (!fields.containsKey("redis_version") || !fields.containsKey("process_id")) {
       String line = replies.readLine();
       if (line == null) {
-        throw new IOException("The server ended its answer early");
+        throw new IOException("The server sent a truncated reply");
       }
       String[] field = line.split(":", 2);
       if (field.length == 2) {

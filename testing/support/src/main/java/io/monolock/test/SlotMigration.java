@@ -4,22 +4,21 @@ package io.monolock.test;
 import java.util.List;
 
 /**
- * A slot on its way from one master of a {@link RedisCluster} to another, step by step.
+ * A hash slot migration in a {@link RedisCluster} that a test advances step by step.
  *
- * <p>At first the slot becomes {@code MIGRATING} at the old owner and {@code IMPORTING} at the new
- * one: the old owner still serves the keys that it has, and redirects clients of other keys to the
- * new one with {@code ASK}. While a command needs keys of both, the answer is {@code TRYAGAIN};
- * before version 7 only the new one gives it. A test may stop after each step; nothing goes on by
- * itself.
+ * <p>The slot starts as {@code MIGRATING} on the source and {@code IMPORTING} on the target. The
+ * source serves the keys it still has and redirects others with {@code ASK}. A command whose keys
+ * are split between the nodes gets {@code TRYAGAIN}; before Redis 7, only the target sends that
+ * reply.
  *
  * <pre>{@code
  * SlotMigration migration = cluster.beginMigration(cluster.slotOf("{a}1"), target);
  * migration.moveKey("{a}1");
- * // what does a client of {a}1 and {a}2 see?
+ * // {a}1 and {a}2 are now on different nodes
  * migration.finish();
  * }</pre>
  *
- * <p>Neither master should fail before {@link #finish()}.
+ * <p>Both primaries must stay up until {@link #finish()} returns.
  */
 public final class SlotMigration {
 
@@ -50,7 +49,7 @@ public final class SlotMigration {
   }
 
   /**
-   * The slot that moves.
+   * Returns the migrating slot.
    *
    * @return 0 to 16383
    */
@@ -59,7 +58,7 @@ public final class SlotMigration {
   }
 
   /**
-   * The owner at the beginning.
+   * Returns the original owner of the slot.
    *
    * @return the node
    */
@@ -68,7 +67,7 @@ public final class SlotMigration {
   }
 
   /**
-   * The owner at the end.
+   * Returns the new owner of the slot.
    *
    * @return the node
    */
@@ -77,7 +76,7 @@ public final class SlotMigration {
   }
 
   /**
-   * The keys of the slot that the old owner still has.
+   * Lists the slot's keys that are still on the source.
    *
    * @return their names, sorted
    */
@@ -89,16 +88,15 @@ public final class SlotMigration {
   }
 
   /**
-   * Moves one key, with its time to live, atomically. Does nothing if the old owner does not have
-   * it.
+   * Moves one key and its TTL atomically. Does nothing if the key is not on the source.
    *
    * @param key the key
-   * @throws IllegalArgumentException if the key is of another slot
+   * @throws IllegalArgumentException if the key belongs to another slot
    */
   public void moveKey(String key) {
     if (cluster.slotOf(key) != slot) {
       throw new IllegalArgumentException(
-          "key must be of slot %d, was %s of slot %d".formatted(slot, key, cluster.slotOf(key)));
+          "key must be in slot %d, was %s in slot %d".formatted(slot, key, cluster.slotOf(key)));
     }
     String user = ControlConnection.USER;
     RedisServer to = target.server();
@@ -107,15 +105,15 @@ public final class SlotMigration {
         .command("MIGRATE", to.host(), "" + to.port(), key, "0", MILLIS, "AUTH2", user, user);
   }
 
-  /** Moves all keys that are left, one after the other. */
+  /** Moves the remaining keys one at a time. */
   public void moveKeys() {
     keysLeft().forEach(this::moveKey);
   }
 
   /**
-   * Moves the keys that are left, makes the target the owner, and waits until all nodes know it.
+   * Moves the remaining keys, assigns the slot to the target and waits until all nodes agree.
    *
-   * @throws IllegalStateException if they do not within 30 seconds
+   * @throws IllegalStateException if the nodes do not agree within 30 seconds
    */
   public void finish() {
     moveKeys();

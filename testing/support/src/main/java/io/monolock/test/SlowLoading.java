@@ -28,7 +28,8 @@ final class SlowLoading {
     }
     if (!Objects.equals(
         server.command("CONFIG", "GET", "appendonly"), List.of("appendonly", "no"))) {
-      throw new IllegalStateException("A persistent server loads its log, not a snapshot");
+      throw new IllegalStateException(
+          "A persistent server does not support slow loading; start it without persistent()");
     }
     // compressed keys would fit into one step of loading, and Redis answers only between steps
     server.configure("rdbcompression", "no");

@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Listens where a client expects a server, and is none: it keeps what it is sent, and either says
- * nothing or always the same.
+ * A stub TCP server that records what it receives and sends either nothing or a fixed reply. It
+ * simulates an endpoint that is not a working Redis server.
  */
 public final class Stranger implements AutoCloseable {
 
@@ -28,9 +28,9 @@ public final class Stranger implements AutoCloseable {
   }
 
   /**
-   * One that accepts connections and never says anything, as a server does that hangs.
+   * Starts a stub that accepts connections and never replies.
    *
-   * @return the listener
+   * @return the stub server
    * @throws UncheckedIOException if no port is free
    */
   public static Stranger silent() {
@@ -38,10 +38,10 @@ public final class Stranger implements AutoCloseable {
   }
 
   /**
-   * One that answers the first bytes of each connection and hangs up.
+   * Starts a stub that replies to the first bytes on each connection and then disconnects.
    *
-   * @param answer what it says; with none it says nothing and stays
-   * @return the listener
+   * @param answer the reply; if empty, the stub behaves like {@link #silent()}
+   * @return the stub server
    * @throws UncheckedIOException if no port is free
    */
   public static Stranger answering(byte[] answer) {
@@ -55,7 +55,7 @@ public final class Stranger implements AutoCloseable {
   }
 
   /**
-   * The address that it listens on.
+   * Returns the address that the stub listens on.
    *
    * @return always {@code 127.0.0.1}
    */
@@ -64,7 +64,7 @@ public final class Stranger implements AutoCloseable {
   }
 
   /**
-   * The port that it listens on.
+   * Returns the port that the stub listens on.
    *
    * @return the port, 1 to 65535
    */
@@ -73,7 +73,7 @@ public final class Stranger implements AutoCloseable {
   }
 
   /**
-   * All that clients have sent so far, of all connections as it came.
+   * Returns the data received so far on all connections, in the order it was read.
    *
    * @return the bytes as ISO 8859-1
    */
@@ -83,7 +83,7 @@ public final class Stranger implements AutoCloseable {
     }
   }
 
-  /** Cuts all connections and frees the port. Closing again does nothing. */
+  /** Closes all connections and frees the port. Closing is idempotent. */
   @Override
   public void close() {
     CommandLink.close(listener);

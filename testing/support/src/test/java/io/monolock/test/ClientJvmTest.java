@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ClientJvmTest {
@@ -54,6 +55,7 @@ class ClientJvmTest {
   }
 
   @Test
+  @Tag("thorough")
   void itIsStartedWithOptions() {
     try (ClientJvm other = ClientJvm.start(List.of("-Dword=wide"), Options.class)) {
       assertThat(other.readLine()).isEqualTo("wide");
@@ -93,6 +95,7 @@ class ClientJvmTest {
   }
 
   @Test
+  @Tag("thorough")
   void aPausedJvmCanBeKilled() {
     assertThat(jvm.readLine()).isEqualTo("2");
     jvm.pause();

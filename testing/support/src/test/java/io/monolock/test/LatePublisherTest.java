@@ -81,8 +81,8 @@ class LatePublisherTest {
   void nothingFollowsTheLastSignal() {
     subscription.request(1);
     publisher.complete();
-    assertThatThrownBy(publisher::complete).hasMessageContaining("sent already");
-    assertThatThrownBy(() -> publisher.next("one")).hasMessageContaining("sent already");
+    assertThatThrownBy(publisher::complete).hasMessageContaining("already terminated");
+    assertThatThrownBy(() -> publisher.next("one")).hasMessageContaining("already terminated");
     assertThat(signals).containsExactly("complete");
   }
 }

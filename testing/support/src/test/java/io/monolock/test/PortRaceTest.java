@@ -48,7 +48,7 @@ class PortRaceTest {
   @Test
   void aServerOfAnotherProcessIsNotMistakenForTheOwn() {
     assertThatThrownBy(() -> launcher.launch(faster.port()))
-        .hasMessageContaining("ended before it answered");
+        .hasMessageContaining("exited during startup");
   }
 
   @Test

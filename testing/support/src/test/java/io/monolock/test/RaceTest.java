@@ -12,11 +12,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RaceTest {
 
   @RepeatedTest(20)
+  @Tag("thorough")
   void eitherActionIsFirstAtTimesAndBothRunInEachRound() {
     AtomicInteger runs = new AtomicInteger();
     Set<String> first = new HashSet<>();
@@ -52,6 +54,7 @@ class RaceTest {
   }
 
   @RepeatedTest(20)
+  @Tag("thorough")
   void aRaceFindsALostUpdate() {
     assertThatThrownBy(
             () ->

@@ -34,7 +34,7 @@ class RedisBinaryTest {
   @Test
   void anEmptyVariableCountsAsUnset() {
     assertThatThrownBy(() -> RedisBinary.find(null, named(" "), "Plan 9", "mips"))
-        .hasMessageStartingWith("No bundled Redis 7.0 fits");
+        .hasMessageStartingWith("No bundled Redis 7.0 is available");
   }
 
   @Test
@@ -42,7 +42,7 @@ class RedisBinaryTest {
     assertThatThrownBy(() -> RedisBinary.find(null, Map.of(), "Windows 11", "amd64"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage(
-            "No bundled Redis 7.0 fits this platform (Windows 11, amd64): set MONOLOCK_REDIS_SERVER"
+            "No bundled Redis 7.0 is available for this platform (Windows 11, amd64): set MONOLOCK_REDIS_SERVER"
                 + " to the path of a redis-server or valkey-server");
   }
 
@@ -68,7 +68,7 @@ class RedisBinaryTest {
         .hasMessage(
             "MONOLOCK_REDIS_SERVER must be the path of a redis-server or valkey-server, was "
                 + other)
-        .hasRootCauseMessage(other + " --version says no version of a server: hello");
+        .hasRootCauseMessage(other + " --version did not print a server version: hello");
   }
 
   @Test

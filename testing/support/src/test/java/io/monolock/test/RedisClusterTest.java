@@ -115,7 +115,7 @@ class RedisClusterTest {
     ServerNode master = cluster.masters().get(0);
     assertThatThrownBy(() -> cluster.takeOver(master))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessage(master + " must be a replica, was a master");
+        .hasMessage(master + " cannot be promoted: it is already a primary");
   }
 
   @Test
@@ -180,7 +180,7 @@ class RedisClusterTest {
     SlotMigration migration = cluster.beginMigration(cluster.slotOf("key"), other(owner));
     assertThatThrownBy(() -> migration.moveKey("other"))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageStartingWith("key must be of slot 12539, was other of slot ");
+        .hasMessageStartingWith("key must be in slot 12539, was other in slot ");
   }
 
   @Test

@@ -36,7 +36,7 @@ class RedisMastersTest {
     try (RedisMasters masters = RedisMasters.start(1)) {
       assertThatThrownBy(() -> masters.node(0).proxy())
           .isInstanceOf(IllegalStateException.class)
-          .hasMessage(masters.node(0) + " must be behind a proxy, was not");
+          .hasMessage(masters.node(0) + " has no proxy; start the fixture with startBehindProxies");
     }
   }
 

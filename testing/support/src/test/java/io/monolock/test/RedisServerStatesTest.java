@@ -9,6 +9,7 @@ import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -64,7 +65,7 @@ class RedisServerStatesTest {
   @Test
   void aSettingThatDoesNotExistIsRefused() {
     assertThatThrownBy(() -> server.configure("no-such", "1"))
-        .hasMessage("directive must be a setting of Redis, was no-such");
+        .hasMessage("directive must be a Redis configuration parameter, was no-such");
   }
 
   @Test
@@ -104,8 +105,9 @@ class RedisServerStatesTest {
   }
 
   @Test
+  @Tag("thorough")
   void aServerIsBusyForATime() {
-    Duration time = Duration.ofMillis(300);
+    Duration time = Duration.ofSeconds(2);
     long start = System.nanoTime();
     try (BusyScript script = server.keepBusy(time)) {
       assertThat(errorOf("GET", "key")).startsWith("BUSY");
@@ -125,15 +127,16 @@ class RedisServerStatesTest {
   }
 
   @Test
+  @Tag("thorough")
   void aLoadingServerAnswersLoadingForATimeAndThenHasItsData() {
     int port = server.port();
     server.command("SET", "key", "value");
     long start = System.nanoTime();
-    server.restartLoading(Duration.ofMillis(300));
+    server.restartLoading(Duration.ofSeconds(2));
     assertThat(server.port()).isEqualTo(port);
     assertThat(errorOf("GET", "key")).startsWith("LOADING");
     await().until(() -> errorOf("GET", "key").isEmpty());
-    assertThat(System.nanoTime() - start).isGreaterThan(Duration.ofMillis(300).toNanos());
+    assertThat(System.nanoTime() - start).isGreaterThan(Duration.ofSeconds(2).toNanos());
     assertThat(server.command("GET", "key")).isEqualTo("value");
     assertThat(server.commandAsLong("DBSIZE")).isEqualTo(1);
     server.restart();
@@ -143,6 +146,7 @@ class RedisServerStatesTest {
   @Test
   void aServerThatIsStillLoadingCanBeRestarted() {
     server.restartLoading(Duration.ofSeconds(20));
+    assertThat(errorOf("GET", "key")).startsWith("LOADING");
     server.restart();
     assertThat(server.command("PING")).isEqualTo("PONG");
   }

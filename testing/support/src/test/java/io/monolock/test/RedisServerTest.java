@@ -22,6 +22,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RedisServerTest {
@@ -39,6 +40,7 @@ class RedisServerTest {
   }
 
   @Test
+  @Tag("thorough")
   void answersInWellUnderFiveSeconds() {
     long start = System.nanoTime();
     try (RedisServer second = RedisServer.start()) {
@@ -92,7 +94,7 @@ class RedisServerTest {
         .hasMessage("GET nothing must be answered with an integer, was null");
     assertThatThrownBy(() -> server.commandAsString("DBSIZE"))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessage("DBSIZE must be answered with a text or nil, was 0");
+        .hasMessage("DBSIZE must be answered with a string or nil, was 0");
   }
 
   @Test
@@ -130,7 +132,7 @@ class RedisServerTest {
     RedisServer.Builder wrong = RedisServer.builder().config("no-such-directive", "1");
     assertThatThrownBy(wrong::start)
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("ended before it answered")
+        .hasMessageContaining("exited during startup")
         .hasMessageContaining("no-such-directive");
   }
 
@@ -169,6 +171,7 @@ class RedisServerTest {
   }
 
   @Test
+  @Tag("thorough")
   void manyServersStartAtOnce() {
     List<CompletableFuture<RedisServer>> starts =
         IntStream.range(0, 12)

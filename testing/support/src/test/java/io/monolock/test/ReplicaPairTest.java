@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ReplicaPairTest {
@@ -29,6 +30,7 @@ class ReplicaPairTest {
   }
 
   @Test
+  @Tag("thorough")
   void aCutLinkKeepsWritesFromTheReplicaUntilItIsMended() {
     pair.cutReplication();
     first.command("SET", "key", "value");
@@ -38,6 +40,7 @@ class ReplicaPairTest {
   }
 
   @Test
+  @Tag("thorough")
   void aPromotedReplicaLacksWhatItNeverGotAndTheFormerPrimaryLosesIt() {
     pair.cutReplication();
     first.command("SET", "key", "old");
@@ -53,6 +56,7 @@ class ReplicaPairTest {
   }
 
   @Test
+  @Tag("thorough")
   void aFailoverLosesNothingAndCanGoBackAndTheLinkCanStillBeCut() {
     first.command("SET", "key", "value");
     pair.failOver();
