@@ -1,11 +1,11 @@
-# three instances, of which a page shows what each does: slow enough to watch
+# The live dashboard: three instances, slowed down enough to watch.
 server.address: 127.0.0.1
 spring.web.resources.static-locations: classpath:/live/
 
 monolock:
   ttl: 3s
   wait-at-most: 30s
-  metadata: ${live.name} # so that the page knows whose a lock was, also if its holder has crashed
+  metadata: ${live.name} # lets the page name the holder even after it crashes
 
 live:
   shows: Hamlet, Macbeth, Othello

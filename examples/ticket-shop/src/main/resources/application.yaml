@@ -5,11 +5,13 @@ spring:
 monolock:
   ttl: 10s
   wait-at-most: 500ms # a request that waits longer gets 423
+  key-prefix: "ticket-shop:lock:" # separates locks from application data
+  metadata: ${spring.application.name}@${HOSTNAME:localhost} # identifies the holder in listings
 
 management.endpoints.web.exposure.include: health, locks, metrics
 
 shop:
-  seats: 100 # of each show
+  seats: 100 # per show
   payment: 4ms # how long a sale takes
 
 logging.level:

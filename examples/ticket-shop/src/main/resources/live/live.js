@@ -1,7 +1,7 @@
-// Merges the streams of all shops and draws the newest state, whatever was missed in between.
+// Merges the streams of all shops and draws the latest snapshot.
 
-const SILENCE = 2500; // ms after which a shop counts as away
-const RETRY = 1000; // ms until it is asked again
+const SILENCE = 2500; // ms after which a shop counts as offline
+const RETRY = 1000; // ms between reconnection attempts
 const BUYERS_SHOWN = 10;
 
 const $ = (selector, root = document) => root.querySelector(selector);
@@ -47,7 +47,7 @@ class Shop {
       const answer = await fetch(`${this.address}/live/${what}`, { method: "POST" });
       if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
     } catch (error) {
-      failure = { shop: this, text: `Shop ${this.name} did not do that: ${error.message}`, at: performance.now() };
+      failure = { shop: this, text: `Request to shop ${this.name} failed: ${error.message}`, at: performance.now() };
       redraw();
     }
   }
@@ -80,7 +80,7 @@ function draw() {
   }
 }
 
-/** Who is served, and then who waits, the longest time first. */
+/** Returns the active buyers, then the waiters, oldest first. */
 function buyersOf(show, present, locked) {
   const buyers = present.flatMap(({ name, state }) => state.buyers
     .filter(buyer => buyer.show === show.name)
@@ -90,7 +90,7 @@ function buyersOf(show, present, locked) {
     .sort((one, other) => other.served - one.served || one.since - other.since);
 }
 
-/** States are not of the same instant: the lock was had twice only if one holder was seen after the other had begun. */
+/** Snapshots differ in age: a holder is stale if another acquired the lock after it was last seen. */
 function followsUpon(other, one) {
   return one.served && other.served && !(one.shares && other.shares) && other.shop !== one.shop && other.since >= one.seen - 2;
 }
@@ -98,7 +98,7 @@ function followsUpon(other, one) {
 function drawProblem() {
   const recent = failure && !failure.shop.away && performance.now() - failure.at < 5000 ? failure.text : "";
   const told = shops
-    .map(shop => ({ name: shop.name, text: shop.away ? "away, asked again every second" : shop.state.problem }))
+    .map(shop => ({ name: shop.name, text: shop.away ? "offline, reconnecting every second" : shop.state.problem }))
     .filter(problem => problem.text)
     .map(problem => `Shop ${problem.name}: ${problem.text}.`);
   text($("#problem"), recent || told.join(" "));
@@ -108,7 +108,7 @@ function drawShop(shop) {
   shop.card.classList.toggle("away", shop.away);
   const buyers = shop.away ? [] : shop.state.buyers;
   const served = buyers.filter(buyer => buyer.served).length;
-  text($(".doing", shop.card), shop.away ? "away" : `serves ${served}, ${buyers.length - served} wait`);
+  text($(".doing", shop.card), shop.away ? "offline" : `${served} active, ${buyers.length - served} waiting`);
 }
 
 function drawSwitch(theatre, present) {
@@ -159,10 +159,10 @@ function drawLock(line, show, theatre, buyers) {
   if (holder) line.dataset.shop = holder;
   else delete line.dataset.shop;
   text($("span", line),
-    !theatre.locked ? (served.length > 1 ? `no lock: ${served.length} are served at once` : "no lock")
-      : crashed ? `${holder} is away, its lock ends in ${seconds(show.holder?.millis ?? 0)}`
-      : sharers.length ? `${sharers.join(", ")} ${sharers.length > 1 ? "share" : "shares"} the lock, ${buyers.length - served.length} wait`
-      : holder ? `${holder} has the lock, ${buyers.length - served.length} wait`
+    !theatre.locked ? (served.length > 1 ? `no lock: ${served.length} concurrent sales` : "no lock")
+      : crashed ? `${holder} is offline, lock expires in ${seconds(show.holder?.millis ?? 0)}`
+      : sharers.length ? `${sharers.join(", ")} ${sharers.length > 1 ? "share" : "shares"} the lock, ${buyers.length - served.length} waiting`
+      : holder ? `${holder} holds the lock, ${buyers.length - served.length} waiting`
       : show.seats.every(Boolean) ? "sold out" : "free");
 }
 
@@ -198,7 +198,7 @@ function stripes(shops) {
 try {
   const ports = await (await fetch("live/ports")).json();
   shops = Object.entries(ports).sort().map(([name, port]) => new Shop(name, port));
-  setInterval(redraw, 500); // a shop that says nothing is noticed, too
+  setInterval(redraw, 500); // also detects a shop that stops sending
 } catch (error) {
-  text($("#problem"), `The shops cannot be found: ${error.message}`);
+  text($("#problem"), `Could not load the list of shops: ${error.message}`);
 }

@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Which seats were sold, and how often. Many threads may write it at once. */
+/** A thread-safe record of how often each seat was sold. */
 final class Ledger {
 
   private final AtomicIntegerArray salesOfSeat;
@@ -18,7 +18,7 @@ final class Ledger {
     salesOfSeat = new AtomicIntegerArray(seats);
   }
 
-  /** Notes the sale of a seat, numbered from 1. */
+  /** Records the sale of a seat, numbered from 1. */
   void sold(int seat) {
     sold.incrementAndGet();
     if (salesOfSeat.getAndIncrement(seat - 1) > 0) {
@@ -26,7 +26,7 @@ final class Ledger {
     }
   }
 
-  /** Notes the sale of a seat under a lock that has this fencing token. */
+  /** Records a sale made under a lock with the given fencing token. */
   void sold(int seat, long fencingToken) {
     if (fencingToken > lastToken.getAndSet(fencingToken)) {
       tokensInOrder.incrementAndGet();
@@ -34,12 +34,12 @@ final class Ledger {
     sold(seat);
   }
 
-  /** How many seats were sold, each counted as often as it was sold. */
+  /** Returns the number of sales, including duplicates. */
   int seatsSold() {
     return sold.get();
   }
 
-  /** How many of these sales were of a seat that had been sold before. */
+  /** Returns the number of sales of a seat that was already sold. */
   int soldTwice() {
     return soldTwice.get();
   }

@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
 
-/** Counts what happens to the locks of all instances. */
+/** Collects wait times and refresh counts from all instances. */
 final class LockStatistics implements LockObserver {
 
   private static final int SIGNIFICANT_DIGITS = 3;
@@ -35,7 +35,7 @@ final class LockStatistics implements LockObserver {
     return refreshes.get();
   }
 
-  /** The time that this share of the acquisitions waited at most; at 100 the longest wait. */
+  /** Returns the wait time at a percentile; 100 is the maximum. */
   Duration waitAt(double percentile) {
     return Duration.of(waitMicros.getValueAtPercentile(percentile), ChronoUnit.MICROS);
   }

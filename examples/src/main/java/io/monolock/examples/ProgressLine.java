@@ -10,8 +10,7 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Shows how far the work is: in one line that is rewritten where the terminal can do that, else in
- * a new line every second.
+ * Prints progress, updating one line on an ANSI terminal and adding a line per second elsewhere.
  */
 final class ProgressLine {
 
@@ -25,7 +24,7 @@ final class ProgressLine {
     this.rewriting = rewriting;
   }
 
-  /** The same work, with this line shown while it is done and once more at its end. */
+  /** Prints the line periodically while the work runs, and once more when it succeeds. */
   <T> Mono<T> during(Mono<T> work, Supplier<String> line) {
     Duration period = rewriting ? Duration.ofMillis(100) : Duration.ofSeconds(1);
     Scheduler screen = Schedulers.single();

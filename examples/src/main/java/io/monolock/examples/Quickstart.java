@@ -18,12 +18,12 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/** The command line of the ticket office: reads the options, runs the sales, prints the result. */
+/** The command-line demo: sells tickets with and without a lock, and compares the results. */
 @Command(
     name = "quickstart",
     description = {
-      "Sells the seats of a show in several service instances at once: first by an unguarded "
-          + "read-modify-write in Redis, then in the same way under a distributed lock.",
+      "Sells tickets from several concurrent service instances with a "
+          + "read-modify-write in Redis, first without and then with a distributed lock.",
       ""
     },
     footer = {"", "A TIME is written as 500ms, 2s, 1m or PT0.5S."},
@@ -31,8 +31,8 @@ import picocli.CommandLine.TypeConversionException;
     exitCodeList = {
       "0:under the lock no seat was sold twice",
       "1:under the lock a seat was sold twice",
-      "2:an option is wrong, or Redis cannot be reached",
-      "3:the sale broke off"
+      "2:an option is invalid, or Redis cannot be reached",
+      "3:the sale failed"
     },
     sortOptions = false,
     sortSynopsis = false)
@@ -46,7 +46,7 @@ public final class Quickstart implements Callable<Integer> {
   @Option(
       names = "--redis",
       paramLabel = "URI",
-      description = "A server such as redis://host:port; without it one is started for this run.")
+      description = "Redis server, such as redis://host:port; default: an embedded server.")
   private @Nullable RedisURI redis;
 
   @Mixin private ShowOptions show;
@@ -81,7 +81,8 @@ public final class Quickstart implements Callable<Integer> {
     try {
       return RedisURI.create(value);
     } catch (IllegalArgumentException e) {
-      throw new TypeConversionException("'" + value + "' is not like redis://host:port");
+      // The value is not echoed because it may contain a password.
+      throw new TypeConversionException("expected a URI such as redis://host:port");
     }
   }
 
@@ -99,7 +100,8 @@ public final class Quickstart implements Callable<Integer> {
   private int sell(RedisURI uri, SalePlan plan) {
     PrintWriter out = spec.commandLine().getOut();
     out.printf(
-        "Instances: %d, buyers at each: %d, Redis: %s%n", plan.instances(), plan.buyers(), uri);
+        "Instances: %d, buyers per instance: %d, Redis: %s%n",
+        plan.instances(), plan.buyers(), uri);
     out.flush();
     Simulation simulation = new Simulation(uri, plan, new ProgressLine(out, Ansi.AUTO.enabled()));
     SalesReport report = Objects.requireNonNull(simulation.run().block(plan.longestRun()));
@@ -113,7 +115,7 @@ public final class Quickstart implements Callable<Integer> {
       String address = "Redis at " + quickstart.redis;
       return fail(commandLine, NOT_STARTED, "Cannot reach " + address + ": " + rootOf(error));
     }
-    return fail(commandLine, BROKEN_OFF, "The sale broke off: " + error);
+    return fail(commandLine, BROKEN_OFF, "The sale failed: " + error);
   }
 
   private static int fail(CommandLine commandLine, int exitCode, String message) {

@@ -4,9 +4,9 @@ package io.monolock.examples;
 import java.time.Duration;
 
 /**
- * A sale that is over.
+ * The result of selling one show.
  *
- * @param ledger what was sold
- * @param time how long it took
+ * @param ledger the recorded sales
+ * @param time the elapsed time
  */
 record Sale(Ledger ledger, Duration time) {}

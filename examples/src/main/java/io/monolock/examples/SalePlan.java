@@ -6,25 +6,23 @@ import java.time.Duration;
 import reactor.util.retry.Retry;
 
 /**
- * How big the show is.
+ * The parameters of the demo.
  *
- * @param seats how many seats are for sale
- * @param instances how many instances of the service sell them
- * @param buyers how many buyers come to each instance
- * @param ttl how long the lock of an instance that dies stays taken
- * @param hold how long a sale takes between its read and its write
+ * @param seats the number of seats
+ * @param instances the number of service instances
+ * @param buyers the number of concurrent buyers per instance
+ * @param ttl the lease duration
+ * @param hold the delay between a sale's read and its write
  */
 record SalePlan(int seats, int instances, int buyers, Duration ttl, Duration hold) {
 
-  /**
-   * Without a lock the number of seats left jumps up again and again, so the sale needs a limit.
-   */
+  /** Without a lock, lost updates keep raising the seat count, so that run needs a time limit. */
   static final Duration LONGEST_UNGUARDED_SALE = Duration.ofSeconds(10);
 
   private static final Duration LONGEST_HOLD = Duration.ofMinutes(1);
 
   SalePlan {
-    ttl = LockOptions.of(ttl).ttl(); // checks it
+    ttl = LockOptions.of(ttl).ttl(); // validates the range
     check("seats", seats, 100_000);
     check("instances", instances, 100);
     check("buyers", buyers, 10_000);
@@ -40,7 +38,7 @@ record SalePlan(int seats, int instances, int buyers, Duration ttl, Duration hol
     }
   }
 
-  /** How every instance takes the lock of the show. */
+  /** Returns the lock options that all instances use. */
   LockOptions lockOptions() {
     return LockOptions.of(ttl)
         .fenced(true)
@@ -48,12 +46,12 @@ record SalePlan(int seats, int instances, int buyers, Duration ttl, Duration hol
         .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(20)));
   }
 
-  /** How long it can take to sell all seats one after the other, with a wide margin. */
+  /** Returns a generous timeout for selling all seats sequentially. */
   Duration longestSale() {
     return Duration.ofMinutes(2).plus(hold.multipliedBy(2L * seats));
   }
 
-  /** How long all of it can take. */
+  /** Returns the timeout for the whole demo. */
   Duration longestRun() {
     return LONGEST_UNGUARDED_SALE.plus(longestSale()).plusMinutes(1);
   }

@@ -9,12 +9,12 @@ import java.util.Locale;
  *
  * @param withoutLock the sale without a lock
  * @param underLock the sale under the lock
- * @param locks what happened to the locks meanwhile
+ * @param locks the wait and refresh statistics
  * @param locksLeft how many locks are left in Redis
  */
 record SalesReport(Sale withoutLock, Sale underLock, LockStatistics locks, long locksLeft) {
 
-  /** Whether the lock has failed: under it a seat was sold twice. */
+  /** Checks whether mutual exclusion was violated. */
   boolean soldTwice() {
     return underLock.ledger().soldTwice() > 0;
   }
@@ -42,7 +42,7 @@ record SalesReport(Sale withoutLock, Sale underLock, LockStatistics locks, long 
 
   private String conclusion() {
     return soldTwice()
-        ? "THE LOCK HAS FAILED: under it seats were sold twice."
+        ? "MUTUAL EXCLUSION FAILED: seats were sold twice under the lock."
         : "Under the lock no seat was sold twice.";
   }
 

@@ -12,9 +12,8 @@ import java.util.concurrent.TimeUnit;
 import reactor.core.publisher.Mono;
 
 /**
- * What one instance of a service has: a Redis client, a locker on it, and a ticket office.
- * Instances share nothing but the Redis server, so several of them in one JVM are like several
- * machines.
+ * One service instance with its own Redis client, locker and ticket office. Instances coordinate
+ * only through Redis, as they would on separate machines.
  */
 final class ServiceInstance {
 
@@ -24,7 +23,7 @@ final class ServiceInstance {
   private final ReactiveLocker locker;
   private final Mono<TicketOffice> office;
 
-  /** Sets the instance up; it connects at its first use. */
+  /** Creates an instance that connects on first use. */
   ServiceInstance(RedisURI redis, SalePlan plan, LockObserver observer) {
     client = RedisClient.create(redis);
     locker =
@@ -36,7 +35,7 @@ final class ServiceInstance {
             .cache();
   }
 
-  /** Its ticket office, once it is connected to Redis. */
+  /** Emits the ticket office once Redis is connected. */
   Mono<TicketOffice> office() {
     return office;
   }

@@ -7,7 +7,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The options that say how big the show is. */
+/** The command-line options that make up a {@link SalePlan}. */
 @SuppressWarnings("NullAway.Init") // picocli sets the fields
 final class ShowOptions {
 
@@ -15,35 +15,35 @@ final class ShowOptions {
       names = "--seats",
       paramLabel = "N",
       defaultValue = "500",
-      description = "How many seats are for sale; default ${DEFAULT-VALUE}.")
+      description = "Number of seats; default ${DEFAULT-VALUE}.")
   private int seats;
 
   @Option(
       names = "--instances",
       paramLabel = "N",
       defaultValue = "4",
-      description = "How many service instances sell them; default ${DEFAULT-VALUE}.")
+      description = "Number of service instances; default ${DEFAULT-VALUE}.")
   private int instances;
 
   @Option(
       names = "--buyers",
       paramLabel = "N",
       defaultValue = "32",
-      description = "How many buyers come to each instance; default ${DEFAULT-VALUE}.")
+      description = "Concurrent buyers per instance; default ${DEFAULT-VALUE}.")
   private int buyers;
 
   @Option(
       names = "--ttl",
       paramLabel = "TIME",
       defaultValue = "2s",
-      description = "How long the lock lives without a refresh; default ${DEFAULT-VALUE}.")
+      description = "Lease duration of the lock; default ${DEFAULT-VALUE}.")
   private Duration ttl;
 
   @Option(
       names = "--hold",
       paramLabel = "TIME",
       defaultValue = "1ms",
-      description = "How long a sale takes from its read to its write; default ${DEFAULT-VALUE}.")
+      description = "Delay between a sale's read and write; default ${DEFAULT-VALUE}.")
   private Duration hold;
 
   @Spec(Spec.Target.MIXEE)
@@ -53,7 +53,7 @@ final class ShowOptions {
     try {
       return new SalePlan(seats, instances, buyers, ttl, hold);
     } catch (IllegalArgumentException e) {
-      throw new ParameterException(command.commandLine(), "Wrong option: " + e.getMessage(), e);
+      throw new ParameterException(command.commandLine(), "Invalid option: " + e.getMessage(), e);
     }
   }
 }

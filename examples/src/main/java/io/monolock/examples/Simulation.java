@@ -24,7 +24,7 @@ final class Simulation {
     this.progress = progress;
   }
 
-  /** Starts the instances, sells, and stops the instances in any case. */
+  /** Starts the instances, runs both sales and stops the instances, even after an error. */
   Mono<SalesReport> run() {
     return Mono.usingWhen(
         Mono.fromSupplier(this::startInstances),
@@ -84,7 +84,7 @@ final class Simulation {
         });
   }
 
-  /** All buyers at one office: each buys seat after seat until there is none left. */
+  /** Runs the buyers of one office concurrently until the show is sold out. */
   private Flux<Boolean> buyers(Mono<Boolean> buyOne, long closing) {
     Flux<Boolean> buyer =
         buyOne.repeat(plan.seats()).takeUntil(sold -> !sold || System.nanoTime() - closing > 0);
@@ -94,7 +94,7 @@ final class Simulation {
   private String line(String how, Ledger ledger) {
     return String.format(
         Locale.ROOT,
-        "%s: %,d tickets sold for %,d seats, %,d of them for a seat sold before",
+        "%s: %,d tickets sold for %,d seats, %,d duplicates",
         how,
         ledger.seatsSold(),
         plan.seats(),

@@ -8,11 +8,10 @@ import java.time.Duration;
 import reactor.core.publisher.Mono;
 
 /**
- * Sells the seats of one show. How many are left is a plain number in Redis, which all instances of
- * the service share.
+ * Sells seats by decrementing a counter in Redis that all instances share.
  *
- * <p>A sale reads the number, takes its time, and writes the number less one. That is right only as
- * long as no other sale runs at the same time.
+ * <p>The read-modify-write is deliberately not atomic, so it is correct only under mutual
+ * exclusion.
  */
 final class TicketOffice {
 
@@ -31,12 +30,12 @@ final class TicketOffice {
     this.hold = plan.hold();
   }
 
-  /** Sells a seat, whatever other sales do meanwhile. False when no seat is left. */
+  /** Sells a seat without coordination. Emits false if the show is sold out. */
   Mono<Boolean> sellWithoutLock(Ledger ledger) {
     return sellOneSeat().doOnNext(ledger::sold).hasElement();
   }
 
-  /** Sells a seat while no other sale can run, in any instance. False when no seat is left. */
+  /** Sells a seat under the distributed lock. Emits false if the show is sold out. */
   Mono<Boolean> sellUnderLock(Ledger ledger) {
     return locker.withLock(
         SHOW,
@@ -62,12 +61,12 @@ final class TicketOffice {
     return redis.set(SEATS_LEFT, String.valueOf(seats)).then();
   }
 
-  /** Takes the number of seats out of Redis. */
+  /** Deletes the seat counter. */
   Mono<Void> close() {
     return redis.del(SEATS_LEFT).then();
   }
 
-  /** How many locks there still are in Redis: 0 when all were released. */
+  /** Counts the lock keys left in Redis, which should be zero after the sale. */
   Mono<Long> locksLeft() {
     return redis.exists(SHOW);
   }

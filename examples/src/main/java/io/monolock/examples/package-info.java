@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Programs that show Monolock at work.
- *
- * <p>Start with {@link io.monolock.examples.Quickstart}: a ticket office that sells its seats
- * without a lock and under one. Where the lock is taken is in {@code TicketOffice}.
+ * A command-line demo that sells tickets with and without a lock. {@link
+ * io.monolock.examples.Quickstart} is the entry point, and {@code TicketOffice} contains the
+ * locking code.
  */
 @NullMarked
 package io.monolock.examples;

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 
 class ProgressLineTest {
 
@@ -17,17 +18,22 @@ class ProgressLineTest {
 
   private final StringWriter screen = new StringWriter();
   private final AtomicInteger calls = new AtomicInteger();
+  private final Sinks.Many<Integer> printed = Sinks.many().replay().all();
 
   @Test
   void printsALineASecondAndOneAtTheEnd() {
-    run(false, Mono.delay(Duration.ofMillis(1_500)).thenReturn("result"));
+    long start = System.nanoTime();
 
+    run(false, untilLine(1));
+
+    assertThat(Duration.ofNanos(System.nanoTime() - start))
+        .isGreaterThanOrEqualTo(Duration.ofSeconds(1));
     assertThat(screen.toString().lines()).containsExactly("line 1", "line 2");
   }
 
   @Test
   void rewritesTheLineAndEndsIt() {
-    run(true, Mono.delay(Duration.ofMillis(400)).thenReturn("result"));
+    run(true, untilLine(2));
 
     assertThat(calls).hasValueGreaterThan(1);
     assertThat(screen)
@@ -46,9 +52,19 @@ class ProgressLineTest {
     assertThat(screen).hasToString(System.lineSeparator());
   }
 
+  private Mono<String> untilLine(int number) {
+    return printed.asFlux().take(number).then(Mono.just("result"));
+  }
+
+  private String nextLine() {
+    int number = calls.incrementAndGet();
+    printed.tryEmitNext(number).orThrow();
+    return "line " + number;
+  }
+
   private void run(boolean rewriting, Mono<String> work) {
     ProgressLine progress = new ProgressLine(new PrintWriter(screen), rewriting);
-    String result = progress.during(work, () -> "line " + calls.incrementAndGet()).block(LIMIT);
+    String result = progress.during(work, this::nextLine).block(LIMIT);
     assertThat(result).isEqualTo("result");
   }
 }

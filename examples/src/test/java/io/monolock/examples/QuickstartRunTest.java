@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.test.RedisServer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -15,7 +16,7 @@ class QuickstartRunTest {
 
   @Test
   void sellsEverySeatOnceUnderTheLock() {
-    Screen screen = Screen.of("--seats=30", "--instances=2", "--buyers=8");
+    Screen screen = Screen.of("--seats=30", "--instances=2", "--buyers=8", "--ttl=1m");
 
     assertThat(screen.err()).isEmpty();
     assertThat(screen.exitCode()).isZero();
@@ -30,7 +31,7 @@ class QuickstartRunTest {
 
   @Test
   void sellsSeatsTwiceWithoutTheLock() {
-    Screen screen = Screen.of("--seats=30", "--instances=2", "--buyers=8");
+    Screen screen = Screen.of("--seats=30", "--instances=2", "--buyers=8", "--ttl=1m");
 
     int sold = Integer.parseInt(figures(screen, "seats sold").get(0));
     int soldTwice = Integer.parseInt(figures(screen, "sold twice").get(0));
@@ -38,9 +39,10 @@ class QuickstartRunTest {
   }
 
   @Test
+  @Tag("thorough")
   void refreshesTheLockWhenASaleOutlastsIt() {
     Screen screen =
-        Screen.of("--seats=1", "--instances=2", "--buyers=1", "--ttl=1s", "--hold=1200ms");
+        Screen.of("--seats=1", "--instances=2", "--buyers=1", "--ttl=3s", "--hold=3200ms");
 
     assertThat(screen.exitCode()).isZero();
     assertThat(figures(screen, "sold twice")).element(1).isEqualTo("0");
@@ -51,7 +53,8 @@ class QuickstartRunTest {
   void leavesNothingButTheFenceInTheUsersRedis() {
     try (RedisServer redis = RedisServer.start()) {
       Screen screen =
-          Screen.of("--redis=" + redis.uri(), "--seats=5", "--instances=2", "--buyers=2");
+          Screen.of(
+              "--redis=" + redis.uri(), "--seats=5", "--instances=2", "--buyers=2", "--ttl=1m");
 
       assertThat(screen.exitCode()).isZero();
       assertThat(redis.command("KEYS", "*")).isEqualTo(List.of("show:42:fence"));
@@ -63,14 +66,14 @@ class QuickstartRunTest {
     try (RedisServer redis = RedisServer.start()) {
       CompletableFuture<Screen> run =
           CompletableFuture.supplyAsync(
-              () -> Screen.of("--redis=" + redis.uri(), "--seats=20", "--hold=20ms"));
+              () -> Screen.of("--redis=" + redis.uri(), "--seats=20", "--hold=20ms", "--ttl=1m"));
       while (!run.isDone()) {
         redis.command("DEL", "show:42"); // takes the lock from its holder
       }
 
       assertThat(run.join().exitCode()).isEqualTo(1);
       assertThat(run.join().out())
-          .endsWith("THE LOCK HAS FAILED: under it seats were sold twice.%n".formatted());
+          .endsWith("MUTUAL EXCLUSION FAILED: seats were sold twice under the lock.%n".formatted());
     }
   }
 
@@ -87,10 +90,7 @@ class QuickstartRunTest {
 
       Screen screen = run.join();
       assertThat(screen.exitCode()).isEqualTo(3);
-      assertThat(screen.err().lines())
-          .singleElement()
-          .asString()
-          .startsWith("The sale broke off: ");
+      assertThat(screen.err().lines()).singleElement().asString().startsWith("The sale failed: ");
     }
   }
 

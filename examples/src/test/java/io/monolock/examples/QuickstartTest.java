@@ -3,6 +3,7 @@ package io.monolock.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -27,11 +28,11 @@ class QuickstartTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "--seats=0       | Wrong option: seats must be between 1 and 100000, was 0",
-        "--ttl=1ms       | Wrong option: ttl must be between",
+        "--seats=0       | Invalid option: seats must be between 1 and 100000, was 0",
+        "--ttl=1ms       | Invalid option: ttl must be between",
         "--ttl=soon      | Invalid value for option '--ttl': 'soon' is not a duration",
         "--buyers=many   | Invalid value for option '--buyers': 'many' is not an int",
-        "--redis=http://x | Invalid value for option '--redis': 'http://x' is not like redis://",
+        "--redis=http://x | Invalid value for option '--redis': expected a URI such as redis://",
         "--tickets=5     | Unknown option: '--tickets=5'",
         "rest            | Unmatched argument at index 0: 'rest'"
       })
@@ -48,15 +49,26 @@ class QuickstartTest {
   }
 
   @Test
+  void invalidUriDoesNotRevealItsPassword() {
+    Screen screen = Screen.of("--redis=http://user:secret@x");
+
+    assertThat(screen.err()).contains("--redis").doesNotContain("secret");
+  }
+
+  @Test
   void anUnreachableRedisIsOneLine() {
-    Screen screen = Screen.of("--redis=redis://user:secret@127.0.0.1:1");
+    RedisServer stopped = RedisServer.start();
+    stopped.close();
+    String address = stopped.host() + ":" + stopped.port();
+
+    Screen screen = Screen.of("--redis=redis://user:secret@" + address);
 
     assertThat(screen.exitCode()).isEqualTo(2);
     assertThat(screen.err().lines())
         .singleElement()
         .asString()
         .startsWith("Cannot reach Redis at redis://")
-        .endsWith("@127.0.0.1:1: Connection refused");
+        .endsWith("@" + address + ": Connection refused");
     assertThat(screen.err() + screen.out()).doesNotContain("secret");
   }
 }

@@ -55,7 +55,7 @@ class SalesReportTest {
     assertThat(report.soldTwice()).isTrue();
     assertThat(report.text())
         .contains("fencing tokens increase                               no")
-        .endsWith("THE LOCK HAS FAILED: under it seats were sold twice.");
+        .endsWith("MUTUAL EXCLUSION FAILED: seats were sold twice under the lock.");
   }
 
   private SalesReport report() {

@@ -8,7 +8,7 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import reactor.core.publisher.Mono;
 
-/** Sells under a lock that an annotation asks for. */
+/** An endpoint that locks with {@code @Locked}. */
 @RestController
 class AnnotatedBoxOffice {
 
@@ -23,7 +23,7 @@ class AnnotatedBoxOffice {
     return lockedSeats.sell(show, buyer);
   }
 
-  /** A bean of its own, as calls within one bean pass by its annotations. */
+  /** A separate bean, because self-invocation would bypass the Spring proxy. */
   @Service
   static class LockedSeats {
 

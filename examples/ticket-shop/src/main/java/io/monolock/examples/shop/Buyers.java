@@ -10,7 +10,7 @@ import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Buyers that come to a shop all at once; some of them hang up before they are served. */
+/** A load generator of concurrent buyers, some of whom disconnect before the response. */
 public final class Buyers {
 
   private static final int VISITS = 4;
@@ -22,11 +22,11 @@ public final class Buyers {
   private final double hurried;
 
   /**
-   * Buyers with these habits.
+   * Creates a load generator.
    *
-   * @param shops instances of the shop, to which they go in turn
-   * @param count how many they are
-   * @param hurried how many of them hang up after a short while, from 0 to 1
+   * @param shops the shop instances, used round-robin
+   * @param count the number of buyers
+   * @param hurried the fraction that disconnect early, from 0 to 1
    */
   public Buyers(List<WebClient> shops, int count, double hurried) {
     this.shops = List.copyOf(shops);
@@ -35,11 +35,11 @@ public final class Buyers {
   }
 
   /**
-   * Each of them buys one ticket.
+   * Tries to buy one ticket per buyer.
    *
-   * @param boxOffice the first part of its path
+   * @param boxOffice the first path segment of the endpoint
    * @param show the show
-   * @return how each of them fared
+   * @return the result for each buyer
    */
   public Mono<List<Visit>> buy(String boxOffice, String show) {
     return Flux.range(0, count)

@@ -8,9 +8,9 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 /**
  * Settings of {@link Buyers}.
  *
- * @param buyers how many come; with none the shop is open until it is stopped
- * @param hurried how many of them hang up before they are served, from 0 to 1
- * @param shops addresses of the instances that they go to, in turn; with none to this one
+ * @param buyers the number of buyers; with zero, the shop runs until it is stopped
+ * @param hurried the fraction that disconnect early, from 0 to 1
+ * @param shops the base URLs of the target instances; by default this instance
  */
 @ConfigurationProperties("crowd")
 public record CrowdSettings(

@@ -7,7 +7,7 @@ import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDeta
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-/** A Redis of this program's own, unless {@code spring.data.redis.url} names another. */
+/** Starts an embedded Redis server unless {@code spring.data.redis.url} is set. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnProperty(name = "spring.data.redis.url", matchIfMissing = true, havingValue = "none")
 class EmbeddedRedis {

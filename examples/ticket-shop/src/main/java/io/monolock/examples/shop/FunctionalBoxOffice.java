@@ -11,7 +11,7 @@ import org.springframework.web.reactive.function.server.ServerRequest;
 import org.springframework.web.reactive.function.server.ServerResponse;
 import reactor.core.publisher.Mono;
 
-/** Sells under a lock that the handler asks for; also without one, to see what happens then. */
+/** An endpoint that locks with {@code withLock}, and an unlocked endpoint for comparison. */
 @Configuration(proxyBeanMethods = false)
 class FunctionalBoxOffice {
 

@@ -8,7 +8,7 @@ import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Buyers at one box office after the other, and a line of a table for each. */
+/** Runs the load generator against each endpoint and prints a table of results. */
 final class Rush {
 
   private static final List<String> BOX_OFFICES =
@@ -29,7 +29,7 @@ final class Rush {
     out.accept(
         "%-11s %8s %8s %8s %6s %9s %15s %11s"
             .formatted(
-                "box office",
+                "endpoint",
                 "served",
                 "sold out",
                 "refused",

@@ -8,9 +8,9 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * The seats of all shows, in Redis. A sale looks for the next free seat, is paid, and only then
- * taken down: two at a time would sell one seat twice, which is counted. Callers of {@link #sell}
- * have to exclude each other.
+ * The seat inventory in Redis. A sale finds the next free seat, waits for payment and then records
+ * the ticket. Concurrent sales would pick the same seat, so callers of {@link #sell} must hold a
+ * lock. Duplicates are recorded for the demo.
  */
 @Repository
 public class Seats {
@@ -38,10 +38,10 @@ public class Seats {
         .filter(ticket -> ticket.seat() <= shop.seats())
         .switchIfEmpty(Mono.error(() -> new SoldOut(show)))
         .delayElement(shop.payment())
-        .delayUntil(this::takeDown);
+        .delayUntil(this::recordSale);
   }
 
-  private Mono<?> takeDown(Ticket ticket) {
+  private Mono<?> recordSale(Ticket ticket) {
     return redis
         .opsForHash()
         .putIfAbsent(seats(ticket.show()), "" + ticket.seat(), ticket.buyer())
@@ -55,7 +55,7 @@ public class Seats {
   }
 
   /**
-   * Whether the buyer of a ticket finds another one in the seat, who bought it before.
+   * Checks whether the ticket's seat was already sold to another buyer.
    *
    * @param ticket the ticket
    * @return true if the seat was sold twice
@@ -68,10 +68,10 @@ public class Seats {
   }
 
   /**
-   * All tickets of a show.
+   * Lists the tickets of a show.
    *
    * @param show the show
-   * @return the tickets; those for a seat that was sold before come last
+   * @return the tickets, with duplicates last
    */
   public Flux<Ticket> tickets(String show) {
     return redis
@@ -87,26 +87,25 @@ public class Seats {
   }
 
   /**
-   * Frees all seats of a show after a while, unless that was asked for before.
+   * Schedules a reset of the show's seats, unless one is already scheduled.
    *
    * @param show the show
-   * @param time until then
-   * @return completes when it is arranged
+   * @param time the delay until the reset
+   * @return a {@code Mono} that completes once the reset is scheduled
    */
   public Mono<Void> clear(String show, Duration time) {
     return redis
         .getExpire(seats(show))
         .filter(Duration::isZero)
-        .flatMap(
-            forEver -> redis.expire(seats(show), time).then(redis.expire(soldTwice(show), time)))
+        .flatMap(noTtl -> redis.expire(seats(show), time).then(redis.expire(soldTwice(show), time)))
         .then();
   }
 
   /**
-   * How a show sells.
+   * Counts the sales of a show.
    *
    * @param show the show
-   * @return the count
+   * @return the totals
    */
   public Mono<Sales> sales(String show) {
     return Mono.zip(
@@ -124,12 +123,12 @@ public class Seats {
   }
 
   /**
-   * How a show sells.
+   * The sales totals of a show.
    *
    * @param show the show
-   * @param seats how many it has
-   * @param sold how many of them are sold
-   * @param soldTwice how many tickets are for a seat that was sold before
+   * @param seats the capacity
+   * @param sold the number of sold seats
+   * @param soldTwice the number of duplicate tickets
    */
   public record Sales(String show, int seats, long sold, long soldTwice) {}
 }

@@ -7,8 +7,8 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 /**
  * Settings of the shop.
  *
- * @param seats of each show
- * @param payment how long a sale takes, in which another could come between
+ * @param seats the number of seats per show
+ * @param payment the simulated payment time, during which unlocked sales can race
  */
 @ConfigurationProperties("shop")
 public record Shop(int seats, Duration payment) {}

@@ -2,10 +2,10 @@
 package io.monolock.examples.shop;
 
 /**
- * What a buyer gets.
+ * A sold ticket.
  *
  * @param show the show
- * @param seat the number of the seat, from 1 on
+ * @param seat the seat number, starting at 1
  * @param buyer the buyer's name
  */
 public record Ticket(String show, long seat, String buyer) {}

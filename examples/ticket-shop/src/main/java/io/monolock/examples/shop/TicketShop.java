@@ -13,23 +13,26 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.web.reactive.function.client.WebClient;
 
 /**
- * A shop that sells seats over HTTP, with a Redis of its own.
+ * A WebFlux service that sells seats. It starts an embedded Redis server unless {@code
+ * --spring.data.redis.url} is set.
  *
- * <p>With {@code --crowd.buyers=200} it sends so many buyers to each of its box offices, prints how
- * they fared, and ends. {@code --server.port} chooses the port, and {@code --spring.data.redis.url}
- * another Redis: that of an instance that runs already, for example. With the profile {@code live}
- * it has buyers of its own, and a page that shows them: {@link
- * io.monolock.examples.shop.live.ThreeShops} starts three such shops, and is what {@code exec:java}
- * runs, unless {@code -Dexec.mainClass} names this class.
+ * <p>With {@code --crowd.buyers=200}, it sends that many buyers to each endpoint, prints the
+ * results and exits. The {@code live} profile adds simulated buyers and a dashboard.
+ *
+ * <p>{@code exec:java} runs {@link io.monolock.examples.shop.live.ThreeShops} by default. Pass this
+ * class as {@code -Dexec.mainClass} to run a single instance.
  */
 @SpringBootApplication
 @EnableConfigurationProperties({Shop.class, CrowdSettings.class})
 public class TicketShop {
 
+  /** The start of the line that a live instance prints once it accepts HTTP requests. */
+  public static final String READY_PREFIX = "Listening on ";
+
   private static final Duration LONGEST_RUSH = Duration.ofMinutes(5);
 
   /**
-   * Opens the shop.
+   * Starts the application.
    *
    * @param args any property of the application, such as {@code --crowd.buyers=500}
    */
@@ -42,7 +45,7 @@ public class TicketShop {
       System.exit(soldTwice ? 1 : 0);
     }
     boolean isLive = shop.getEnvironment().matchesProfiles("live");
-    System.out.print(isLive ? "open at " + address(shop) + "\n" : welcome(shop));
+    System.out.print(isLive ? READY_PREFIX + address(shop) + "\n" : welcome(shop));
   }
 
   private static boolean rush(String address, CrowdSettings settings) {
@@ -68,7 +71,7 @@ public class TicketShop {
           curl %1$s/sales/hamlet
           curl %1$s/actuator/locks
 
-        Another instance beside it:   --server.port=0 --spring.data.redis.url=redis://%2$s:%3$d
+        To start a second instance, pass:   --server.port=0 --spring.data.redis.url=redis://%2$s:%3$d
         """
         .formatted(address(shop), redis.getHost(), redis.getPort());
   }

@@ -4,25 +4,25 @@ package io.monolock.examples.shop;
 import java.time.Duration;
 
 /**
- * How one buyer fared.
+ * The result of one buyer's purchase.
  *
- * @param end how it ended
- * @param refusals how often the shop said 423: locked, come back later
- * @param took until the end
+ * @param end the outcome
+ * @param refusals the number of 423 (Locked) responses
+ * @param took the duration of the last request
  */
 public record Visit(End end, int refusals, Duration took) {
 
-  /** How a visit ends. */
+  /** The outcome of a purchase. */
   public enum End {
-    /** With a ticket. */
+    /** The buyer got a ticket. */
     SERVED,
     /** There was no seat left. */
     SOLD_OUT,
-    /** After as many refusals as a buyer bears. */
+    /** Every attempt received status 423. */
     REFUSED,
-    /** The buyer hung up while the shop was working for them. */
+    /** The buyer disconnected before the response. */
     LEFT,
-    /** Anything else, which should not happen. */
+    /** The shop returned an unexpected status. */
     FAILED
   }
 }

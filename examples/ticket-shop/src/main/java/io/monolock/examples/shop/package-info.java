@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * A ticket shop on Spring WebFlux. {@link io.monolock.examples.shop.TicketShop} starts it; the box
- * offices sell the same seats in three ways, each under the lock of the show: {@link
- * io.monolock.examples.shop.AnnotatedBoxOffice}, {@link
- * io.monolock.examples.shop.FunctionalBoxOffice} and, in Kotlin, {@code SuspendBoxOffice}. {@link
- * io.monolock.examples.shop.Buyers} buys at all of them.
+ * A Spring WebFlux ticket shop, started by {@link io.monolock.examples.shop.TicketShop}. Three
+ * endpoints lock the same sale in different styles: {@code AnnotatedBoxOffice} with
+ * {@code @Locked}, {@code FunctionalBoxOffice} with {@code withLock}, and {@code SuspendBoxOffice}
+ * with Kotlin coroutines.
  */
 @NullMarked
 package io.monolock.examples.shop;

@@ -8,7 +8,7 @@ import org.springframework.web.bind.annotation.PostMapping
 import org.springframework.web.bind.annotation.RestController
 import kotlin.time.Duration.Companion.seconds
 
-/** Sells under a lock that a suspend function asks for. */
+/** An endpoint that locks in a suspending function. */
 @RestController
 class SuspendBoxOffice(
   private val locker: SuspendingLocker,

@@ -58,7 +58,8 @@ class AotShopTest {
         for (String boxOffice : List.of("annotated", "functional", "suspend")) {
           assertThat(status(address + "/" + boxOffice + "/hamlet/ann")).isEqualTo(200);
         }
-        redis.command("SET", "show:taken", "a-token-of-another-process", "PX", "60000");
+        redis.command(
+            "SET", "ticket-shop:lock:show:taken", "a-token-of-another-process", "PX", "60000");
         for (String boxOffice : List.of("annotated", "functional")) {
           assertThat(status(address + "/" + boxOffice + "/taken/ann")).isEqualTo(423);
         }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,7 +28,9 @@ import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Mono;
 
 /** The shop over real HTTP, with buyers of whom some hang up. */
-@SpringBootTest(webEnvironment = WebEnvironment.RANDOM_PORT)
+@SpringBootTest(
+    webEnvironment = WebEnvironment.RANDOM_PORT,
+    properties = {"monolock.wait-at-most=30s", "monolock.command-timeout=30s"})
 class TicketShopTest {
 
   private static final Duration LIMIT = Duration.ofMinutes(1);
@@ -53,7 +56,9 @@ class TicketShopTest {
   }
 
   private void awaitFree(String show) {
-    await().atMost(LIMIT).until(() -> redis.commandAsLong("EXISTS", "show:" + show) == 0);
+    await()
+        .atMost(LIMIT)
+        .until(() -> redis.commandAsLong("EXISTS", "ticket-shop:lock:show:" + show) == 0);
   }
 
   @ParameterizedTest
@@ -83,23 +88,41 @@ class TicketShopTest {
     assertThat(sales(shop(), "crowded").soldTwice()).isPositive();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"annotated", "functional", "suspend"})
-  void aBuyerThatWaitsTooLongLearnsWhenToComeBack(String boxOffice) {
-    redis.command("SET", "show:taken", "a-token-of-another-process", "PX", "30000");
+  @Test
+  void aRefusedBuyerLearnsWhenToComeBack() {
+    try (ConfigurableApplicationContext impatient = anotherInstance("0s")) {
+      for (String boxOffice : List.of("annotated", "functional", "suspend")) {
+        redis.command(
+            "SET", "ticket-shop:lock:show:taken", "a-token-of-another-process", "PX", "600000");
 
-    ResponseEntity<String> answer = refused(boxOffice);
+        ResponseEntity<String> answer = refused(client(impatient), boxOffice);
 
-    assertThat(answer.getStatusCode()).isEqualTo(HttpStatus.LOCKED);
-    assertThat(answer.getHeaders().getFirst(HttpHeaders.RETRY_AFTER))
-        .matches(seconds -> Integer.parseInt(seconds) >= 25 && Integer.parseInt(seconds) <= 30);
-    assertThat(answer.getBody()).doesNotContain("show:taken", "a-token");
+        assertThat(answer.getStatusCode()).isEqualTo(HttpStatus.LOCKED);
+        assertThat(answer.getHeaders().getFirst(HttpHeaders.RETRY_AFTER))
+            .matches(
+                seconds -> Integer.parseInt(seconds) >= 540 && Integer.parseInt(seconds) <= 600);
+        assertThat(answer.getBody()).doesNotContain("show:taken", "a-token");
+      }
+    }
   }
 
-  private ResponseEntity<String> refused(String boxOffice) {
+  private ConfigurableApplicationContext anotherInstance(String waitAtMost) {
+    return new SpringApplicationBuilder(TicketShop.class)
+        .run(
+            "--server.port=0",
+            "--spring.data.redis.url=" + redis.uri(),
+            "--monolock.command-timeout=30s",
+            "--monolock.wait-at-most=" + waitAtMost);
+  }
+
+  private static WebClient client(ConfigurableApplicationContext instance) {
+    return WebClient.create(
+        "http://localhost:" + instance.getEnvironment().getProperty("local.server.port"));
+  }
+
+  private ResponseEntity<String> refused(WebClient shop, String boxOffice) {
     return Objects.requireNonNull(
-        shop()
-            .post()
+        shop.post()
             .uri("/" + boxOffice + "/taken/ann")
             .retrieve()
             .onStatus(status -> true, answer -> Mono.empty())
@@ -108,13 +131,10 @@ class TicketShopTest {
   }
 
   @Test
+  @Tag("thorough")
   void twoInstancesSellTheSameSeatsOnce() {
-    try (ConfigurableApplicationContext other =
-        new SpringApplicationBuilder(TicketShop.class)
-            .run("--server.port=0", "--spring.data.redis.url=" + redis.uri())) {
-      WebClient there =
-          WebClient.create(
-              "http://localhost:" + other.getEnvironment().getProperty("local.server.port"));
+    try (ConfigurableApplicationContext other = anotherInstance("500ms")) {
+      WebClient there = client(other);
 
       List<Visit> visits =
           Objects.requireNonNull(

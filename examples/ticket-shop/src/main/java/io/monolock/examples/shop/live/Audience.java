@@ -29,7 +29,7 @@ import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Buyers at this instance. Each buys a ticket, or only looks at the seats, and comes again. */
+/** The simulated buyers of this instance, who repeatedly buy a ticket or view the seat map. */
 @Component
 @Profile("live")
 @EnableConfigurationProperties(LiveSettings.class)
@@ -91,7 +91,7 @@ class Audience implements DisposableBean {
         : buy(evening, show);
   }
 
-  /** Any number may look at the seats at once, but not while one is sold. */
+  /** Views the seat map under a read lock, which excludes sales but not other readers. */
   private Mono<Void> look(String show) {
     LockOptions shared = locker.defaults().shared(true);
     return locker.withLock(KEY + show, shared, lock -> seats.sales(show).delayElement(LOOK)).then();
@@ -105,7 +105,7 @@ class Audience implements DisposableBean {
         .onErrorResume(SoldOut.class, nothingLeft -> intermission(show));
   }
 
-  /** Of a sale without a lock nothing else knows. */
+  /** Tracks an unlocked sale for the page, since it does not appear in the locker's activity. */
   private Mono<Ticket> noted(String name, String show, Mono<Ticket> sale) {
     return Mono.defer(
         () -> {
@@ -120,18 +120,18 @@ class Audience implements DisposableBean {
   }
 
   private Mono<Void> report(Throwable e) {
-    LOG.warn("a buyer got no ticket", e);
-    last = new Problem("A buyer got no ticket: " + e.getMessage(), System.nanoTime());
+    LOG.warn("Purchase failed", e);
+    last = new Problem("Purchase failed: " + e.getMessage(), System.nanoTime());
     return Mono.empty();
   }
 
-  /** What went wrong lately, or null. */
+  /** Returns the most recent error, or null if there was none in the last few seconds. */
   @Nullable String problem() {
     Problem problem = last;
     return problem == null || since(problem.at).compareTo(NEWS) > 0 ? null : problem.text;
   }
 
-  /** Who is served now, and who waits. */
+  /** Returns the buyers that are being served or are waiting. */
   List<LiveState.Buyer> buyers() {
     return Stream.concat(
             locker.activity().stream().filter(Audience::isBuyer).map(Audience::buyer),
@@ -139,7 +139,7 @@ class Audience implements DisposableBean {
         .toList();
   }
 
-  /** Who has the lock of a show, as Redis knows it: also an instance that has died. */
+  /** Reads the lock holder from Redis, which also reveals a holder that has crashed. */
   Mono<LiveState.LockHolder> holder(String show) {
     return locker
         .inspect(KEY + show)

@@ -2,10 +2,10 @@
 package io.monolock.examples.shop.live;
 
 /**
- * An evening, on which all sales are locked or none is, so that it is clear what a seat that was
- * sold twice says. Each has seats of its own.
+ * A round of sales with its own seats. Either all of its sales are locked or none, so duplicates
+ * can be attributed to one mode.
  *
- * @param number from 1 on
+ * @param number the round number, starting at 1
  * @param locked whether each sale is made under the lock of its show
  */
 record Evening(long number, boolean locked) {

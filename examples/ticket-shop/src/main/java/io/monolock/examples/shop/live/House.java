@@ -10,7 +10,7 @@ import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
 import org.springframework.stereotype.Repository;
 import reactor.core.publisher.Mono;
 
-/** What the instances share besides the seats: which evening it is, and what was sold in all. */
+/** The current evening and the sales totals, shared by all instances through Redis. */
 @Repository
 @Profile("live")
 class House {
@@ -32,7 +32,7 @@ class House {
     return redis.opsForValue().get(EVENING).map(Evening::parse).defaultIfEmpty(Evening.FIRST);
   }
 
-  /** Begins a new evening, unless sales are made that way already. */
+  /** Starts a new evening if the locking mode changes. */
   Mono<Evening> begin(boolean locked) {
     return locker.withLock(
         "house",
@@ -43,7 +43,7 @@ class House {
     return redis.opsForValue().set(EVENING, evening.asText()).thenReturn(evening);
   }
 
-  /** Counts a ticket when its buyer has seen whether the seat is free. */
+  /** Adds a ticket to the totals, checking whether it is a duplicate. */
   Mono<Void> count(Evening evening, Ticket ticket) {
     return seats
         .isTaken(ticket)
@@ -66,10 +66,10 @@ class House {
   }
 
   /**
-   * What was sold in all.
+   * The totals of all evenings.
    *
-   * @param locked under locks
-   * @param unlocked without them
+   * @param locked the sales with locking
+   * @param unlocked the sales without locking
    */
   record Totals(Total locked, Total unlocked) {
 
@@ -84,10 +84,10 @@ class House {
   }
 
   /**
-   * What was sold in one way.
+   * The totals of one locking mode.
    *
-   * @param sold how many tickets
-   * @param twice how many of them for a seat that was sold before
+   * @param sold the number of tickets
+   * @param twice the number of duplicate tickets
    */
   record Total(long sold, long twice) {}
 }

@@ -16,7 +16,7 @@ import org.springframework.web.bind.annotation.RestController;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What the page asks for, which comes from one instance and asks all of them. */
+/** The dashboard's API. It allows CORS because the page calls all three instances. */
 @RestController
 @Profile("live")
 @RequestMapping("/live")
@@ -50,7 +50,7 @@ class LiveController {
     return house.begin(on);
   }
 
-  /** Ends this instance as a crash does: it frees no lock, and those it has end by themselves. */
+  /** Simulates a crash: the JVM halts without releasing its locks, which then expire. */
   @PostMapping("/crash")
   @ResponseStatus(HttpStatus.ACCEPTED)
   void crash() {

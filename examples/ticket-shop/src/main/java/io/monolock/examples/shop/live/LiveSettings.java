@@ -7,15 +7,15 @@ import java.util.Map;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 
 /**
- * Settings of the demonstration.
+ * Settings of the live demo.
  *
- * @param name of this instance, a letter
- * @param ports of all instances, by their names
- * @param shows that are sold
- * @param buyers at this instance for each show
- * @param pause between two purchases of a buyer, at most
+ * @param name the one-letter name of this instance
+ * @param ports the port of each instance, by name
+ * @param shows the names of the shows
+ * @param buyers the number of buyers per show on this instance
+ * @param pause the maximum delay between a buyer's requests
  * @param intermission how long a show stays sold out
- * @param every how often viewers are told
+ * @param every the interval between dashboard updates
  */
 @ConfigurationProperties("live")
 record LiveSettings(

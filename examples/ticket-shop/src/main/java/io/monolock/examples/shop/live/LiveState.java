@@ -5,13 +5,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that one instance tells its viewers, each time anew, so that none has to see every state.
+ * A complete snapshot of one instance, so that a slow client can skip updates.
  *
- * @param name of the instance
- * @param at when this was seen, in milliseconds; all instances are on one machine, with one clock
- * @param buyers who is there
- * @param theatre what all instances share; null while Redis does not answer
- * @param problem what went wrong lately, or null
+ * @param name the instance name
+ * @param at the time in epoch milliseconds; comparable because all instances run on one machine
+ * @param buyers the active buyers
+ * @param theatre the shared state, or null while Redis is not responding
+ * @param problem a recent error, or null
  */
 record LiveState(
     String name, long at, List<Buyer> buyers, @Nullable Theatre theatre, @Nullable String problem) {
@@ -19,37 +19,38 @@ record LiveState(
   /**
    * A buyer at this instance.
    *
-   * @param show its name on this evening
-   * @param served whether this one is served, and else waits
-   * @param shares whether this one only looks at the seats, as others may at the same time
-   * @param millis for how long
+   * @param show the show's name on this evening
+   * @param served true if being served, false if waiting
+   * @param shares whether the buyer uses a read lock
+   * @param millis the time spent in this state
    */
   record Buyer(String show, boolean served, boolean shares, long millis) {}
 
   /**
-   * What all instances share.
+   * The state that all instances share.
    *
-   * @param evening its number
+   * @param evening the number of the current evening
    * @param locked whether sales are made under locks on this evening
-   * @param shows of this evening
-   * @param totals of all evenings
+   * @param shows the shows of this evening
+   * @param totals the totals of all evenings
    */
   record Theatre(long evening, boolean locked, List<Show> shows, House.Totals totals) {}
 
   /**
    * A show.
    *
-   * @param name on this evening
-   * @param seats which instances have sold each, "" for none, "A" for one, "BA" for both
-   * @param holder who has the lock, as Redis knows it; null when it is free
+   * @param name the show's name on this evening
+   * @param seats the instances that sold each seat: "" if free, "A" if sold once, "BA" if sold
+   *     twice
+   * @param holder the lock holder according to Redis, or null
    */
   record Show(String name, List<String> seats, @Nullable LockHolder holder) {}
 
   /**
    * The holder of a lock.
    *
-   * @param name of the instance
-   * @param millis until the lock ends, if the instance does not refresh it
+   * @param name the instance name
+   * @param millis the remaining TTL
    */
   record LockHolder(String name, long millis) {}
 }

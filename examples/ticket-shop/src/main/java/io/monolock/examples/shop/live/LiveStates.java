@@ -17,8 +17,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * The states of this instance, looked at once for all viewers and only if there are any. A viewer
- * whose connection takes no more misses some, and gets the latest one next: no queue grows.
+ * Polls the state of this instance while clients are connected, and shares it among them. A slow
+ * client skips to the latest snapshot, so no buffer grows.
  */
 @Component
 @Profile("live")
@@ -55,7 +55,7 @@ class LiveStates {
     return theatre()
         .timeout(LONGEST_LOOK)
         .map(theatre -> state(theatre, audience.problem()))
-        .onErrorResume(e -> Mono.just(state(null, "Redis does not answer: " + e.getMessage())));
+        .onErrorResume(e -> Mono.just(state(null, "Redis is not responding: " + e.getMessage())));
   }
 
   private LiveState state(@Nullable Theatre theatre, @Nullable String problem) {

@@ -13,18 +13,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 
-/**
- * Three instances of the shop, each a process, on one Redis. One that ends is started again after a
- * while, as in any cluster.
- */
+/** Runs three shop processes on one Redis server, and restarts any that exits. */
 public final class ThreeShops implements AutoCloseable {
 
   private static final int PORT = 8080;
+  private static final Duration STARTUP_TIMEOUT = Duration.ofMinutes(5);
   private static final Duration UNTIL_RESTART = Duration.ofSeconds(4);
-  private static final Duration FOR_EVER = Duration.ofDays(10_000);
+  private static final Duration NO_TIMEOUT = Duration.ofDays(10_000);
 
   private final Map<String, Integer> ports;
   private final List<String> settings;
@@ -37,27 +38,28 @@ public final class ThreeShops implements AutoCloseable {
   }
 
   /**
-   * Opens the shops until this program is stopped.
+   * Runs the shops until this program is stopped.
    *
-   * @param args properties of each, such as {@code --live.buyers=5}; as the first one perhaps the
-   *     port of the page, instead of 8080
+   * @param args an optional port for the page (default 8080), then properties for every shop, such
+   *     as {@code --live.buyers=5}
    */
   public static void main(String[] args) throws InterruptedException {
     List<String> settings = new ArrayList<>(List.of(args));
     boolean hasPort = !settings.isEmpty() && settings.get(0).matches("\\d+");
     int port = hasPort ? Integer.parseInt(settings.remove(0)) : PORT;
     try (ThreeShops shops = open(port, settings)) {
-      System.out.println("Three shops open now. Look at them at " + shops.address());
+      System.out.println("All three shops are ready. Open " + shops.address());
       Thread.currentThread().join();
     }
   }
 
   /**
-   * Opens the shops; returns before they are open.
+   * Starts the shops and waits until all of them accept HTTP requests.
    *
-   * @param port of the first one, 0 for any that is free
-   * @param settings properties of each
+   * @param port the port of the first shop, or 0 for any free port
+   * @param settings properties for every shop
    * @return the shops
+   * @throws IllegalStateException if a shop fails to start
    */
   public static ThreeShops open(int port, List<String> settings) {
     Map<String, Integer> ports = new TreeMap<>();
@@ -65,12 +67,25 @@ public final class ThreeShops implements AutoCloseable {
     ports.put("B", free(0));
     ports.put("C", free(0));
     ThreeShops shops = new ThreeShops(ports, settings);
-    ports.keySet().forEach(name -> shops.keepers.execute(() -> shops.keepOpen(name)));
+    List<CompletableFuture<Boolean>> startups = ports.keySet().stream().map(shops::start).toList();
+    try {
+      startups.forEach(CompletableFuture::join);
+    } catch (CompletionException e) {
+      shops.close();
+      throw new IllegalStateException("A shop failed to start; see its output above", e);
+    }
     return shops;
   }
 
+  /** Starts one shop and returns a future that completes when it first accepts requests. */
+  private CompletableFuture<Boolean> start(String name) {
+    CompletableFuture<Boolean> ready = new CompletableFuture<>();
+    keepers.execute(() -> keepOpen(name, ready));
+    return ready.orTimeout(STARTUP_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+  }
+
   /**
-   * Where the page is, which all of them have.
+   * Returns the URL of the dashboard.
    *
    * @return the address of the first shop
    */
@@ -78,19 +93,27 @@ public final class ThreeShops implements AutoCloseable {
     return "http://localhost:" + ports.get("A");
   }
 
-  /** The server of all of them. */
+  /** Returns the shared Redis server. */
   RedisServer redis() {
     return redis;
   }
 
-  private void keepOpen(String name) {
+  private void keepOpen(String name, CompletableFuture<Boolean> ready) {
     while (!Thread.currentThread().isInterrupted()) {
       try (ClientJvm shop =
           ClientJvm.start(TicketShop.class, arguments(name).toArray(String[]::new))) {
         while (true) {
-          System.out.println(name + ": " + shop.readLine(FOR_EVER));
+          String line = shop.readLine(NO_TIMEOUT);
+          System.out.println(name + ": " + line);
+          if (line.startsWith(TicketShop.READY_PREFIX)) {
+            ready.complete(true);
+          }
         }
       } catch (IllegalStateException ended) {
+        boolean neverStarted = ready.completeExceptionally(ended);
+        if (neverStarted || keepers.isShutdown()) {
+          return;
+        }
         pause(name);
       }
     }
@@ -109,24 +132,24 @@ public final class ThreeShops implements AutoCloseable {
 
   private static void pause(String name) {
     try {
-      System.out.println(name + " has ended, and starts again soon");
+      System.out.println(name + " exited and will restart shortly");
       Thread.sleep(UNTIL_RESTART.toMillis());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
-  /** The port, or any that is free for 0; fails if it is taken. */
+  /** Checks that the port is free, or picks a free one for 0. */
   private static int free(int port) {
     try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
       return socket.getLocalPort();
     } catch (IOException e) {
       throw new UncheckedIOException(
-          "Port " + port + " is taken; give another one, as -Dexec.args=8081", e);
+          "Port " + port + " is in use; choose another, for example with -Dexec.args=8081", e);
     }
   }
 
-  /** Ends them all. */
+  /** Stops the shops and Redis. */
   @Override
   public void close() {
     keepers.shutdownNow();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * The shop as a demonstration: {@link io.monolock.examples.shop.live.ThreeShops} starts three
- * instances of it, each with an {@link io.monolock.examples.shop.live.Audience} that buys, and a
- * page shows what all of them do. {@link io.monolock.examples.shop.live.House} is what they share.
+ * The live dashboard. {@link io.monolock.examples.shop.live.ThreeShops} starts three shop
+ * processes. In each, {@code Audience} simulates buyers and {@code LiveStates} streams snapshots to
+ * the page.
  */
 @NullMarked
 package io.monolock.examples.shop.live;

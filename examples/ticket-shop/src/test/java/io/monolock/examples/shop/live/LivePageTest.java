@@ -29,14 +29,9 @@ class LivePageTest {
   static void open() throws IOException {
     browser = Browser.start();
     shops = ThreeShops.open(0, List.of());
-    await()
-        .atMost(LIMIT)
-        .ignoreExceptions()
-        .untilAsserted(
-            () -> {
-              browser.open(shops.address());
-              assertThat(count(".shop")).isEqualTo(3);
-            });
+    // No retry: the page must respond as soon as the shops are reported ready.
+    browser.open(shops.address());
+    see("three shops", () -> count(".shop") == 3);
   }
 
   @AfterAll
@@ -89,7 +84,7 @@ class LivePageTest {
     for (String shop : List.of("A", "B", "C")) {
       see("a seat of shop " + shop, () -> count(".seats [data-shop=" + shop + "]") > 0);
     }
-    see("a holder", () -> text(".lock").matches("[ABC] has the lock, \\d wait"));
+    see("a holder", () -> text(".lock").matches("[ABC] holds the lock, \\d waiting"));
     see("its buyer", () -> text(".buyers .served").matches("[ABC] \\d+\\.\\d s"));
     see("who waits", () -> text(".buyers [data-shop]:not(.served)").matches("[ABC] \\d+\\.\\d s"));
     see("no problem", () -> text("#problem").isEmpty());
@@ -106,7 +101,7 @@ class LivePageTest {
                 .see(
                     """
                     [...document.querySelectorAll('.show')].some(show =>
-                        /[ABC], [ABC].* share the lock, \\d wait/.test(show.textContent)
+                        /[ABC], [ABC].* share the lock, \\d waiting/.test(show.textContent)
                         && show.querySelectorAll('.served.shares').length > 1)""")
                 .asBoolean());
   }
@@ -146,7 +141,7 @@ class LivePageTest {
     browser.click(".shop[data-shop=A] .crash");
 
     see("it is away", () -> count(".shop.away[data-shop=A]") == 1);
-    see("that is told", () -> text("#problem").contains("Shop A: away"));
+    see("that is told", () -> text("#problem").contains("Shop A: offline"));
     int before = tickets("locked", "sold");
     see("the others sell", () -> tickets("locked", "sold") > before + 30);
     see("it is back", () -> count(".shop:not(.away)") == 3);
@@ -158,7 +153,7 @@ class LivePageTest {
   void aRedisThatDoesNotAnswerIsTold() {
     shops.redis().pause();
 
-    see("the problem", () -> text("#problem").contains("Redis does not answer"));
+    see("the problem", () -> text("#problem").contains("Redis is not responding"));
     shops.redis().resume();
     see("no problem", () -> text("#problem").isEmpty());
   }

@@ -7,9 +7,18 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ThreeShopsTest {
+
+  @Test
+  @Tag("thorough")
+  void shopThatFailsAtStartupIsNotReportedReady() {
+    assertThatThrownBy(
+            () -> ThreeShops.open(0, List.of("--spring.main.banner-mode=invalid")).close())
+        .hasMessageContaining("failed to start");
+  }
 
   @Test
   void aPortThatIsTakenSaysHowToGiveAnotherOne() throws IOException {
