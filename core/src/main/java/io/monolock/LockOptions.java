@@ -107,8 +107,7 @@ public final class LockOptions {
 
   private static String checkedMetadata(String metadata) {
     if (metadata == null) {
-      throw new IllegalArgumentException(
-          "metadata must not be null; use an empty string for no metadata");
+      throw new IllegalArgumentException("metadata was null; use an empty string for no metadata");
     }
     if (!StandardCharsets.UTF_8.newEncoder().canEncode(metadata)) {
       throw new IllegalArgumentException(
