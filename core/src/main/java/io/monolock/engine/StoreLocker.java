@@ -1,50 +1,90 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.monolock.Lock;
 import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.engine.handle.AttachRequest;
+import io.monolock.engine.handle.LockHandle;
+import io.monolock.engine.handle.LockScope;
+import io.monolock.engine.lease.Acquisition;
+import io.monolock.engine.lease.LeaseRegistry;
+import io.monolock.engine.queue.AcquireRequest;
+import io.monolock.engine.queue.WaitQueues;
+import io.monolock.engine.runtime.DirectMono;
+import io.monolock.engine.runtime.EngineContext;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
-import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
-import reactor.core.publisher.Sinks;
-import reactor.core.scheduler.Schedulers;
 
-/** The locker over a {@link io.monolock.store.LockStore}: composes the other classes. */
+/**
+ * The {@link ReactiveLocker} implementation. It validates each call and passes it to the engine.
+ */
 final class StoreLocker implements ReactiveLocker {
 
   private static final Logger LOG = LoggerFactory.getLogger(StoreLocker.class);
 
-  /** How long the last releases may still take after the time for closing. */
-  private static final Duration LAST_RELEASES = Duration.ofSeconds(1);
-
-  final LockerContext locker;
+  private final EngineContext engine;
+  private final WaitQueues queues;
+  private final LeaseRegistry leases;
+  private final Shutdown shutdown;
+  private final Administration administration;
   private final LockOptions defaults;
-  private final Duration closeTimeout;
-  private final boolean ownsTimer;
-  private final Sinks.Empty<Void> closed = Sinks.empty();
+  private final int maxRequestBytes;
 
   StoreLocker(
-      LockerContext locker, LockOptions defaults, Duration closeTimeout, boolean ownsTimer) {
-    this.locker = locker;
+      EngineContext engine,
+      WaitQueues queues,
+      Shutdown shutdown,
+      LockOptions defaults,
+      int maxRequestBytes) {
+    this.engine = engine;
+    this.queues = queues;
+    this.leases = queues.leases();
+    this.shutdown = shutdown;
+    this.administration = new Administration(engine, queues, shutdown.finished());
     this.defaults = defaults;
-    this.closeTimeout = closeTimeout;
-    this.ownsTimer = ownsTimer;
+    this.maxRequestBytes = maxRequestBytes;
+  }
+
+  /** Verifies all held locks whenever the store switches primaries, until the locker is closed. */
+  void watchPrimaryChanges() {
+    Flux.defer(engine.store()::primaryChanges)
+        .onBackpressureLatest()
+        // Moves to the timer, because visiting all locks would stall the store's event loop.
+        .concatMap(primary -> engine.timers().delay(Duration.ZERO).thenReturn(primary))
+        .takeUntilOther(shutdown.finished())
+        .subscribe(
+            primary -> leases.verifyAll(),
+            error ->
+                LOG.warn(
+                    "LockStore.primaryChanges failed. A lock that is lost in a failover is now"
+                        + " detected only at its next refresh.",
+                    error));
+  }
+
+  EngineContext engine() {
+    return engine;
+  }
+
+  WaitQueues queues() {
+    return queues;
   }
 
   @Override
@@ -54,21 +94,27 @@ final class StoreLocker implements ReactiveLocker {
 
   @Override
   public Mono<Lock> tryAcquire(Collection<String> keys, LockOptions options) {
-    return lock(keys, options, true);
+    return request(keys, options, true);
   }
 
   @Override
   public Mono<Lock> acquire(Collection<String> keys, LockOptions options) {
-    return lock(keys, options, false);
+    return request(keys, options, false);
   }
 
-  private Mono<Lock> lock(Collection<String> names, LockOptions options, boolean isTry) {
+  private Mono<Lock> request(Collection<String> keys, LockOptions options, boolean emptyIfBusy) {
     LockStore store = storeFor(options);
-    LockKeys keys = checked(names, options, store);
+    LockKeys lockKeys = validate(keys, options, store);
     return new DirectMono<>(
         subscriber ->
             subscriber.onSubscribe(
-                new AcquireSubscription(locker, keys, options, store, isTry, subscriber)));
+                new AcquireRequest(
+                    queues,
+                    newAcquisition(lockKeys, options, subscriber),
+                    store,
+                    emptyIfBusy,
+                    hold -> LockHandle.open(engine, hold),
+                    subscriber)));
   }
 
   @Override
@@ -76,7 +122,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return Scope.one(acquire(keys, options), given("body", body));
+    return LockScope.mono(acquire(keys, options), required("body", body));
   }
 
   @Override
@@ -84,7 +130,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return Scope.one(tryAcquire(keys, options), given("body", body));
+    return LockScope.mono(tryAcquire(keys, options), required("body", body));
   }
 
   @Override
@@ -92,148 +138,116 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Publisher<T>> body) {
-    return Scope.many(acquire(keys, options), given("body", body));
+    return LockScope.flux(acquire(keys, options), required("body", body));
   }
 
   @Override
   public Mono<Lock> attach(Collection<String> keys, String token, LockOptions options) {
     LockStore store = storeFor(options);
-    LockKeys lockKeys = checked(keys, options, store);
-    LockOptions attached = options.token(token);
+    LockKeys lockKeys = validate(keys, options, store);
+    LockOptions withToken = options.token(token);
     return new DirectMono<>(
         subscriber ->
             subscriber.onSubscribe(
-                new AttachSubscription(locker, lockKeys, token, attached, store, subscriber)));
+                new AttachRequest(
+                    engine,
+                    leases,
+                    newAcquisition(lockKeys, withToken, subscriber),
+                    store,
+                    subscriber)));
   }
 
   @Override
   public Mono<Holder> inspect(String key) {
-    LockKeys keys = LockKeys.of(key);
-    return locker.call(
-        keys, "inspect", StoreProblem.Reason.TIMEOUT, () -> locker.store.inspect(key));
+    return administration.inspect(key);
   }
 
   @Override
   public Flux<Holder> holders(String key) {
-    LockKeys keys = LockKeys.of(key);
-    return locker
-        .call(
-            keys,
-            "ask for the holders of",
-            StoreProblem.Reason.TIMEOUT,
-            () -> locker.store.holders(key).collectList())
-        .flatMapIterable(all -> all);
+    return administration.holders(key);
+  }
+
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    return administration.list(required("prefix", prefix));
   }
 
   @Override
   public Mono<Boolean> forceRelease(String key) {
-    LockKeys keys = LockKeys.of(key);
-    return locker.call(
-        keys,
-        "force the release of",
-        StoreProblem.Reason.UNKNOWN_OUTCOME,
-        () -> {
-          locker.leases.forced();
-          return locker
-              .store
-              .forceRelease(key)
-              .doOnNext(
-                  any -> {
-                    locker.leases.forced();
-                    locker.lines.freed(keys, null);
-                  });
-        });
+    return administration.forceRelease(key);
   }
 
   @Override
   public List<LockActivity> activity() {
-    return locker.leases.activity();
-  }
-
-  private static <T> T given(String name, @Nullable T value) {
-    if (value == null) {
-      throw new IllegalArgumentException(name + " must not be null");
-    }
-    return value;
-  }
-
-  /** The store in the mode of the options; refused if it does not have it. */
-  private LockStore storeFor(LockOptions options) {
-    return given("options", options).permits() == 1 && !options.fair()
-        ? locker.store
-        : locker.store.in(new Mode(options.permits(), options.fair()));
-  }
-
-  private static LockKeys checked(Collection<String> keys, LockOptions options, LockStore store) {
-    LockKeys lockKeys = LockKeys.of(keys);
-    if (options.fenced() && options.permits() > 1) {
-      checkFencedSharing(lockKeys, options);
-    }
-    Duration ttl = options.ttl();
-    Duration least = options.holdAtLeast();
-    store.check(lockKeys, ttl.compareTo(least) < 0 ? least : ttl, options.fenced());
-    return lockKeys;
-  }
-
-  private static void checkFencedSharing(LockKeys keys, LockOptions options) {
-    if (!options.shared()) {
-      throw new IllegalArgumentException(
-          "permits cannot be fenced, as numbers cannot tell apart who holds at one time, was"
-              + " permits("
-              + options.permits()
-              + ")");
-    }
-    if (keys.size() > 1) {
-      throw new IllegalArgumentException(
-          "a shared lock of several keys cannot be fenced, was " + keys);
-    }
+    return administration.activity();
   }
 
   @Override
   public Mono<Void> close() {
     return Mono.defer(
         () -> {
-          if (locker.leases.close()) {
-            beginClosing();
-          }
-          SignalExecutor executor = locker.executor;
-          return closed.asMono().publishOn(executor.scheduler(executor.forSubscriber()));
+          shutdown.start();
+          return shutdown.finished().publishOn(engine.callbacks().schedulerForSubscriber());
         });
   }
 
-  private void beginClosing() {
-    locker.leases.end(false);
-    Mono<Void> settled = locker.leases.allSettled();
-    settled
-        .timeout(locker.wheel.delay(closeTimeout), Mono.defer(() -> endNow(settled)))
-        .then(
-            locker
-                .closeStore()
-                .timeout(
-                    locker.wheel.delay(locker.commandTimeout), Mono.error(TimeoutException::new)))
-        .subscribe(
-            nothing -> {},
-            e -> {
-              LOG.warn("the store of a closing locker could not be closed", e);
-              endClosing();
-            },
-            this::endClosing);
+  private Acquisition newAcquisition(
+      LockKeys keys, LockOptions options, CoreSubscriber<?> subscriber) {
+    return new Acquisition(engine.nextAcquisitionId(), keys, options, subscriber.currentContext());
   }
 
-  private Mono<Void> endNow(Mono<Void> settled) {
-    locker.leases.end(true);
-    return settled.timeout(
-        locker.wheel.delay(LAST_RELEASES), Mono.fromRunnable(locker.leases::abandonReleases));
+  /** Returns the view of the store for the lock mode. The store rejects a mode that it lacks. */
+  private LockStore storeFor(LockOptions options) {
+    return required("options", options).permits() == 1 && !options.fair()
+        ? engine.store()
+        : engine.store().in(new Mode(options.permits(), options.fair()));
   }
 
-  private void endClosing() {
-    locker.leases.abandonReleases();
-    locker.wheel.stop();
-    closed.tryEmitEmpty();
-    if (ownsTimer) {
-      locker.executor.stop();
-      // once it has run the limits that were due soon; it waits for a lock
-      Schedulers.boundedElastic().schedule(locker.timer::dispose, 200, TimeUnit.MILLISECONDS);
+  private LockKeys validate(Collection<String> keys, LockOptions options, LockStore store) {
+    LockKeys lockKeys = LockKeys.of(keys);
+    validateSize(lockKeys, options);
+    validateFencing(lockKeys, options);
+    Duration ttl = options.ttl();
+    Duration minimumHold = options.holdAtLeast();
+    store.check(lockKeys, ttl.compareTo(minimumHold) < 0 ? minimumHold : ttl, options.fenced());
+    return lockKeys;
+  }
+
+  private void validateSize(LockKeys keys, LockOptions options) {
+    long size = (long) keys.sizeInBytes() + options.metadata().getBytes(UTF_8).length;
+    if (size > maxRequestBytes) {
+      throw new IllegalArgumentException(
+          "the keys and metadata of a lock must not exceed maxRequestBytes="
+              + maxRequestBytes
+              + ", but have "
+              + size
+              + " bytes; use fewer or shorter keys, or raise the limit");
     }
+  }
+
+  private static void validateFencing(LockKeys keys, LockOptions options) {
+    if (!options.fenced() || options.permits() == 1) {
+      return;
+    }
+    if (!options.shared()) {
+      throw new IllegalArgumentException(
+          "permits cannot be fenced, because fencing tokens cannot order concurrent holders;"
+              + " remove fenced(true) or permits("
+              + options.permits()
+              + ")");
+    }
+    if (keys.size() > 1) {
+      throw new IllegalArgumentException(
+          "a shared lock of several keys cannot be fenced, was "
+              + keys
+              + "; lock a single key or remove fenced(true)");
+    }
+  }
+
+  private static <T> T required(String name, @Nullable T value) {
+    if (value == null) {
+      throw new IllegalArgumentException(name + " must not be null");
+    }
+    return value;
   }
 }

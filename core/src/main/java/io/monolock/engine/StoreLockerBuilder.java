@@ -4,6 +4,10 @@ package io.monolock.engine;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.engine.queue.WaitLimits;
+import io.monolock.engine.queue.WaitQueues;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Tokens;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -12,10 +16,10 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/** Collects the settings of a locker: what {@link ReactiveLocker#builder} returns. */
+/** The builder that {@link ReactiveLocker#builder} returns. */
 public final class StoreLockerBuilder implements ReactiveLocker.Builder {
 
-  private static final Duration LONGEST = Duration.ofHours(1);
+  private static final Duration MAX_DURATION = Duration.ofHours(1);
 
   private final LockStore store;
   private LockOptions defaults = LockOptions.of(Duration.ofSeconds(30));
@@ -25,11 +29,14 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   private Duration commandTimeout = Duration.ofSeconds(2);
   private Duration closeTimeout = Duration.ofSeconds(5);
   private Duration turn = Duration.ofMillis(100);
+  private int maxWaiters = DEFAULT_MAX_WAITERS;
+  private int maxAwaitedKeySets = DEFAULT_MAX_AWAITED_KEY_SETS;
+  private int maxRequestBytes = DEFAULT_MAX_REQUEST_BYTES;
 
   /**
-   * Settings with their defaults.
+   * Creates a builder with the default settings.
    *
-   * @param store where the locks live
+   * @param store the store that keeps the locks
    */
   public StoreLockerBuilder(LockStore store) {
     this.store = Objects.requireNonNull(store, "store");
@@ -61,49 +68,72 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
 
   @Override
   public ReactiveLocker.Builder commandTimeout(Duration timeout) {
-    this.commandTimeout = duration("commandTimeout", timeout, Duration.ofMillis(1), LONGEST);
+    this.commandTimeout = duration("commandTimeout", timeout, Duration.ofMillis(1), MAX_DURATION);
     return this;
   }
 
   @Override
   public ReactiveLocker.Builder closeTimeout(Duration budget) {
-    this.closeTimeout = duration("closeTimeout", budget, Duration.ZERO, LONGEST);
+    this.closeTimeout = duration("closeTimeout", budget, Duration.ZERO, MAX_DURATION);
     return this;
   }
 
   @Override
   public ReactiveLocker.Builder turn(Duration longest) {
-    this.turn = duration("turn", longest, Duration.ZERO, LONGEST);
+    this.turn = duration("turn", longest, Duration.ZERO, MAX_DURATION);
+    return this;
+  }
+
+  @Override
+  public ReactiveLocker.Builder maxWaiters(int limit) {
+    this.maxWaiters = positive("maxWaiters", limit);
+    return this;
+  }
+
+  @Override
+  public ReactiveLocker.Builder maxAwaitedKeySets(int limit) {
+    this.maxAwaitedKeySets = positive("maxAwaitedKeySets", limit);
+    return this;
+  }
+
+  @Override
+  public ReactiveLocker.Builder maxRequestBytes(int limit) {
+    this.maxRequestBytes = positive("maxRequestBytes", limit);
     return this;
   }
 
   @Override
   public ReactiveLocker build() {
-    Tokens.prepare();
-    boolean ownsTimer = timer == null;
-    LockerContext locker =
-        new LockerContext(
-            store,
-            timer != null ? timer : Schedulers.newSingle("monolock-timer", true),
-            publishOn,
-            observer,
-            commandTimeout,
-            turn);
-    return new StoreLocker(locker, defaults, closeTimeout, ownsTimer);
+    Tokens.initialize();
+    Scheduler scheduler = timer != null ? timer : Schedulers.newSingle("monolock-timer", true);
+    EngineContext engine = new EngineContext(store, scheduler, publishOn, observer, commandTimeout);
+    WaitQueues queues = new WaitQueues(engine, turn, new WaitLimits(maxWaiters, maxAwaitedKeySets));
+    Shutdown shutdown =
+        new Shutdown(engine, queues, closeTimeout, timer == null ? scheduler : null);
+    StoreLocker locker = new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes);
+    locker.watchPrimaryChanges();
+    return locker;
   }
 
-  /** The value in whole milliseconds, rounded up. */
+  private static int positive(String name, int value) {
+    if (value < 1) {
+      throw new IllegalArgumentException(name + " must be at least 1, was " + value);
+    }
+    return value;
+  }
+
+  /** Checks the range of a duration and rounds it up to whole milliseconds. */
   private static Duration duration(
       String name, @Nullable Duration value, Duration least, Duration most) {
     if (value == null || value.compareTo(least) < 0 || value.compareTo(most) > 0) {
       throw new IllegalArgumentException(
-          name + " must be between " + shown(least) + " and " + shown(most) + ", was " + value);
+          name + " must be between " + format(least) + " and " + format(most) + ", was " + value);
     }
     Duration whole = value.truncatedTo(ChronoUnit.MILLIS);
     return whole.equals(value) ? value : whole.plusMillis(1);
   }
 
-  private static String shown(Duration duration) {
+  private static String format(Duration duration) {
     return duration.toHours() > 0 ? duration.toHours() + " h" : duration.toMillis() + " ms";
   }
 }

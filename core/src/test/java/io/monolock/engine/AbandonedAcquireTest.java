@@ -42,6 +42,11 @@ class AbandonedAcquireTest {
     return v.run(v.memory.inspect("a")).values.isEmpty();
   }
 
+  /** Makes the one retry of a single attempt fail without reaching the store. */
+  private static void failRetry(VirtualLocker v) {
+    v.store.next(ACQUIRE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+  }
+
   private void deliverSignals() {
     while (!signals.isEmpty()) {
       signals.remove().run();
@@ -233,6 +238,7 @@ class AbandonedAcquireTest {
     @DisplayName("B04: the keys are freed at once, and again after 1 s and at half the ttl")
     void isReleasedAndAgainLater() {
       v.store.next(ACQUIRE, ScriptedStore.answerLost());
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       assertThat(isFree(v)).isTrue();
       assertThat(v.store.count(RELEASE)).isEqualTo(1);
@@ -253,6 +259,7 @@ class AbandonedAcquireTest {
     void thatTakesEffectLaterIsCaught() {
       v.store.next(
           ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofMillis(500));
       assertThat(isFree(v)).isFalse();
@@ -265,6 +272,7 @@ class AbandonedAcquireTest {
     void thatTakesEffectLaterDoesNotKeepAWaiterFromTheKeysOnceItIsCaught() {
       v.store.next(
           ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofMillis(500));
       SignalProbe<Lock> waiter =
@@ -279,6 +287,7 @@ class AbandonedAcquireTest {
     void thatTakesEffectEvenLaterIsCaught() {
       v.store.next(
           ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofSeconds(3), v.time));
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofSeconds(3));
       assertThat(isFree(v)).isFalse();
@@ -368,6 +377,7 @@ class AbandonedAcquireTest {
     @Test
     void isLeftToItsTtlIfItIsInDoubt() {
       v.store.next(ACQUIRE, ScriptedStore.answerLost());
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", own));
       v.pass(Duration.ofSeconds(9));
 
@@ -445,6 +455,7 @@ class AbandonedAcquireTest {
     @Test
     void afterTryAcquireHasFailed() {
       v.store.next(ACQUIRE, held);
+      failRetry(v);
       SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofSeconds(1));
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
@@ -471,19 +482,19 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void delaysTheReleaseOfTheLockThatALaterAttemptGot() {
+    void doesNotDelayTheReleaseOfTheLockThatALaterAttemptGot() {
       HeldBack call = HeldBack.call();
       v.store.next(ACQUIRE, call);
       SignalProbe<Lock> probe =
           v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
       v.pass(Duration.ofSeconds(2));
       v.run(probe.value().release());
-      assertThat(v.store.count(RELEASE)).isZero();
+      assertThat(isFree(v)).isTrue();
 
       call.letThrough();
       v.time.advanceTime();
 
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
+      assertThat(v.store.count(RELEASE)).isEqualTo(2);
       assertThat(isFree(v)).isTrue();
     }
 
@@ -491,6 +502,7 @@ class AbandonedAcquireTest {
     void afterItWasGivenUpForLostIsFreedAllTheSame() {
       HeldBack call = HeldBack.call();
       v.store.next(ACQUIRE, call);
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofMinutes(1));
 
@@ -504,6 +516,7 @@ class AbandonedAcquireTest {
     void afterItWasGivenUpForLostIsFreedAlsoWithATokenOfTheUsers() {
       HeldBack call = HeldBack.call();
       v.store.next(ACQUIRE, call);
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS.token(TOKEN)));
       v.pass(Duration.ofMinutes(1));
 
@@ -557,7 +570,7 @@ class AbandonedAcquireTest {
       v.store.always(ACQUIRE, ScriptedStore.swallowed());
       SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
 
-      v.pass(Duration.ofMillis(1_999));
+      v.pass(Duration.ofMillis(3_999));
       assertThat(probe.isPending()).isTrue();
       v.pass(Duration.ofMillis(1));
       assertThat(probe.error)
@@ -567,10 +580,10 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void tryAcquireEndsWithTheTtlIfThatIsShorter() {
+    void theRetryOfTryAcquireEndsWithTheTtlIfThatIsShorter() {
       v.store.always(ACQUIRE, ScriptedStore.swallowed());
       SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", Duration.ofMillis(500)));
-      v.pass(Duration.ofMillis(500));
+      v.pass(Duration.ofMillis(2_500));
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
     }
@@ -588,6 +601,7 @@ class AbandonedAcquireTest {
     @Test
     void isForgottenWhenItsTtlIsOver() {
       v.store.next(ACQUIRE, ScriptedStore.swallowed());
+      failRetry(v);
       v.run(v.locker.tryAcquire("a", OPTIONS));
       v.pass(Duration.ofSeconds(12));
 

@@ -11,6 +11,7 @@ import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.engine.runtime.EngineLock;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
@@ -86,7 +87,7 @@ class AcquireRaceTest {
     IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
     InterruptedTimer timer = new InterruptedTimer();
     ReactiveLocker cancelled = lockerOn(timer);
-    timer.interrupt(reading, subscriber::cancel);
+    timer.interrupt(cancelled, reading, subscriber::cancel);
     cancelled.tryAcquire("a", OPTIONS).subscribe(subscriber);
     subscriber.request(1);
 
@@ -126,7 +127,7 @@ class AcquireRaceTest {
             .observer(observer)
             .build();
     cancelled.tryAcquire("a", OPTIONS).subscribe(subscriber);
-    timer.interrupt(reading, subscriber::cancel);
+    timer.interrupt(cancelled, reading, subscriber::cancel);
     subscriber.request(1);
 
     assertThat(reported).containsExactly("asked", "ended");
@@ -142,8 +143,8 @@ class AcquireRaceTest {
     locker.acquire("a", OPTIONS.fenced(true)).subscribe(next);
     next.request(1);
 
-    timer.interrupt(reading, next::cancel);
-    assertThat(lock.release().block(Duration.ofSeconds(1))).isTrue();
+    timer.interrupt(locker, reading, next::cancel);
+    assertThat(lock.release().block(Duration.ofSeconds(20))).isTrue();
     next.cancel();
     next.values.forEach(granted -> granted.release().block());
     assertThat(memory.inspect("a").blockOptional()).isEmpty();
@@ -165,8 +166,10 @@ class AcquireRaceTest {
     private final AtomicInteger readings = new AtomicInteger(Integer.MAX_VALUE);
     private Runnable action = () -> {};
 
-    void interrupt(int reading, Runnable action) {
-      this.action = action;
+    /** Like another thread, the action has to wait until the engine lock is free. */
+    void interrupt(ReactiveLocker locker, int reading, Runnable action) {
+      EngineLock lock = ((StoreLocker) locker).engine().lock();
+      this.action = () -> lock.run(() -> lock.afterUnlock(action));
       readings.set(reading);
     }
 

@@ -141,7 +141,7 @@ class AcquireTest {
     assertThat(probe.error)
         .hasMessageContaining("[a, b]")
         .hasMessageContaining("10000 ms")
-        .hasMessageContaining("try later");
+        .hasMessageContaining("Retry later");
   }
 
   @Test

@@ -61,7 +61,7 @@ class BadInputTest {
           List.of("x\udc00"), List.of("unpaired surrogate", "index 1"),
           IntStream.rangeClosed(0, 1_024).mapToObj(i -> "k" + i).toList(),
               List.of("at most 1024", "1025"),
-          List.of("k".repeat(65_537)), List.of("at most 65,536 bytes", "65,537", "kkk..."));
+          List.of("k".repeat(65_537)), List.of("not exceed 65,536 bytes", "65,537", "kkk..."));
 
   static Stream<Arguments> badCalls() {
     List<Arguments> all = new ArrayList<>();

@@ -192,6 +192,9 @@ class FormsTest {
     if (type == String.class || type == Collection.class) {
       return "key";
     }
+    if (type == Supplier.class) {
+      return "work";
+    }
     return type == Duration.class ? "ttl" : type == LockOptions.class ? "options" : "body";
   }
 }

@@ -514,12 +514,16 @@ class KeepAliveTest {
   }
 
   @Test
-  void handleThatWasUsedIsNotWarnedOf() {
+  void handleThatWasUsedIsNotReportedAsLeaked() {
     try (CapturedLog log = new CapturedLog()) {
       v.run(lock().keepAlive()).cancel();
       v.pass(TTL);
 
-      assertThat(log.lines("WARN")).isEmpty();
+      assertThat(log.lines("WARN"))
+          .singleElement()
+          .asString()
+          .contains("was lost")
+          .doesNotContain("leaked");
     }
   }
 

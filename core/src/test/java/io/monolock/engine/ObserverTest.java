@@ -107,7 +107,7 @@ class ObserverTest {
 
     refusal.letThrough(); // which counts for both
 
-    assertThat(events).containsExactly("waiting", "notAcquired");
+    assertThat(events).containsExactly("waiting", "waiting", "notAcquired");
   }
 
   @Test

@@ -4,6 +4,7 @@ package io.monolock.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
+import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.StoreOperation;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
+import reactor.util.retry.Retry;
 
 /** The store gets a report when a call had no answer in time (B101). */
 class OverdueTest {
@@ -67,7 +69,8 @@ class OverdueTest {
   void aCallThatTheStoreGivesUpWhenItIsReportedHadNoAnswerInTime() {
     SignalProbe<Lock> probe = endedByTheStoreWhenReported(Reason.UNKNOWN_OUTCOME);
 
-    assertThat(probe.error(LockStoreException.class)).hasMessageContaining("no answer within");
+    assertThat(probe.error(LockStoreException.class))
+        .hasMessageContaining("did not respond in time");
   }
 
   @Test
@@ -128,7 +131,7 @@ class OverdueTest {
             .publishOn(v.time)
             .commandTimeout(LIMIT)
             .build()
-            .tryAcquire("a", TTL));
+            .acquire("a", LockOptions.of(TTL).retry(Retry.max(0))));
   }
 
   @Test
@@ -173,7 +176,7 @@ class OverdueTest {
   @Test
   void theCommandTimeoutIsReportedAlsoWhenTheTtlIsShorter() {
     v.store.next(StoreOperation.ACQUIRE, ScriptedStore.swallowed());
-    v.run(v.locker.tryAcquire("a", Duration.ofMillis(20)));
+    v.run(v.locker.acquire("a", Duration.ofMillis(20)));
 
     v.pass(Duration.ofMillis(20));
 

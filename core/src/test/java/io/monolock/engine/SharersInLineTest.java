@@ -571,7 +571,7 @@ class SharersInLineTest {
 
       assertThatIllegalArgumentException()
           .isThrownBy(() -> locker.acquire("a", SHARED))
-          .withMessageContaining("several holders");
+          .withMessageContaining("does not support shared(true)");
       assertThatIllegalArgumentException()
           .isThrownBy(() -> locker.attach(List.of("a"), known.token().orElseThrow(), SHARED));
     }

@@ -9,6 +9,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.StoreOperation;
+import io.monolock.engine.runtime.BatchingDispatcher;
 import io.monolock.memory.InMemoryLockStore;
 import java.time.Duration;
 import java.util.Collection;
@@ -307,12 +308,12 @@ class SignalsTest {
   void oneMoreTaskJoinsWhenSignalsTakeLong() {
     assumeTrue(PROCESSORS > 1, "one thread only");
     VirtualTimeScheduler time = VirtualTimeScheduler.create();
-    SignalQueue queue = new SignalQueue(time, Runnable::run);
+    BatchingDispatcher queue = new BatchingDispatcher(time, Runnable::run);
     AtomicBoolean free = new AtomicBoolean();
     AtomicInteger begun = new AtomicInteger();
-    queue.run(begun::incrementAndGet);
+    queue.execute(begun::incrementAndGet);
     for (int i = 0; i < 3; i++) {
-      queue.run(
+      queue.execute(
           () -> {
             begun.incrementAndGet();
             computeUntil(free);
@@ -514,15 +515,15 @@ class SignalsTest {
 
   @Test
   void signalThatLeavesItsThreadInterruptedDisturbsNoOther() {
-    SignalQueue queue = new SignalQueue(VirtualTimeScheduler.create(), Runnable::run);
+    BatchingDispatcher queue = new BatchingDispatcher(VirtualTimeScheduler.create(), Runnable::run);
     AtomicBoolean areBothThere = new AtomicBoolean();
     CompletableFuture<Boolean> isInterrupted = new CompletableFuture<>();
-    queue.run(
+    queue.execute(
         () -> {
           computeUntil(areBothThere);
           Thread.currentThread().interrupt();
         });
-    queue.run(() -> isInterrupted.complete(Thread.currentThread().isInterrupted()));
+    queue.execute(() -> isInterrupted.complete(Thread.currentThread().isInterrupted()));
     areBothThere.set(true);
 
     assertThat(isInterrupted).succeedsWithin(SOON).isEqualTo(false);

@@ -105,11 +105,13 @@ class StoreTroubleTest {
   @EnumSource
   @DisplayName("tryAcquire reports trouble at once, passing trouble too")
   void tryAcquireReportsTroubleAtOnce(Reason reason) {
-    v.store.next(ACQUIRE, fails(reason, true));
+    v.store.always(ACQUIRE, fails(reason, true));
     SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
 
     assertIs(probe, reason);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(1);
+    boolean retried =
+        List.of(Reason.UNAVAILABLE, Reason.TIMEOUT, Reason.UNKNOWN_OUTCOME).contains(reason);
+    assertThat(v.store.count(ACQUIRE)).isEqualTo(retried ? 2 : 1);
   }
 
   @ParameterizedTest
@@ -241,9 +243,9 @@ class StoreTroubleTest {
   void theErrorOfAnUnansweredCommandSaysWhereToLook() {
     v.store.always(ACQUIRE, swallowed());
     SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
-    v.pass(Duration.ofSeconds(2));
+    v.pass(Duration.ofSeconds(4));
 
-    assertThat(probe.error).hasMessageContaining("2000 ms").hasMessageContaining("look at");
+    assertThat(probe.error).hasMessageContaining("2000 ms").hasMessageContaining("check the");
   }
 
   @Test

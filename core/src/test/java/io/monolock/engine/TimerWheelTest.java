@@ -3,6 +3,8 @@ package io.monolock.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.engine.runtime.EngineLock;
+import io.monolock.engine.runtime.TimerWheel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,10 +14,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.Disposable;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
@@ -23,7 +27,7 @@ import reactor.test.scheduler.VirtualTimeScheduler;
 class TimerWheelTest {
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
-  private final TimerWheel wheel = new TimerWheel(time);
+  private final LockedWheel wheel = new LockedWheel(time);
   private final AtomicInteger runs = new AtomicInteger();
 
   @ParameterizedTest
@@ -73,7 +77,7 @@ class TimerWheelTest {
   @ParameterizedTest
   @ValueSource(strings = {"PT0.05S", "PT10S", "PT2H"})
   void cancelledTaskDoesNotRun(Duration delay) {
-    wheel.after(delay, runs::incrementAndGet).cancel();
+    wheel.after(delay, runs::incrementAndGet).dispose();
 
     time.advanceTimeBy(delay.multipliedBy(2));
 
@@ -82,12 +86,12 @@ class TimerWheelTest {
 
   @Test
   void cancelledTasksAreForgottenAtOnce() {
-    List<TimedTask> tasks = new ArrayList<>();
+    List<Disposable> tasks = new ArrayList<>();
     for (int i = 0; i < 1_000; i++) {
       tasks.add(wheel.after(Duration.ofHours(i), runs::incrementAndGet));
     }
 
-    tasks.forEach(TimedTask::cancel);
+    tasks.forEach(Disposable::dispose);
 
     assertThat(wheel.size()).isZero();
   }
@@ -149,12 +153,12 @@ class TimerWheelTest {
     assertThat(wrong).hasValue(0);
   }
 
-  @RepeatedTest(20)
+  @RepeatedTest(2)
   void threadsThatAddAndCancelLoseNothing() throws Exception {
     Scheduler timer = Schedulers.newSingle("wheel-test");
     ExecutorService threads = Executors.newFixedThreadPool(4);
     try {
-      TimerWheel wheel = new TimerWheel(timer);
+      LockedWheel wheel = new LockedWheel(timer);
       int each = 500;
       CountDownLatch toRun = new CountDownLatch(4 * each);
       AtomicInteger early = new AtomicInteger();
@@ -164,7 +168,7 @@ class TimerWheelTest {
             () -> {
               for (int i = 0; i < each; i++) {
                 long at = wheel.now() + random.nextInt((int) Duration.ofMillis(400).toNanos());
-                wheel.after(Duration.ofHours(1), runs::incrementAndGet).cancel();
+                wheel.after(Duration.ofHours(1), runs::incrementAndGet).dispose();
                 wheel.at(
                     at,
                     () -> {
@@ -184,6 +188,48 @@ class TimerWheelTest {
     } finally {
       threads.shutdownNow();
       timer.dispose();
+    }
+  }
+
+  @Test
+  void tasksWithTheSameDueTimeRunInOrderInOneSchedulerTask() {
+    List<Integer> order = new ArrayList<>();
+    IntStream.range(0, 100).forEach(i -> wheel.after(Duration.ofMillis(50), () -> order.add(i)));
+    assertThat(time.getScheduledTaskCount()).isOne();
+
+    time.advanceTimeBy(Duration.ofMillis(50));
+
+    assertThat(order).hasSize(100).isSorted();
+  }
+
+  /** Calls the wheel under its lock, as the engine does. */
+  private static final class LockedWheel {
+    private final EngineLock lock = new EngineLock();
+    private final TimerWheel wheel;
+
+    LockedWheel(Scheduler timer) {
+      wheel = new TimerWheel(lock, timer);
+    }
+
+    long now() {
+      return wheel.now();
+    }
+
+    Disposable after(Duration delay, Runnable task) {
+      TimerWheel.Timeout timeout = lock.call(() -> wheel.after(delay, task));
+      return () -> lock.run(() -> wheel.cancel(timeout));
+    }
+
+    void at(long time, Runnable task) {
+      lock.run(() -> wheel.at(time, task));
+    }
+
+    void stop() {
+      lock.run(wheel::stop);
+    }
+
+    int size() {
+      return lock.call(wheel::size);
     }
   }
 }

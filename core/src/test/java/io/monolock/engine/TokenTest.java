@@ -11,6 +11,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.engine.runtime.Tokens;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
 import java.util.List;

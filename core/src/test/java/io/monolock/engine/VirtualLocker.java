@@ -30,7 +30,7 @@ public final class VirtualLocker extends InVirtualTime {
 
   /** How many sets of keys the locker keeps a line for. */
   int lines() {
-    return ((StoreLocker) locker).locker.lines.size();
+    return ((StoreLocker) locker).queues().size();
   }
 
   /** Whether nothing is scheduled within the next hour, which passes. */

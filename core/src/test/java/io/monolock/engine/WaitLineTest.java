@@ -800,7 +800,7 @@ class WaitLineTest {
         locker.withLock(key, OPTIONS, lock -> Mono.empty()).subscribe();
       }
 
-      assertThat(locker.locker.lines.size()).isZero();
+      assertThat(locker.queues().size()).isZero();
     }
 
     @Test

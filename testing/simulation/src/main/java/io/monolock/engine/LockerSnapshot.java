@@ -2,12 +2,15 @@
 package io.monolock.engine;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.engine.queue.WaitQueues;
+import io.monolock.engine.runtime.EngineContext;
 import java.util.random.RandomGenerator;
 
 /** What a locker still has, for the simulation, which looks at nothing else inside. */
 public final class LockerSnapshot {
 
-  private final LockerContext context;
+  private final EngineContext engine;
+  private final WaitQueues queues;
 
   /**
    * Of this locker, which draws from the given random numbers from now on.
@@ -15,22 +18,23 @@ public final class LockerSnapshot {
    * @param locker as the library builds it
    */
   public LockerSnapshot(ReactiveLocker locker, RandomGenerator random) {
-    this.context = ((StoreLocker) locker).locker;
-    context.drawFrom(random);
+    this.engine = ((StoreLocker) locker).engine();
+    this.queues = ((StoreLocker) locker).queues();
+    engine.lock().run(() -> engine.useRandom(random));
   }
 
   /** How many lines there are. */
   public int lines() {
-    return context.lines.size();
+    return engine.lock().call(queues::size);
   }
 
   /** How many leases are not settled yet. */
   public int leases() {
-    return context.leases.size();
+    return queues.leases().size();
   }
 
   /** How many tasks lie in its timer. */
   public int tasks() {
-    return context.wheel.size();
+    return engine.lock().call(engine.timers()::size);
   }
 }

@@ -4,6 +4,7 @@ package io.monolock.engine;
 import static org.openjdk.jcstress.annotations.Expect.ACCEPTABLE;
 import static org.openjdk.jcstress.annotations.Expect.FORBIDDEN;
 
+import io.monolock.engine.handle.SignalSerializer;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
 import org.openjdk.jcstress.annotations.JCStressTest;
@@ -28,13 +29,12 @@ import reactor.core.CoreSubscriber;
 public class ElementVersusLoss {
 
   private final RecordingInOrder subscriber = new RecordingInOrder();
-  private final SerialSignals<Integer> signals =
-      new SerialSignals<>(subscriber) {
-        @Override
-        void thrownBySubscriber(Throwable e) {
-          throw new IllegalStateException("the subscriber throws nothing", e);
-        }
-      };
+  private final SignalSerializer<Integer> signals =
+      new SignalSerializer<>(
+          subscriber,
+          e -> {
+            throw new IllegalStateException("the subscriber throws nothing", e);
+          });
 
   @Actor
   public void emit() {
@@ -43,8 +43,8 @@ public class ElementVersusLoss {
 
   @Actor
   public void lose() {
-    signals.mute();
-    signals.fail(new IllegalStateException("lost"));
+    signals.discardElements();
+    signals.error(new IllegalStateException("lost"));
   }
 
   @Arbiter

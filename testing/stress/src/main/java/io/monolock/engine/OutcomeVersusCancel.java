@@ -4,13 +4,13 @@ package io.monolock.engine;
 import static org.openjdk.jcstress.annotations.Expect.ACCEPTABLE;
 import static org.openjdk.jcstress.annotations.Expect.FORBIDDEN;
 
-import java.time.Duration;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
 import org.openjdk.jcstress.annotations.JCStressTest;
 import org.openjdk.jcstress.annotations.Outcome;
 import org.openjdk.jcstress.annotations.State;
 import org.openjdk.jcstress.infra.results.L_Result;
+import reactor.core.publisher.Mono;
 
 /** A release ends as the only subscriber to its outcome cancels. */
 @JCStressTest
@@ -26,19 +26,18 @@ import org.openjdk.jcstress.infra.results.L_Result;
 @State
 public class OutcomeVersusCancel {
 
-  private static final Duration LIMIT = Duration.ofMillis(20);
-
   private final StressLocker locker = new StressLocker();
-  private final ReleaseOutcome outcome = locker.outcome();
+  private final Mono<Boolean> release = locker.pendingRelease();
+  private final Runnable response = locker.store.nextHeldBack();
   private final RecordingSubscriber<Boolean> subscriber = new RecordingSubscriber<>();
 
   public OutcomeVersusCancel() {
-    outcome.tell(subscriber, LIMIT);
+    release.subscribe(subscriber);
   }
 
   @Actor
   public void setOutcome() {
-    outcome.set(true, null);
+    response.run();
   }
 
   @Actor

@@ -4,6 +4,7 @@ package io.monolock.engine;
 import static org.openjdk.jcstress.annotations.Expect.ACCEPTABLE;
 import static org.openjdk.jcstress.annotations.Expect.FORBIDDEN;
 
+import io.monolock.LockStoreException;
 import java.time.Duration;
 import org.openjdk.jcstress.annotations.Actor;
 import org.openjdk.jcstress.annotations.Arbiter;
@@ -11,6 +12,7 @@ import org.openjdk.jcstress.annotations.JCStressTest;
 import org.openjdk.jcstress.annotations.Outcome;
 import org.openjdk.jcstress.annotations.State;
 import org.openjdk.jcstress.infra.results.L_Result;
+import reactor.core.publisher.Mono;
 
 /** A release ends as the timeout of the only subscriber to its outcome is over. */
 @JCStressTest
@@ -27,24 +29,26 @@ import org.openjdk.jcstress.infra.results.L_Result;
 @State
 public class OutcomeVersusTimeLimit {
 
-  private static final Duration LIMIT = Duration.ofMillis(20);
+  private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(2);
 
   private final StressLocker locker = new StressLocker();
-  private final ReleaseOutcome outcome = locker.outcome();
+  private final Mono<Boolean> release = locker.pendingRelease();
+  private final Runnable response = locker.store.nextHeldBack();
   private final RecordingSubscriber<Boolean> subscriber = new RecordingSubscriber<>();
 
   public OutcomeVersusTimeLimit() {
-    outcome.tell(subscriber, LIMIT);
+    release.subscribe(subscriber);
+    locker.timer.jump(COMMAND_TIMEOUT.minusNanos(1));
   }
 
   @Actor
   public void setOutcome() {
-    outcome.set(true, null);
+    response.run();
   }
 
   @Actor
   public void passTime() {
-    locker.timer.pass(LIMIT);
+    locker.timer.pass(Duration.ofNanos(1));
   }
 
   @Arbiter
@@ -55,7 +59,7 @@ public class OutcomeVersusTimeLimit {
     } else if (subscriber.gotOneValue()) {
       result.r1 = "outcome";
     } else {
-      result.r1 = subscriber.gotOneError(IllegalStateException.class) ? "error" : "too much";
+      result.r1 = subscriber.gotOneError(LockStoreException.class) ? "error" : "too much";
     }
   }
 }

@@ -32,7 +32,6 @@ final class StressLocker {
   private final StoreLocker tested =
       (StoreLocker)
           ReactiveLocker.builder(store).timer(timer).publishOn(Schedulers.immediate()).build();
-  final LockerContext context = tested.locker;
 
   RecordingSubscriber<Lock> waiter() {
     return waiter(WAITING);
@@ -97,7 +96,7 @@ final class StressLocker {
   /** Whether there is no holder, no waiter and no line, and the locker can be closed. */
   boolean isLeftEmpty() {
     settle();
-    return store.isFree() && context.lines.size() == 0 && close().gotCompletion();
+    return store.isFree() && tested.queues().size() == 0 && close().gotCompletion();
   }
 
   /** What became of two waiters of which the first one cancels as the lock comes to it. */
@@ -124,13 +123,11 @@ final class StressLocker {
     return endsWith(last) ? served : "left behind";
   }
 
-  /** The outcome of a release that nothing but the race decides. */
-  ReleaseOutcome outcome() {
-    return new ReleaseOutcome(context) {
-      @Override
-      Throwable unknownOutcome() {
-        return new IllegalStateException("no outcome in time");
-      }
-    };
+  /** Acquires the lock and starts its release, whose response the store holds back. */
+  Mono<Boolean> pendingRelease() {
+    RecordingSubscriber<Lock> holder = waiter();
+    store.holdAnswers();
+    release(holder);
+    return holder.value().release();
   }
 }

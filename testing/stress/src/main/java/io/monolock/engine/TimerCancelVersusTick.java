@@ -4,6 +4,8 @@ package io.monolock.engine;
 import static org.openjdk.jcstress.annotations.Expect.ACCEPTABLE;
 import static org.openjdk.jcstress.annotations.Expect.FORBIDDEN;
 
+import io.monolock.engine.runtime.EngineLock;
+import io.monolock.engine.runtime.TimerWheel;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.openjdk.jcstress.annotations.Actor;
@@ -32,9 +34,11 @@ public class TimerCancelVersusTick {
   private static final Duration AFTER_ITS_TIME = Duration.ofMillis(100);
 
   private final HandTimer timer = new HandTimer();
-  private final TimerWheel wheel = new TimerWheel(timer);
+  private final EngineLock lock = new EngineLock();
+  private final TimerWheel wheel = new TimerWheel(lock, timer);
   private final AtomicInteger runs = new AtomicInteger();
-  private final TimedTask task = wheel.after(ITS_TIME, runs::incrementAndGet);
+  private final TimerWheel.Timeout task =
+      lock.call(() -> wheel.after(ITS_TIME, runs::incrementAndGet));
 
   @Actor
   public void tick() {
@@ -43,7 +47,7 @@ public class TimerCancelVersusTick {
 
   @Actor
   public void cancel() {
-    task.cancel();
+    lock.run(() -> wheel.cancel(task));
   }
 
   @Arbiter

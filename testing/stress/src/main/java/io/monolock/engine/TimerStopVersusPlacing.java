@@ -4,6 +4,8 @@ package io.monolock.engine;
 import static org.openjdk.jcstress.annotations.Expect.ACCEPTABLE;
 import static org.openjdk.jcstress.annotations.Expect.FORBIDDEN;
 
+import io.monolock.engine.runtime.EngineLock;
+import io.monolock.engine.runtime.TimerWheel;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.openjdk.jcstress.annotations.Actor;
@@ -25,11 +27,12 @@ public class TimerStopVersusPlacing {
   private static final Duration ITS_TIME = Duration.ofMillis(250);
 
   private final HandTimer timer = new HandTimer();
-  private final TimerWheel wheel = new TimerWheel(timer);
+  private final EngineLock lock = new EngineLock();
+  private final TimerWheel wheel = new TimerWheel(lock, timer);
   private final AtomicInteger runs = new AtomicInteger();
 
   public TimerStopVersusPlacing() {
-    wheel.after(ITS_TIME, runs::incrementAndGet).cancel();
+    lock.run(() -> wheel.cancel(wheel.after(ITS_TIME, runs::incrementAndGet)));
   }
 
   @Actor
@@ -39,7 +42,7 @@ public class TimerStopVersusPlacing {
 
   @Actor
   public void place() {
-    TimedTask unused = wheel.after(ITS_TIME, runs::incrementAndGet);
+    lock.run(() -> wheel.after(ITS_TIME, runs::incrementAndGet));
   }
 
   @Arbiter

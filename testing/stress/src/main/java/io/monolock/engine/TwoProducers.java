@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
+import io.monolock.engine.runtime.CallbackExecutor;
 import java.util.Arrays;
 import java.util.stream.IntStream;
 import reactor.core.scheduler.Scheduler;
@@ -11,12 +12,12 @@ final class TwoProducers {
   private static final int EACH = 3;
   private static final int OTHER = 100;
 
-  private final SignalExecutor executor;
+  private final CallbackExecutor executor;
   private final int[] ran = new int[2 * EACH];
   private int count;
 
   TwoProducers(Scheduler timer, Scheduler users) {
-    executor = new SignalExecutor(timer, users);
+    executor = new CallbackExecutor(timer, users);
   }
 
   void one() {
@@ -30,7 +31,7 @@ final class TwoProducers {
   private void give(int from) {
     for (int i = 0; i < EACH; i++) {
       int number = from + i;
-      executor.run(() -> runs(number));
+      executor.execute(() -> runs(number));
     }
   }
 

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import io.monolock.engine.lease.LeaseRegistry;
+import io.monolock.engine.queue.WaitQueues;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.EngineLock;
+import io.monolock.engine.runtime.Failures;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * Closes a locker in phases, each with a time limit:
+ *
+ * <ol>
+ *   <li>Fail the waiters, abort the scopes and release all other locks. Bodies with {@code
+ *       finishOnCancel} may continue until the close timeout.
+ *   <li>Abort those bodies too, and wait briefly for the last releases.
+ *   <li>Close the store and stop the timers.
+ * </ol>
+ *
+ * <p>Its methods are called without the engine lock.
+ */
+final class Shutdown {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Shutdown.class);
+  private static final Duration FINAL_RELEASE_TIMEOUT = Duration.ofSeconds(1);
+
+  /** Lets the callback dispatcher's last checks run before the timer goes away. */
+  private static final long TIMER_DISPOSAL_DELAY_MILLIS = 200;
+
+  private final EngineContext engine;
+  private final WaitQueues queues;
+  private final LeaseRegistry leases;
+  private final Duration closeTimeout;
+  private final @Nullable Scheduler ownedTimer;
+  private final Sinks.Empty<Void> settled = Sinks.empty();
+  private final Sinks.Empty<Void> finished = Sinks.empty();
+
+  /**
+   * Prepares the shutdown of one locker.
+   *
+   * @param ownedTimer the timer to dispose, or null if it belongs to the application
+   */
+  Shutdown(
+      EngineContext engine,
+      WaitQueues queues,
+      Duration closeTimeout,
+      @Nullable Scheduler ownedTimer) {
+    this.engine = engine;
+    this.queues = queues;
+    this.leases = queues.leases();
+    this.closeTimeout = closeTimeout;
+    this.ownedTimer = ownedTimer;
+  }
+
+  /** Completes when the locker is closed. */
+  Mono<Void> finished() {
+    return finished.asMono();
+  }
+
+  /** Starts to close the locker. Idempotent. */
+  void start() {
+    EngineLock lock = engine.lock();
+    if (!lock.call(engine::markClosed)) {
+      return;
+    }
+    queues.closeAll();
+    leases.closeAll(false);
+    lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
+    settled
+        .asMono()
+        .timeout(engine.timers().delay(closeTimeout), Mono.defer(this::abortRemainingBodies))
+        .then(closeStore())
+        .subscribe(
+            null,
+            error -> {
+              LOG.warn("Could not close the lock store", error);
+              finish();
+            },
+            this::finish);
+  }
+
+  private Mono<Void> abortRemainingBodies() {
+    leases.closeAll(true);
+    return settled
+        .asMono()
+        .timeout(
+            engine.timers().delay(FINAL_RELEASE_TIMEOUT),
+            Mono.fromRunnable(leases::abandonReleases));
+  }
+
+  /** Never cancels the call, and survives fatal errors such as those of unloaded classes. */
+  private Mono<Void> closeStore() {
+    Mono<Void> close =
+        Mono.create(
+            sink -> {
+              try {
+                engine.store().close().subscribe(null, sink::error, sink::success);
+              } catch (Throwable e) {
+                sink.error(e);
+              }
+            });
+    return close.timeout(
+        engine.timers().delay(engine.commandTimeout()),
+        Mono.error(() -> Failures.timeout(engine.commandTimeout())));
+  }
+
+  private void finish() {
+    leases.abandonReleases();
+    engine.lock().run(engine.timers()::stop);
+    finished.tryEmitEmpty();
+    if (ownedTimer != null) {
+      engine.callbacks().stop();
+      // Disposing a scheduler may block.
+      Schedulers.boundedElastic()
+          .schedule(ownedTimer::dispose, TIMER_DISPOSAL_DELAY_MILLIS, MILLISECONDS);
+    }
+  }
+}

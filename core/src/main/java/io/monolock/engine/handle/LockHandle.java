@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.handle;
+
+import static java.util.Objects.requireNonNull;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockLostException.Reason;
+import io.monolock.LockMode;
+import io.monolock.engine.lease.Hold;
+import io.monolock.engine.lease.HoldListener;
+import io.monolock.engine.runtime.DirectFlux;
+import io.monolock.engine.runtime.DirectMono;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.SmallSet;
+import io.monolock.engine.runtime.StoreRequest;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/**
+ * The {@link Lock} that a caller receives. It delegates to a {@link Hold}, and tracks the bodies
+ * that depend on the lock: the lock is refreshed while there are any, and they are aborted when it
+ * ends.
+ */
+public final class LockHandle implements Lock, HoldListener {
+
+  private final EngineContext engine;
+  private final Hold hold;
+
+  // Guarded by the engine lock.
+  private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
+  private @Nullable GuardedSubscriber<?> owningBody;
+  private Sinks.@Nullable Empty<Void> bodiesStopped;
+
+  private LockHandle(EngineContext engine, Hold hold) {
+    this.engine = engine;
+    this.hold = hold;
+  }
+
+  /** Wraps a valid hold that is about to be emitted. Requires the engine lock. */
+  public static Lock open(EngineContext engine, Hold hold) {
+    LockHandle handle = new LockHandle(engine, hold);
+    hold.deliverTo(handle);
+    return handle;
+  }
+
+  @Override
+  public Set<String> keys() {
+    return hold.keys().asSet();
+  }
+
+  @Override
+  public String token() {
+    return engine.lock().call(hold::exposeToken);
+  }
+
+  @Override
+  public String metadata() {
+    return hold.options().metadata();
+  }
+
+  @Override
+  public OptionalLong fencingToken() {
+    return hold.fencingToken();
+  }
+
+  @Override
+  public LockMode mode() {
+    return LockMode.of(hold.options());
+  }
+
+  @Override
+  public Duration remaining() {
+    return hold.remaining();
+  }
+
+  @Override
+  public boolean isValid() {
+    return hold.isValid();
+  }
+
+  @Override
+  public Mono<Duration> ttl() {
+    return StoreRequest.mono(
+        engine, hold.keys(), "read the TTL of", StoreProblem.Reason.TIMEOUT, hold::readTtl);
+  }
+
+  @Override
+  public Mono<Void> extend(Duration ttl) {
+    return ExtendRequest.mono(engine, hold, hold.keys(), ttl);
+  }
+
+  @Override
+  public Mono<Void> extend(Collection<String> keys, Duration ttl) {
+    return ExtendRequest.mono(engine, hold, LockKeys.of(keys), ttl);
+  }
+
+  @Override
+  public Mono<Boolean> release() {
+    return release(engine.commandTimeout());
+  }
+
+  /** Releases the lock, and waits for the result for at most the timeout. */
+  Mono<Boolean> release(Duration timeout) {
+    return ReleaseRequest.mono(engine, hold, timeout);
+  }
+
+  @Override
+  public <T> Mono<T> keepAlive() {
+    return new DirectMono<>(subscriber -> GuardedSubscriber.<T>watch(this, subscriber));
+  }
+
+  @Override
+  public <T> Mono<T> whileHeld(Mono<T> body) {
+    return FatalErrorSubscriber.wrap(Lock.super.whileHeld(body));
+  }
+
+  @Override
+  public <T> Flux<T> whileHeldMany(Publisher<T> body) {
+    requireNonNull(body, "body");
+    return new DirectFlux<>(
+        subscriber -> GuardedSubscriber.<T>runWhileHeld(this, body, subscriber));
+  }
+
+  @Override
+  public <T> Mono<T> releaseAfter(Mono<T> body) {
+    requireNonNull(body, "body");
+    return LockScope.mono(Mono.just(this), lock -> body);
+  }
+
+  @Override
+  public String toString() {
+    return "Lock[keys=%s, token=%s, remaining=%s]"
+        .formatted(hold.keys(), hold.lease().token().substring(0, 4) + "...", remaining());
+  }
+
+  // Called under the engine lock
+
+  @Override
+  public void onHoldEnded() {
+    bodies.toList().forEach(body -> engine.lock().afterUnlock(body::onLockEnded));
+  }
+
+  @Override
+  public void onLockerClosing(boolean force) {
+    if (owningBody == null) {
+      hold.release();
+    } else if (force || !finishesOnCancel()) {
+      engine.lock().afterUnlock(owningBody::onLockerClosed);
+    }
+  }
+
+  // Support for bodies
+
+  Executor newCallbackExecutor() {
+    return engine.callbacks().forSubscriber();
+  }
+
+  boolean finishesOnCancel() {
+    return hold.options().finishOnCancel();
+  }
+
+  /** Returns why the lock is no longer valid, or null if it is valid. */
+  @Nullable LockLostException loss() {
+    return hold.loss();
+  }
+
+  /** Like {@link #loss}, but allows for a scope's body to release its own lock early. */
+  @Nullable LockLostException lossUnlessReleased() {
+    LockLostException loss = loss();
+    return loss != null && engine.lock().call(hold::isReleased) ? null : loss;
+  }
+
+  void releaseInBackground() {
+    engine.lock().run(hold::release);
+  }
+
+  /** Makes a scope's body responsible for the release. Returns false if the locker is closed. */
+  boolean setOwningBody(GuardedSubscriber<?> body) {
+    return engine
+        .lock()
+        .call(
+            () -> {
+              owningBody = body;
+              return !engine.isClosed();
+            });
+  }
+
+  void addBody(GuardedSubscriber<?> body) {
+    engine
+        .lock()
+        .run(
+            () -> {
+              if (body.hasStopped()) {
+                return;
+              }
+              bodies.add(body);
+              hold.startRefreshing();
+              if (hold.hasEnded()) {
+                engine.lock().afterUnlock(body::onLockEnded);
+              }
+            });
+  }
+
+  void removeBody(GuardedSubscriber<?> body) {
+    engine
+        .lock()
+        .run(
+            () -> {
+              if (bodies.remove(body) && bodies.isEmpty()) {
+                hold.stopRefreshing();
+              }
+              if (bodiesStopped != null && !bodies.anyMatch(GuardedSubscriber::delaysRelease)) {
+                engine.lock().afterUnlock(bodiesStopped::tryEmitEmpty);
+                bodiesStopped = null;
+              }
+            });
+  }
+
+  /**
+   * Takes one step toward having no bodies, which a scope requires before it releases the lock. It
+   * first waits for the bodies that are already stopping, and then aborts the rest.
+   *
+   * @return when to call this method again, or empty if no body is left
+   */
+  Optional<Mono<Void>> stopBodies() {
+    return engine
+        .lock()
+        .call(
+            () -> {
+              if (bodies.isEmpty()) {
+                return Optional.empty();
+              }
+              if (!bodies.anyMatch(GuardedSubscriber::delaysRelease)) {
+                List<GuardedSubscriber<?>> running = bodies.toList();
+                engine.lock().afterUnlock(() -> running.forEach(this::abortForRelease));
+              }
+              if (bodiesStopped == null) {
+                bodiesStopped = Sinks.empty();
+              }
+              return Optional.of(bodiesStopped.asMono());
+            });
+  }
+
+  private void abortForRelease(GuardedSubscriber<?> body) {
+    LockLostException loss = loss();
+    body.abortOnCallbackThread(
+        loss != null ? loss : new LockLostException(keys(), Reason.RELEASED));
+  }
+}

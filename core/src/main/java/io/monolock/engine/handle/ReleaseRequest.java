@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.handle;
+
+import io.monolock.LockStoreException;
+import io.monolock.engine.lease.Hold;
+import io.monolock.engine.lease.Release;
+import io.monolock.engine.runtime.DirectMono;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.ResultSubscription;
+import java.time.Duration;
+import reactor.core.CoreSubscriber;
+import reactor.core.publisher.Mono;
+
+/**
+ * One subscription to {@code Lock.release}. Cancellation and the timeout end only the wait for the
+ * result, not the release. Instance methods run under the engine lock.
+ */
+final class ReleaseRequest extends ResultSubscription<Boolean> implements Release.Callback {
+
+  private final Release release;
+  private final Duration timeout;
+
+  static Mono<Boolean> mono(EngineContext engine, Hold hold, Duration timeout) {
+    return new DirectMono<>(
+        subscriber -> {
+          Release release = engine.lock().call(hold::prepareRelease);
+          try {
+            subscriber.onSubscribe(new ReleaseRequest(engine, release, timeout, subscriber));
+          } finally {
+            engine.lock().run(release::start); // Subscribing releases the lock even without demand.
+          }
+        });
+  }
+
+  private ReleaseRequest(
+      EngineContext engine,
+      Release release,
+      Duration timeout,
+      CoreSubscriber<? super Boolean> subscriber) {
+    super(engine, subscriber);
+    this.release = release;
+    this.timeout = timeout;
+  }
+
+  @Override
+  protected void start() {
+    release.addCallback(this);
+    release.start();
+    setTimeout(
+        timeout,
+        () -> {
+          release.removeCallback(this);
+          fail(release.currentError());
+        });
+  }
+
+  @Override
+  protected void onCancel() {
+    release.removeCallback(this);
+  }
+
+  @Override
+  public void onReleased(boolean wasOwned) {
+    complete(wasOwned);
+  }
+
+  @Override
+  public void onReleaseFailed(LockStoreException error) {
+    fail(error);
+  }
+}

@@ -1,0 +1,370 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.monolock.LockActivity;
+import io.monolock.LockLostException;
+import io.monolock.LockLostException.Reason;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.engine.runtime.TimerWheel;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+
+/**
+ * One caller's possession of a lock, from the grant until it is released or lost. It ends once, and
+ * no late response revives it.
+ *
+ * <p>The deadline is counted from before the confirming command was sent, minus a margin for clock
+ * drift, so the store never expires a key while the hold is valid. Every validity check compares
+ * the deadline with the clock, so correctness does not depend on a punctual timer.
+ */
+public final class Hold {
+
+  private final EngineContext engine;
+  private final Lease lease;
+  private final Acquisition acquisition;
+  private final OptionalLong fencingToken;
+  private final long grantedAt;
+
+  // Written under the engine lock. Volatile so that checking a valid hold needs no lock.
+  private volatile long deadline;
+  private volatile @Nullable Reason endReason;
+
+  /** When the latest successful acquisition or extension was requested. */
+  private long confirmedAt;
+
+  /** Null until the hold is delivered to its caller. */
+  private @Nullable HoldListener listener;
+
+  private TimerWheel.@Nullable Timeout deadlineTimer;
+  private @Nullable Renewal renewal;
+  private @Nullable Release release;
+  private @Nullable String exposedToken;
+  private boolean extended;
+
+  Hold(Lease lease, Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
+    this.engine = lease.engine();
+    this.lease = lease;
+    this.acquisition = acquisition;
+    this.fencingToken = fencingToken;
+    this.grantedAt = engine.now();
+    this.confirmedAt = requestedAt;
+    this.deadline = deadline(requestedAt, acquisition.options().ttl());
+  }
+
+  /** Returns until when keys can be trusted that were requested at the given time. */
+  public static long deadline(long requestedAt, Duration ttl) {
+    return Nanos.after(requestedAt, Grant.trustedFor(ttl));
+  }
+
+  // The following methods do not require the engine lock.
+
+  public Lease lease() {
+    return lease;
+  }
+
+  public LockKeys keys() {
+    return acquisition.keys();
+  }
+
+  public LockOptions options() {
+    return acquisition.options();
+  }
+
+  public Context context() {
+    return acquisition.context();
+  }
+
+  public OptionalLong fencingToken() {
+    return fencingToken;
+  }
+
+  long id() {
+    return acquisition.id();
+  }
+
+  public boolean hasEnded() {
+    return endReason != null;
+  }
+
+  public boolean isValid() {
+    return remainingNanos() > 0;
+  }
+
+  public Duration remaining() {
+    return Duration.ofNanos(remainingNanos());
+  }
+
+  private long remainingNanos() {
+    if (hasEnded()) {
+      return 0;
+    }
+    long remaining = deadline - engine.now();
+    // An extension may be moving the deadline right now. A zero read under the lock is final.
+    return remaining > 0
+        ? remaining
+        : engine.lock().call(() -> hasEnded() ? 0 : Math.max(0, deadline - engine.now()));
+  }
+
+  /** Returns why the hold is no longer valid, or null if it is valid. */
+  public @Nullable LockLostException loss() {
+    if (isValid()) {
+      return null;
+    }
+    Optional<LockStoreException> cause =
+        engine
+            .lock()
+            .call(
+                () -> {
+                  expireIfDue();
+                  boolean refreshFailed =
+                      endReason == Reason.UNREACHABLE || endReason == Reason.REFUSED;
+                  return Optional.ofNullable(refreshFailed ? renewal : null)
+                      .map(Renewal::lastError);
+                });
+    return new LockLostException(keys().asSet(), requireNonNull(endReason), cause.orElse(null));
+  }
+
+  /** Assembles the store call that reads the remaining TTL. Must not run under the engine lock. */
+  public Mono<Duration> readTtl() {
+    return isValid() ? lease.store().remaining(keys(), lease.token()) : Mono.just(Duration.ZERO);
+  }
+
+  // The remaining methods require the engine lock.
+
+  /** Records that the caller receives this valid hold, and starts to watch its deadline. */
+  public void deliverTo(HoldListener listener) {
+    this.listener = listener;
+    if (!options().holdAtLeast().isZero()) {
+      lease.holdAtLeastUntil(Nanos.after(grantedAt, options().holdAtLeast()));
+    }
+    watchDeadline();
+  }
+
+  /** Starts the next caller's hold on the lease of this released hold, with the same deadline. */
+  public Hold handOffTo(Acquisition next) {
+    Hold successor = new Hold(lease, next, OptionalLong.empty(), confirmedAt);
+    successor.deadline = deadline;
+    lease.addHold(successor);
+    return successor;
+  }
+
+  /**
+   * Returns the token for application code. After the hold has ended, a generated token may belong
+   * to the next caller, so an unused token is returned instead.
+   */
+  public String exposeToken() {
+    if (exposedToken == null) {
+      if (hasEnded() && lease.hasGeneratedToken()) {
+        exposedToken = engine.nextToken();
+      } else {
+        lease.exposeToken();
+        exposedToken = lease.token();
+      }
+    }
+    return exposedToken;
+  }
+
+  Optional<LockActivity> activity() {
+    if (listener == null) {
+      return Optional.empty();
+    }
+    LockActivity.State state =
+        release == null ? LockActivity.State.HELD : LockActivity.State.RELEASING;
+    return Optional.of(
+        acquisition.toActivity(state, Duration.ofNanos(engine.now() - grantedAt), remaining()));
+  }
+
+  // Extension
+
+  public void startRefreshing() {
+    if (renewal == null) {
+      renewal = new Renewal(engine, this, confirmedAt);
+    }
+    if (!hasEnded() && options().autoRefresh()) {
+      renewal.start();
+    }
+  }
+
+  public void stopRefreshing() {
+    if (renewal != null) {
+      renewal.stop();
+    }
+  }
+
+  /** Submits an extension of this valid hold. */
+  public void extend(ExtendCommand command) {
+    extended = true;
+    lease.recordExpiry(command.requestedAt(), command.ttl());
+    lease.submit(command);
+  }
+
+  /**
+   * Moves the deadline after a successful extension. Returns false if the response came too late.
+   */
+  public boolean onExtended(ExtendCommand command) {
+    expireIfDue();
+    if (hasEnded()) {
+      return false;
+    }
+    long newDeadline = deadline(command.requestedAt(), command.ttl());
+    if (newDeadline > deadline) {
+      deadline = newDeadline;
+    }
+    confirmedAt = Math.max(confirmedAt, command.requestedAt());
+    return true;
+  }
+
+  /**
+   * Handles a response that the token does not own the keys, unless a later command confirmed it.
+   */
+  public void onOwnershipDenied(long requestedAt) {
+    if (requestedAt >= confirmedAt) {
+      lose(Reason.TAKEN);
+    }
+  }
+
+  /** Asks the store whether the lock still exists. */
+  void verify() {
+    if (isValid()) {
+      new OwnershipCheck(engine, this).start();
+    }
+  }
+
+  /** Returns the TTL for a refresh, shortened so that the lock does not outlive {@code maxHold}. */
+  Duration refreshTtl() {
+    long remaining = Nanos.after(grantedAt, options().maxHold()) - engine.now();
+    Duration ttl = options().ttl();
+    return remaining >= ttl.toNanos()
+        ? ttl
+        : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
+  }
+
+  boolean isRefreshFailing() {
+    return renewal != null && renewal.isFailing();
+  }
+
+  // Loss
+
+  private void watchDeadline() {
+    deadlineTimer = engine.timers().at(deadline, this::onDeadlineTimer);
+  }
+
+  private void onDeadlineTimer() {
+    expireIfDue();
+    if (!hasEnded()) {
+      watchDeadline();
+    }
+  }
+
+  void expireIfDue() {
+    if (engine.now() >= deadline) {
+      lose(renewal == null ? Reason.EXPIRED : renewal.reasonForExpiry());
+    }
+  }
+
+  private void lose(Reason reason) {
+    if (!hasEnded()) {
+      if (listener != null) {
+        reportLoss(reason);
+      }
+      end(reason);
+      lease.onKeysLost(keys());
+    }
+  }
+
+  private void reportLoss(Reason reason) {
+    if (reason == Reason.EXPIRED && renewal == null && !extended) {
+      engine.warnings().lockLeaked(keys());
+    } else {
+      engine.warnings().lockLost(keys(), reason);
+    }
+    engine.observer().lost(id(), keys(), reason);
+  }
+
+  private void end(Reason reason) {
+    if (hasEnded()) {
+      return;
+    }
+    endReason = reason;
+    engine.timers().cancel(deadlineTimer);
+    stopRefreshing();
+    lease.removeHold(this);
+    if (listener != null) {
+      listener.onHoldEnded();
+    }
+  }
+
+  // Release
+
+  /** Ends the hold and releases its keys in the background. Idempotent. */
+  public void release() {
+    prepareRelease().start();
+  }
+
+  /** Ends the hold and returns its release, which the caller must then start. */
+  public Release prepareRelease() {
+    if (release == null) {
+      boolean wasValid = isValid();
+      end(Reason.RELEASED);
+      boolean tokenMayBeReused = !lease.hasGeneratedToken() || exposedToken != null;
+      Lease owner = tokenMayBeReused ? lease.current() : lease;
+      release = Release.of(owner, this, wasValid);
+      owner.addRelease(release);
+    }
+    return release;
+  }
+
+  /** Returns whether the hold was ended by its own release. */
+  public boolean isReleased() {
+    return endReason == Reason.RELEASED && release != null && release.hold().isPresent();
+  }
+
+  /** Gives up a granted hold that was never delivered. The next waiter may get its keys. */
+  public void abandon() {
+    if (lease.hasGeneratedToken()) {
+      release();
+    } else {
+      discard();
+    }
+  }
+
+  /** Ends an undelivered hold without releasing keys that its token owned before. */
+  public void discard() {
+    end(Reason.RELEASED);
+    lease.advance();
+  }
+
+  void onReleasedByOtherHold() {
+    release = Release.alreadyDone(lease, keys());
+    if (listener != null) {
+      engine.observer().lost(id(), keys(), Reason.RELEASED);
+    }
+    end(Reason.RELEASED);
+  }
+
+  void onReleaseFinished(long startedAt, boolean wasOwned) {
+    if (listener != null) {
+      engine.observer().released(id(), keys(), Duration.ofNanos(startedAt - grantedAt), wasOwned);
+    }
+  }
+
+  void onLockerClosing(boolean force) {
+    if (listener != null) {
+      listener.onLockerClosing(force);
+    } else {
+      discard();
+    }
+  }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+/** Notifies the handle of a {@link Hold}. Called under the engine lock. */
+public interface HoldListener {
+
+  /** Reports that the hold was released or lost. */
+  void onHoldEnded();
+
+  /**
+   * Asks the handle to stop its work and release the hold.
+   *
+   * @param force whether to cancel even a body with {@code finishOnCancel}
+   */
+  void onLockerClosing(boolean force);
+}

@@ -1,0 +1,461 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.monolock.engine.lease.LeaseCommand.Kind;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.engine.runtime.SmallSet;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Everything that one token owns, or may own, in the store.
+ *
+ * <p>A lease sends the token's commands in a safe order and tracks who needs its keys: requesters
+ * (wait queues that are acquiring with the token), {@linkplain Hold holds} and {@linkplain Release
+ * releases}. After each change, {@link #advance} releases acquired keys that are no longer needed.
+ * This one rule cleans up after cancellations, timeouts and late responses. When nothing is left,
+ * the lease is <em>settled</em> and leaves the registry.
+ *
+ * <p>A generated token usually has one hold, or several in sequence through local handoff. A
+ * caller-supplied token can have many holds at once, and other processes may use it too. Its keys
+ * are therefore cleaned up only if the store confirmed that this locker newly acquired them.
+ * Otherwise they are left to expire.
+ */
+public final class Lease {
+
+  private final EngineContext engine;
+  private final LeaseRegistry registry;
+  private final LeaseListener listener;
+  private final String token;
+  private final LockStore store;
+  private final int permits;
+  private final boolean generatedToken;
+
+  private final PendingCommands commands = new PendingCommands();
+  private final AcquiredKeys acquiredKeys = new AcquiredKeys();
+  private final SmallSet<Object> requesters = new SmallSet<>();
+  private final SmallSet<Hold> holds = new SmallSet<>();
+  private final SmallSet<Release> releases = new SmallSet<>();
+
+  /** The latest acquisition that was attempted. Supplies the TTL and context for cleanup. */
+  private Acquisition lastAcquisition;
+
+  /** An acquisition whose grant no caller took. Reported when its requester gives up. */
+  private @Nullable Acquisition unusedGrant;
+
+  /** When the keys expire if every command took effect. */
+  private long latestExpiry = Nanos.PAST;
+
+  /** When {@code holdAtLeast} ends. */
+  private long minimumHoldEnd = Nanos.PAST;
+
+  private GrantTimes grantTimes = GrantTimes.NONE;
+  private int releaseCount;
+  private boolean everHeld;
+  private boolean tokenExposed;
+
+  /** Whether the token may own keys after its release, for example through a delayed command. */
+  private boolean inDoubt;
+
+  /** Whether a delayed extension may still reach the store. */
+  private boolean extensionInDoubt;
+
+  private boolean settled;
+
+  Lease(
+      LeaseRegistry registry,
+      Acquisition acquisition,
+      String token,
+      LockStore store,
+      int permits,
+      boolean generatedToken) {
+    this.engine = registry.engine();
+    this.registry = registry;
+    this.listener = registry.listener();
+    this.lastAcquisition = acquisition;
+    this.token = token;
+    this.store = store;
+    this.permits = permits;
+    this.generatedToken = generatedToken;
+    this.tokenExposed = !generatedToken;
+  }
+
+  public String token() {
+    return token;
+  }
+
+  /** Returns the view of the store for this lease's lock mode. */
+  public LockStore store() {
+    return store;
+  }
+
+  /** Returns the maximum number of holders. For a caller-supplied token it is 1 or unlimited. */
+  public int permits() {
+    return permits;
+  }
+
+  public boolean isExclusive() {
+    return permits == 1;
+  }
+
+  public long grantRequestedAt() {
+    return grantTimes.requestedAt();
+  }
+
+  public long sliceStartedAt() {
+    return grantTimes.sliceStartedAt();
+  }
+
+  /** Returns whether a waiter can use the grant without overtaking a waiter of another process. */
+  public boolean isFairFor(long waitingSince) {
+    return waitingSince < grantTimes.fairCutoff();
+  }
+
+  public long latestExpiry() {
+    return latestExpiry;
+  }
+
+  EngineContext engine() {
+    return engine;
+  }
+
+  LeaseListener listener() {
+    return listener;
+  }
+
+  Acquisition lastAcquisition() {
+    return lastAcquisition;
+  }
+
+  boolean hasGeneratedToken() {
+    return generatedToken;
+  }
+
+  // Commands
+
+  /** Sends a command as soon as no other command or release blocks it. */
+  public void submit(LeaseCommand<?> command) {
+    commands.add(command);
+    if (!trySend(command) && command.kind() != Kind.RELEASE) {
+      releases.toList().forEach(Release::retryNow);
+    }
+  }
+
+  private boolean trySend(LeaseCommand<?> command) {
+    boolean waitsForRelease = command.kind() != Kind.RELEASE && isReleasing(command.keys());
+    if (waitsForRelease || !commands.tryUnblock(command)) {
+      return false;
+    }
+    command.onUnblocked();
+    return true;
+  }
+
+  void sendUnblockedCommands() {
+    commands.blocked().forEach(this::trySend);
+  }
+
+  void onCommandFinished(LeaseCommand<?> command, boolean outcomeUnknown) {
+    if (outcomeUnknown && command.kind() == Kind.ACQUIRE) {
+      inDoubt = true;
+      if (generatedToken) {
+        acquiredKeys.add(command.keys());
+      }
+    }
+    extensionInDoubt |= outcomeUnknown && command.kind() == Kind.EXTEND;
+    commands.remove(command);
+    advance();
+  }
+
+  void recordExpiry(long requestedAt, Duration ttl) {
+    latestExpiry = Math.max(latestExpiry, Nanos.after(requestedAt, ttl));
+  }
+
+  // Acquiring
+
+  /** Keeps the lease open for a requester until it gets a hold or is removed. */
+  public void addRequester(Object requester) {
+    requesters.add(requester);
+    registry.add(this);
+  }
+
+  public void removeRequester(Object requester) {
+    requesters.remove(requester);
+    if (unusedGrant != null) {
+      engine.observer().abandoned(unusedGrant.id(), unusedGrant.keys());
+      unusedGrant = null;
+    }
+    advance();
+  }
+
+  /** Submits an acquire or transfer command on behalf of an acquisition. */
+  public void submitAttempt(LeaseCommand<Grant> command, Acquisition acquisition, long now) {
+    lastAcquisition = acquisition;
+    recordExpiry(now, acquisition.options().ttl());
+    submit(command);
+  }
+
+  /**
+   * Records a grant.
+   *
+   * @param fresh whether the token owned none of the keys before
+   * @return false if the grant is useless because a pending release frees the keys again
+   */
+  public boolean onGranted(LockKeys keys, boolean fresh, GrantTimes times) {
+    if (commands.hasBlockedRelease(keys)) {
+      return false;
+    }
+    if (generatedToken || fresh) {
+      acquiredKeys.add(keys);
+    }
+    if (holds.isEmpty()) {
+      grantTimes = times;
+    }
+    return !isReleasing(keys);
+  }
+
+  /** Turns a requester's grant into a hold. */
+  public Hold startHold(
+      Object requester, Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
+    requesters.remove(requester);
+    unusedGrant = null;
+    everHeld = true;
+    Hold hold = new Hold(this, acquisition, fencingToken, requestedAt);
+    addHold(hold);
+    return hold;
+  }
+
+  /**
+   * Handles a grant that no caller took.
+   *
+   * @param served whether the acquisition got its lock through another attempt
+   */
+  public void onGrantUnused(Object requester, Acquisition acquisition, boolean served) {
+    LockKeys keys = acquisition.keys();
+    if (requesters.contains(requester)) {
+      unusedGrant = acquisition;
+    } else if (!(generatedToken ? everHeld : served)) {
+      engine.observer().abandoned(acquisition.id(), keys);
+    }
+    if (settled && (!generatedToken || registry.hasNewerLease(this)) && !acquiredKeys.isEmpty()) {
+      // Only the token's current lease knows whether the keys are in use again.
+      acquiredKeys.remove(keys);
+      current().releaseIfUnused(keys);
+    }
+    advance();
+  }
+
+  /** Returns the number of releases so far, to be passed to {@link #attach} later. */
+  public int releaseCount() {
+    return releaseCount;
+  }
+
+  /**
+   * Starts a hold on keys that the store has confirmed as already owned by the token.
+   *
+   * @return null if the confirmation is stale because a release has started since it was requested
+   */
+  public @Nullable Hold attach(
+      Acquisition acquisition,
+      OptionalLong fencingToken,
+      long requestedAt,
+      int releaseCountAtRequest) {
+    if (settled || releaseCount != releaseCountAtRequest) {
+      return null;
+    }
+    grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST);
+    recordExpiry(requestedAt, acquisition.options().ttl());
+    registry.add(this);
+    Hold hold = new Hold(this, acquisition, fencingToken, requestedAt);
+    addHold(hold);
+    return hold;
+  }
+
+  // Holding
+
+  public List<Hold> holds() {
+    return holds.toList();
+  }
+
+  public boolean holdsAny(LockKeys keys) {
+    return holds.anyMatch(hold -> hold.keys().overlaps(keys));
+  }
+
+  void addHold(Hold hold) {
+    holds.add(hold);
+  }
+
+  void removeHold(Hold hold) {
+    holds.remove(hold);
+  }
+
+  /** Lost keys are not cleaned up, because another process may hold them with the same token. */
+  void onKeysLost(LockKeys keys) {
+    acquiredKeys.remove(keys);
+    advance();
+    listener.onKeysFreed(keys, this);
+  }
+
+  /** Records that application code knows the token and may use it again. */
+  void exposeToken() {
+    if (!tokenExposed) {
+      tokenExposed = true;
+      registry.indexByToken(this);
+    }
+  }
+
+  void holdAtLeastUntil(long time) {
+    minimumHoldEnd = Math.max(minimumHoldEnd, time);
+  }
+
+  /** Returns what is left of {@code holdAtLeast}, rounded up to whole milliseconds. */
+  Duration remainingMinimumHold() {
+    if (minimumHoldEnd == Nanos.PAST) {
+      return Duration.ZERO;
+    }
+    long remaining = Math.max(0, minimumHoldEnd - engine.now());
+    return Duration.ofMillis(NANOSECONDS.toMillis(remaining + MILLISECONDS.toNanos(1) - 1));
+  }
+
+  // Releasing
+
+  /** Returns whether released keys may go directly to another token. */
+  boolean isTransferable() {
+    return holds.isEmpty() && !inDoubt && remainingMinimumHold().isZero();
+  }
+
+  /** Returns whether another caller may take over the token without asking the store. */
+  boolean isReusable() {
+    return !tokenExposed
+        && isTransferable()
+        && commands.isEmpty()
+        && !registry.wasInvalidatedSince(grantTimes.requestedAt());
+  }
+
+  /** Returns the lease that now represents this lease's exposed token, opening one if necessary. */
+  Lease current() {
+    if (!settled) {
+      return this;
+    }
+    Lease current = registry.forToken(token, lastAcquisition, store);
+    current.latestExpiry = Math.max(current.latestExpiry, latestExpiry);
+    current.holdAtLeastUntil(minimumHoldEnd);
+    registry.add(current);
+    return current;
+  }
+
+  /** Returns whether a caller is acquiring or holding with the token, here or in a newer lease. */
+  boolean isTokenInUse() {
+    return !requesters.isEmpty() || !holds.isEmpty() || registry.hasNewerLease(this);
+  }
+
+  /** Returns whether the locker has stopped waiting for releases because it is closed. */
+  boolean areReleasesAbandoned() {
+    return registry.areReleasesAbandoned();
+  }
+
+  List<Release> releases() {
+    return releases.toList();
+  }
+
+  /** Makes a release responsible for its keys, and ends the other holds on any of them. */
+  void addRelease(Release release) {
+    for (Hold hold : holds.toList()) {
+      if (hold.keys().overlaps(release.keys())) {
+        hold.onReleasedByOtherHold();
+        acquiredKeys.add(hold.keys());
+      }
+    }
+    releases.add(release);
+    releaseCount++;
+    acquiredKeys.remove(release.keys());
+  }
+
+  void removeRelease(Release release) {
+    releases.remove(release);
+    advance();
+  }
+
+  void onReleaseResponse(Release release, boolean wasOwned) {
+    if (wasOwned) {
+      for (Release other : releases.toList()) {
+        if (other != release && other.keys().overlaps(release.keys())) {
+          other.onFreedByOtherRelease();
+        }
+      }
+    } else if (engine.now() < latestExpiry) {
+      acquiredKeys.addHalves(release.keys());
+    }
+  }
+
+  /** Records that the store rejected a release, which is then repeated later. */
+  void onReleaseRejected() {
+    inDoubt = true;
+  }
+
+  /** Handles the end of a release that went to the store. */
+  void onReleaseFinished(Release release) {
+    removeRelease(release);
+    if (generatedToken && (inDoubt || (extensionInDoubt && release.keptKeys()))) {
+      RepeatedRelease.schedule(this, release.keys());
+    }
+    listener.onKeysFreed(release.keys(), this);
+  }
+
+  boolean hasCommandWaitingForRelease(LockKeys keys) {
+    return commands.isWaitingForRelease(keys);
+  }
+
+  private boolean isReleasing(LockKeys keys) {
+    return releases.anyMatch(release -> release.keys().overlaps(keys));
+  }
+
+  // Cleanup
+
+  /** Releases keys that were acquired unintentionally, unless a caller needs them. */
+  public void releaseIfUnused(LockKeys keys) {
+    acquiredKeys.add(keys);
+    advance();
+  }
+
+  /** Sends unblocked commands, releases unused keys, and settles the lease if nothing is left. */
+  void advance() {
+    engine.lock().assertHeld();
+    sendUnblockedCommands();
+    if (!acquiredKeys.isEmpty() && !(generatedToken && isInUse())) {
+      releaseUnusedKeys();
+    }
+    if (!settled && !isInUse() && commands.isEmpty()) {
+      settled = true;
+      registry.remove(this);
+    }
+  }
+
+  private boolean isInUse() {
+    return !requesters.isEmpty() || !holds.isEmpty() || !releases.isEmpty();
+  }
+
+  /** Requesters do not count here: a waiter must not keep some keys while it lacks others. */
+  private void releaseUnusedKeys() {
+    Set<String> needed = new HashSet<>();
+    holds.toList().forEach(hold -> needed.addAll(hold.keys().asList()));
+    releases.toList().forEach(release -> needed.addAll(release.keys().asList()));
+    commands.keysBeingAcquired().forEach(keys -> needed.addAll(keys.asList()));
+    List<Release> cleanups =
+        acquiredKeys.removeIf(key -> !needed.contains(key)).stream()
+            .map(keys -> Release.ofUnusedKeys(this, keys))
+            .toList();
+    cleanups.forEach(this::addRelease);
+    cleanups.forEach(Release::start);
+  }
+}

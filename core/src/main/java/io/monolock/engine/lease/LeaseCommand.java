@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.engine.runtime.StoreCommand;
+import io.monolock.store.LockKeys;
+import reactor.util.context.Context;
+
+/**
+ * A store command for the token of a lease. Pass it to {@link Lease#submit} to send it in order.
+ */
+public abstract class LeaseCommand<T> extends StoreCommand<T> {
+
+  /** Determines which commands wait for each other; see {@link PendingCommands}. */
+  public enum Kind {
+    ACQUIRE,
+    EXTEND,
+    RELEASE,
+    LEAVE_QUEUE
+  }
+
+  private final Lease lease;
+  private final Kind kind;
+  private final LockKeys keys;
+
+  protected LeaseCommand(Lease lease, Kind kind, LockKeys keys, Context context) {
+    super(lease.engine(), context);
+    this.lease = lease;
+    this.kind = kind;
+    this.keys = keys;
+  }
+
+  public final Lease lease() {
+    return lease;
+  }
+
+  public final LockKeys keys() {
+    return keys;
+  }
+
+  final Kind kind() {
+    return kind;
+  }
+
+  /** Called when no earlier command of the lease blocks this command any longer. */
+  protected void onUnblocked() {
+    send();
+  }
+
+  /** Returns whether a release may be sent although this command is still in flight. */
+  protected boolean mayBeOvertaken() {
+    return false;
+  }
+
+  @Override
+  protected final void onOverdue() {
+    lease.advance();
+  }
+
+  @Override
+  protected final void onFinished(boolean inDoubt) {
+    lease.onCommandFinished(this, inDoubt);
+  }
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.engine.lease.LeaseCommand.Kind;
+import io.monolock.engine.runtime.SmallSet;
+import io.monolock.store.LockKeys;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Orders the unfinished commands of one token. The engine cannot rely on the connection for that,
+ * because reconnects and cluster redirects reorder commands.
+ *
+ * <p>Among commands whose keys overlap:
+ *
+ * <ul>
+ *   <li>A release waits for acquisitions and extensions in flight, unless they {@linkplain
+ *       LeaseCommand#mayBeOvertaken may be overtaken}.
+ *   <li>Leaving the store's queue waits for acquisitions in flight, which could join it again.
+ *   <li>All other commands wait for a release, including its retries.
+ * </ul>
+ */
+final class PendingCommands {
+
+  private final SmallSet<LeaseCommand<?>> blocked = new SmallSet<>();
+  private final SmallSet<LeaseCommand<?>> inFlight = new SmallSet<>();
+
+  /** The number of release commands in both sets. Usually zero, which saves searching them. */
+  private int releaseCount;
+
+  /** Adds a command, which is blocked until {@link #tryUnblock} succeeds. */
+  void add(LeaseCommand<?> command) {
+    blocked.add(command);
+    if (command.kind() == Kind.RELEASE) {
+      releaseCount++;
+    }
+  }
+
+  void remove(LeaseCommand<?> command) {
+    if ((inFlight.remove(command) || blocked.remove(command)) && command.kind() == Kind.RELEASE) {
+      releaseCount--;
+    }
+  }
+
+  boolean isEmpty() {
+    return blocked.isEmpty() && inFlight.isEmpty();
+  }
+
+  List<LeaseCommand<?>> blocked() {
+    return blocked.toList();
+  }
+
+  /** Marks a blocked command as in flight if it need not wait, and returns whether to send it. */
+  boolean tryUnblock(LeaseCommand<?> command) {
+    if (mustWait(command) || !blocked.remove(command)) {
+      return false;
+    }
+    inFlight.add(command);
+    return true;
+  }
+
+  private boolean mustWait(LeaseCommand<?> command) {
+    LockKeys keys = command.keys();
+    return switch (command.kind()) {
+      case RELEASE ->
+          inFlight.anyMatch(other -> blocksRelease(other) && other.keys().overlaps(keys));
+      case LEAVE_QUEUE -> hasRelease(keys) || contains(inFlight, Kind.ACQUIRE, keys);
+      case ACQUIRE, EXTEND -> hasRelease(keys);
+    };
+  }
+
+  private static boolean blocksRelease(LeaseCommand<?> command) {
+    return (command.kind() == Kind.ACQUIRE || command.kind() == Kind.EXTEND)
+        && !command.mayBeOvertaken();
+  }
+
+  private boolean hasRelease(LockKeys keys) {
+    return releaseCount > 0 && (hasBlockedRelease(keys) || contains(inFlight, Kind.RELEASE, keys));
+  }
+
+  boolean hasBlockedRelease(LockKeys keys) {
+    return contains(blocked, Kind.RELEASE, keys);
+  }
+
+  boolean isWaitingForRelease(LockKeys keys) {
+    return blocked.anyMatch(
+        command -> command.kind() != Kind.RELEASE && command.keys().overlaps(keys));
+  }
+
+  /** Returns the keys of the acquisitions that cleanup has to wait for. */
+  Stream<LockKeys> keysBeingAcquired() {
+    return Stream.concat(blocked.toList().stream(), inFlight.toList().stream())
+        .filter(command -> command.kind() == Kind.ACQUIRE && !command.mayBeOvertaken())
+        .map(LeaseCommand::keys);
+  }
+
+  private static boolean contains(SmallSet<LeaseCommand<?>> commands, Kind kind, LockKeys keys) {
+    return commands.anyMatch(command -> command.kind() == kind && command.keys().overlaps(keys));
+  }
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import io.monolock.LockStoreException;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.SmallSet;
+import io.monolock.engine.runtime.TimerWheel;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+
+/**
+ * Gives up keys of a lease, in the cheapest way that is safe:
+ *
+ * <ol>
+ *   <li>by local handoff of the lease to the next waiter, without a command;
+ *   <li>by a transfer to the next waiter's token, in one command;
+ *   <li>by a release command.
+ * </ol>
+ *
+ * <p>A release cannot be cancelled. It is retried until the store responds, the error is permanent,
+ * or the keys must have expired.
+ */
+public final class Release {
+
+  /** Receives the result of a release, under the engine lock. */
+  public interface Callback {
+
+    void onReleased(boolean wasOwned);
+
+    void onReleaseFailed(LockStoreException error);
+  }
+
+  private static final long FIRST_RETRY_DELAY = MILLISECONDS.toNanos(50);
+  private static final long MAX_RETRY_DELAY = SECONDS.toNanos(1);
+
+  private final EngineContext engine;
+  private final Lease lease;
+  private final LeaseListener listener;
+  private final LockKeys keys;
+  private final @Nullable Hold hold;
+  private final boolean holdWasValid;
+  private final long startedAt;
+  private final SmallSet<Callback> callbacks = new SmallSet<>();
+
+  private boolean started;
+  private boolean transferTried;
+  private boolean keptKeys;
+
+  /** Whether an earlier command may have freed the keys, in which case "not owned" is a success. */
+  private boolean possiblyFreed;
+
+  private long retryDelay = FIRST_RETRY_DELAY;
+  private TimerWheel.@Nullable Timeout retryTimer;
+  private @Nullable StoreFailure lastFailure;
+
+  private boolean finished;
+  private boolean wasOwned;
+  private @Nullable LockStoreException error;
+
+  private Release(Lease lease, LockKeys keys, @Nullable Hold hold, boolean holdWasValid) {
+    this.engine = lease.engine();
+    this.lease = lease;
+    this.listener = lease.listener();
+    this.keys = keys;
+    this.hold = hold;
+    this.holdWasValid = holdWasValid;
+    this.startedAt = engine.now();
+  }
+
+  static Release of(Lease lease, Hold hold, boolean holdWasValid) {
+    return new Release(lease, hold.keys(), hold, holdWasValid);
+  }
+
+  static Release ofUnusedKeys(Lease lease, LockKeys keys) {
+    return new Release(lease, keys, null, false);
+  }
+
+  /** Returns a release that sends nothing and reports that the keys were no longer owned. */
+  static Release alreadyDone(Lease lease, LockKeys keys) {
+    Release release = ofUnusedKeys(lease, keys);
+    release.finished = true;
+    return release;
+  }
+
+  LockKeys keys() {
+    return keys;
+  }
+
+  Optional<Hold> hold() {
+    return Optional.ofNullable(hold);
+  }
+
+  /** Returns whether the keys were left in the store because of {@code holdAtLeast}. */
+  boolean keptKeys() {
+    return keptKeys;
+  }
+
+  /** Registers a callback, which is called at once if the release has finished. */
+  public void addCallback(Callback callback) {
+    if (finished) {
+      report(callback);
+    } else {
+      callbacks.add(callback);
+    }
+  }
+
+  public void removeCallback(Callback callback) {
+    callbacks.remove(callback);
+  }
+
+  /** Returns the error for a caller that stops waiting before the release has succeeded. */
+  public LockStoreException currentError() {
+    return Failures.forCaller("release", keys, currentFailure());
+  }
+
+  /** Starts the release. Idempotent. */
+  public void start() {
+    if (started || finished) {
+      return;
+    }
+    started = true;
+    if (hold != null && canHandOff(hold)) {
+      // The releasing caller is notified first. If it loops, it is then queued again by the time
+      // its successor releases, and the handoffs can continue.
+      setResult(true, null);
+      listener.handOff(hold);
+      lease.removeRelease(this);
+      return;
+    }
+    submitCommand();
+    if (lease.areReleasesAbandoned()) {
+      engine.lock().afterUnlock(() -> engine.lock().run(this::abandon));
+    }
+  }
+
+  private boolean canHandOff(Hold hold) {
+    return holdWasValid
+        && !hold.isRefreshFailing()
+        && lease.isReusable()
+        && listener.canHandOff(hold);
+  }
+
+  /** Skips the rest of the retry delay, if the release is in one. */
+  void retryNow() {
+    if (retryTimer != null && !finished) {
+      engine.timers().cancel(retryTimer);
+      retryTimer = null;
+      submitCommand();
+    }
+  }
+
+  void onFreedByOtherRelease() {
+    possiblyFreed = true;
+  }
+
+  /** Stops waiting for the store because the locker is closed. */
+  void abandon() {
+    if (!finished) {
+      leaveToExpire(currentError());
+    }
+  }
+
+  private void submitCommand() {
+    lease.submit(
+        new ReleaseCommand(hold != null ? hold.context() : lease.lastAcquisition().context()));
+  }
+
+  private void onCommandFailed(StoreFailure failure, boolean wasTransfer) {
+    lastFailure = failure;
+    possiblyFreed |= failure.isInDoubt() || (wasTransfer && holdWasValid);
+    if (wasTransfer) {
+      submitCommand();
+    } else if (failure.isTransient()) {
+      scheduleRetry();
+    } else {
+      lease.onReleaseRejected();
+      leaveToExpire(currentError());
+    }
+  }
+
+  private void scheduleRetry() {
+    if (lease.hasCommandWaitingForRelease(keys)) {
+      retryDelay = FIRST_RETRY_DELAY;
+    }
+    long time = engine.now() + retryDelay;
+    if (time < lease.latestExpiry()) {
+      retryTimer = engine.timers().at(time, this::retryNow);
+      retryDelay = Math.min(2 * retryDelay, MAX_RETRY_DELAY);
+    } else {
+      leaveToExpire(possiblyFreed ? currentError() : null);
+    }
+  }
+
+  private StoreFailure currentFailure() {
+    return lastFailure != null ? lastFailure : Failures.timeout(engine.commandTimeout());
+  }
+
+  private void leaveToExpire(@Nullable LockStoreException error) {
+    engine.warnings().releaseFailed(keys, currentFailure());
+    setResult(false, error);
+    lease.onReleaseFinished(this);
+  }
+
+  private void setResult(boolean wasOwned, @Nullable LockStoreException error) {
+    this.finished = true;
+    this.wasOwned = wasOwned;
+    this.error = error;
+    engine.timers().cancel(retryTimer);
+    for (Callback callback : callbacks.toList()) {
+      callbacks.remove(callback);
+      report(callback);
+    }
+    if (hold != null) {
+      hold.onReleaseFinished(startedAt, wasOwned);
+    }
+  }
+
+  private void report(Callback callback) {
+    if (error != null) {
+      callback.onReleaseFailed(error);
+    } else {
+      callback.onReleased(wasOwned);
+    }
+  }
+
+  /** A release command, or the releasing half of a transfer. */
+  private final class ReleaseCommand extends LeaseCommand<Boolean> {
+
+    private boolean transfer;
+    private Duration keepFor = Duration.ZERO;
+
+    ReleaseCommand(Context context) {
+      super(lease, Kind.RELEASE, keys, context);
+    }
+
+    @Override
+    protected void onUnblocked() {
+      transfer = !transferTried && lease.isTransferable() && listener.tryTransfer(this);
+      if (transfer) {
+        transferTried = true;
+        markInFlight();
+      } else {
+        keepFor = lease.remainingMinimumHold();
+        keptKeys |= !keepFor.isZero();
+        send();
+      }
+      startTimeout();
+    }
+
+    @Override
+    protected Mono<Boolean> call() {
+      return lease.store().release(keys, lease.token(), keepFor);
+    }
+
+    @Override
+    protected void onResponse(Boolean owned) {
+      lease.onReleaseResponse(Release.this, owned);
+      if (!finished) {
+        setResult(owned || possiblyFreed, null);
+        lease.onReleaseFinished(Release.this);
+      }
+    }
+
+    @Override
+    protected void onFailure(StoreFailure failure) {
+      if (!finished) {
+        onCommandFailed(failure, transfer);
+      }
+    }
+  }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.LockOptions;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.StoreCommand;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Mono;
+
+/**
+ * Repeats a release, in case an acquisition or extension that was delayed in the network reached
+ * the store after it.
+ *
+ * <p>The release is repeated after one second, after half the TTL, and when {@code holdAtLeast}
+ * ends. Only generated tokens are treated this way: another process may have legitimately acquired
+ * the keys with a caller-supplied token in the meantime.
+ */
+final class RepeatedRelease extends StoreCommand<Boolean> {
+
+  private static final Logger LOG = LoggerFactory.getLogger(RepeatedRelease.class);
+  private static final Duration DELAY = Duration.ofSeconds(1);
+
+  private final EngineContext engine;
+  private final Lease lease;
+  private final LockKeys keys;
+  private final Duration keepFor;
+  private final boolean retries;
+
+  static void schedule(Lease lease, LockKeys keys) {
+    LockOptions options = lease.lastAcquisition().options();
+    sendAfter(DELAY, lease, keys, false);
+    sendAfter(options.ttl().dividedBy(2), lease, keys, false);
+    Duration minimumHold = lease.remainingMinimumHold();
+    if (!minimumHold.isZero()) {
+      // This one deletes the keys, after which no extension can take effect.
+      sendAfter(minimumHold, lease, keys, true);
+    }
+  }
+
+  private static void sendAfter(Duration delay, Lease lease, LockKeys keys, boolean retries) {
+    EngineContext engine = lease.engine();
+    engine
+        .timers()
+        .after(
+            delay,
+            () -> {
+              if (!lease.isTokenInUse()) {
+                RepeatedRelease command = new RepeatedRelease(engine, lease, keys, retries);
+                command.send();
+                command.startTimeout();
+              }
+            });
+  }
+
+  private RepeatedRelease(EngineContext engine, Lease lease, LockKeys keys, boolean retries) {
+    super(engine, lease.lastAcquisition().context());
+    this.engine = engine;
+    this.lease = lease;
+    this.keys = keys;
+    this.keepFor = lease.remainingMinimumHold();
+    this.retries = retries;
+  }
+
+  @Override
+  protected Mono<Boolean> call() {
+    return lease.store().release(keys, lease.token(), keepFor);
+  }
+
+  @Override
+  protected void onResponse(Boolean owned) {
+    if (owned) {
+      lease.listener().onKeysFreed(keys, lease);
+    }
+  }
+
+  @Override
+  protected void onFailure(StoreFailure failure) {
+    engine.lock().afterUnlock(() -> LOG.debug("Could not repeat the release of {}", keys, failure));
+    if (retries && failure.isTransient() && engine.now() < lease.latestExpiry()) {
+      sendAfter(DELAY, lease, keys, true);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.queue;
+
+import io.monolock.engine.runtime.Failures;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Why a wait queue does not have its keys, which decides the error of a waiter that gives up.
+ *
+ * <p>The store's latest response counts, whether it was "busy" or an error reply. A timeout or
+ * connection failure counts only if there was no response before, or if the TTL that the last
+ * "busy" response reported has passed.
+ *
+ * @param holderTtl the remaining TTL of the other holder, or null if it is unlimited or unknown
+ * @param failure null if the keys were busy or the store has not been asked
+ */
+record LastResponse(
+    boolean isBusy, @Nullable Duration holderTtl, long receivedAt, @Nullable StoreFailure failure) {
+
+  static final LastResponse NONE = new LastResponse(false, null, 0, null);
+
+  static LastResponse busy(long now, @Nullable Duration holderTtl) {
+    return new LastResponse(true, holderTtl, now, null);
+  }
+
+  LastResponse withFailure(long now, StoreFailure newFailure) {
+    boolean stillApplies =
+        isBusy ? !Duration.ZERO.equals(retryAfter(now)) : Failures.isErrorReply(failure);
+    return stillApplies && !Failures.isErrorReply(newFailure)
+        ? this
+        : new LastResponse(false, holderTtl, receivedAt, newFailure);
+  }
+
+  /** Returns what is left of {@link #holderTtl}. */
+  @Nullable Duration retryAfter(long now) {
+    if (holderTtl == null) {
+      return null;
+    }
+    Duration remaining = holderTtl.minusNanos(now - receivedAt);
+    return remaining.isNegative() ? Duration.ZERO : remaining;
+  }
+}

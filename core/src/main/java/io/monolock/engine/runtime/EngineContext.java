@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.runtime;
+
+import io.monolock.LockObserver;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+import reactor.core.scheduler.Scheduler;
+
+/** The services that all parts of one locker share: its lock, clock, timers, store and observer. */
+public final class EngineContext {
+
+  /** Shared by all lockers, so that an observer of several lockers sees unique IDs. */
+  private static final AtomicLong ACQUISITION_IDS = new AtomicLong();
+
+  private final EngineLock lock = new EngineLock();
+  private final Trampoline storeCalls = new Trampoline();
+  private final LockStore store;
+  private final Duration commandTimeout;
+  private final TimerWheel timers;
+  private final CallbackExecutor callbacks;
+  private final ObserverDispatcher observer;
+  private final Warnings warnings;
+
+  private @Nullable RandomGenerator seededRandom;
+  private boolean closed;
+
+  /**
+   * Creates the context of one locker.
+   *
+   * @param publishOn the scheduler for callbacks, or null for the default
+   */
+  public EngineContext(
+      LockStore store,
+      Scheduler timer,
+      @Nullable Scheduler publishOn,
+      @Nullable LockObserver observer,
+      Duration commandTimeout) {
+    this.store = store;
+    this.commandTimeout = commandTimeout;
+    this.timers = new TimerWheel(lock, timer);
+    this.callbacks = new CallbackExecutor(timer, publishOn);
+    this.observer = new ObserverDispatcher(observer, lock, callbacks, timers::now);
+    this.warnings = new Warnings(lock, timers);
+  }
+
+  public EngineLock lock() {
+    return lock;
+  }
+
+  public LockStore store() {
+    return store;
+  }
+
+  public Duration commandTimeout() {
+    return commandTimeout;
+  }
+
+  public TimerWheel timers() {
+    return timers;
+  }
+
+  public CallbackExecutor callbacks() {
+    return callbacks;
+  }
+
+  public ObserverDispatcher observer() {
+    return observer;
+  }
+
+  public Warnings warnings() {
+    return warnings;
+  }
+
+  /** Returns the time of the locker's timer in nanoseconds, the unit of all times in the engine. */
+  public long now() {
+    return timers.now();
+  }
+
+  public long nextAcquisitionId() {
+    return ACQUISITION_IDS.incrementAndGet();
+  }
+
+  // The remaining methods require the engine lock.
+
+  /** Submits a callback to a subscriber's executor after the current transition. */
+  public void dispatch(Executor executor, Runnable callback) {
+    lock.afterUnlock(() -> executor.execute(callback));
+  }
+
+  /** Calls the store after the current transition. Synchronous responses cause no recursion. */
+  void callStore(Runnable call) {
+    dispatch(storeCalls, call);
+  }
+
+  /** Returns whether the locker has started to close. */
+  public boolean isClosed() {
+    lock.assertHeld();
+    return closed;
+  }
+
+  /** Marks the locker as closed, and returns whether it was open. */
+  public boolean markClosed() {
+    boolean wasOpen = !isClosed();
+    closed = true;
+    return wasOpen;
+  }
+
+  public RandomGenerator random() {
+    return seededRandom != null ? seededRandom : ThreadLocalRandom.current();
+  }
+
+  public String nextToken() {
+    return seededRandom != null ? Tokens.next(seededRandom) : Tokens.next();
+  }
+
+  /** Makes tokens and jitter reproducible, for the simulation. */
+  public void useRandom(RandomGenerator random) {
+    seededRandom = random;
+  }
+}
