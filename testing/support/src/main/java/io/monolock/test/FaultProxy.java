@@ -147,6 +147,16 @@ public final class FaultProxy implements AutoCloseable {
     inLoop(this::closeConnections);
   }
 
+  /**
+   * Stops forwarding on the open connections without closing them, as a firewall does after its
+   * idle timeout. New connections work.
+   *
+   * @param reset true to answer the next request with a TCP reset, false to drop it silently
+   */
+  public void forgetConnections(boolean reset) {
+    inLoop(() -> connections.forEach(connection -> connection.forget(reset)));
+  }
+
   /** Refuses new connections until {@link #accept()}; open ones stay. */
   public synchronized void refuse() {
     Channel open = listener;

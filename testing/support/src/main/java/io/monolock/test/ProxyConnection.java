@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelOption;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,8 @@ final class ProxyConnection {
   private @Nullable Channel server;
   private boolean isLossy;
   private boolean isClosed;
+  private boolean isForgotten;
+  private boolean resetsOnRequest;
 
   ProxyConnection(Channel client, Faults faults, Consumer<ProxyConnection> onClose) {
     this.client = client;
@@ -50,8 +53,18 @@ final class ProxyConnection {
     isLossy = true;
   }
 
+  void forget(boolean reset) {
+    isForgotten = true;
+    isLossy = true;
+    resetsOnRequest = reset;
+  }
+
   void request(ByteBuf bytes) {
-    if (faults.loseRequests()) {
+    if (resetsOnRequest) {
+      bytes.release();
+      client.config().setOption(ChannelOption.SO_LINGER, 0);
+      close();
+    } else if (isForgotten || faults.loseRequests()) {
       lose(bytes);
     } else {
       requests.send(bytes, faults.requestDelay);
@@ -59,7 +72,7 @@ final class ProxyConnection {
   }
 
   void reply(ByteBuf bytes) {
-    if (faults.loseReplies()) {
+    if (isForgotten || faults.loseReplies()) {
       lose(bytes);
     } else {
       gate.send(bytes);

@@ -57,6 +57,16 @@ public final class RedisSentinels implements AutoCloseable {
           "publish-period", "200",
           // how long a sentinel stays passive after it was paused
           "tilt-period", "1000");
+  private static final Map<String, String> DEFAULT_PERIODS =
+      Map.of(
+          "info-period",
+          "10000",
+          "ping-period",
+          "1000",
+          "ask-period",
+          "1000",
+          "publish-period",
+          "2000");
   private static final Duration REPEAT_AFTER = Duration.ofSeconds(12);
   private static final Duration TIMEOUT = Duration.ofSeconds(45);
 
@@ -279,6 +289,24 @@ public final class RedisSentinels implements AutoCloseable {
    * @throws IllegalStateException if it has not happened within 45 seconds
    */
   public void failOver() {
+    promoteReplica();
+    awaitSettled();
+  }
+
+  /**
+   * Runs {@code SENTINEL FAILOVER} at Redis's default polling intervals, and waits only until a
+   * majority of the Sentinels name the new master. As in production, the former master then accepts
+   * writes for about ten more seconds. {@link #recover()} restores the short intervals.
+   *
+   * @return the former master
+   * @throws IllegalStateException if no replica is promoted within 45 seconds
+   */
+  public ServerNode beginPlannedFailover() {
+    setPeriods(DEFAULT_PERIODS);
+    return promoteReplica();
+  }
+
+  private ServerNode promoteReplica() {
     ServerNode former = master();
     long[] requestedAt = {System.nanoTime() - REPEAT_AFTER.toNanos()};
     poller.until(
@@ -292,7 +320,7 @@ public final class RedisSentinels implements AutoCloseable {
           }
           return problems;
         });
-    awaitSettled();
+    return former;
   }
 
   /**
@@ -375,11 +403,15 @@ public final class RedisSentinels implements AutoCloseable {
    * Makes sentinels check the servers and each other more often, where their version supports that.
    */
   private void shortenPeriods() {
+    setPeriods(SHORT_PERIODS);
+  }
+
+  private void setPeriods(Map<String, String> periods) {
     for (ServerNode sentinel : sentinels.awake()) {
       if (sentinel.server().version().matches("[0-6]\\..*")) {
         return;
       }
-      SHORT_PERIODS.forEach(
+      periods.forEach(
           (period, millis) -> sentinel.server().command("SENTINEL", "DEBUG", period, millis));
     }
   }
