@@ -16,6 +16,13 @@ record Address(String host, int port) {
         : new Address(uri.getSocket(), 0);
   }
 
+  /** A URI for this address with the credentials, TLS settings and database of another one. */
+  RedisURI withSettingsOf(RedisURI settings) {
+    RedisURI uri = RedisURI.builder(settings).withHost(host).withPort(port).build();
+    uri.setSocket(null);
+    return uri;
+  }
+
   @Override
   public String toString() {
     return port == 0 ? host : host + ":" + port;

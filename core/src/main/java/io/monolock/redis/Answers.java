@@ -5,9 +5,9 @@ import io.lettuce.core.RedisFuture;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
 import reactor.core.publisher.Mono;
 
 /** Answers that come whether or not a subscriber still waits; unseen after its cancellation. */
@@ -17,15 +17,30 @@ final class Answers {
 
   /** Whether the server answers; opens the connection if necessary. */
   static Mono<String> ping(ReconnectingConnection reconnecting) {
-    return send(reconnecting, redis -> redis.ping());
+    return exchange(
+        reconnecting,
+        connection ->
+            connection
+                .send(redis -> redis.ping())
+                .whenComplete((pong, e) -> connection.requiredCommandFailed(e)));
   }
 
   /** Sends a command other than a script, opening the connection if necessary. Has no timeout. */
   static <A> Mono<A> send(
       ReconnectingConnection reconnecting,
       Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
+    return exchange(reconnecting, connection -> connection.send(command));
+  }
+
+  private static <A> Mono<A> exchange(
+      ReconnectingConnection reconnecting,
+      Function<PipelinedConnection, CompletableFuture<A>> command) {
+    Mono<A> resend = opened(reconnecting).flatMap(connection -> of(command.apply(connection)));
     return opened(reconnecting)
-        .flatMap(connection -> of(connection.send(command)))
+        .flatMap(
+            connection ->
+                of(command.apply(connection))
+                    .onErrorResume(connection::mayResendAfter, e -> resend))
         .onErrorMap(ErrorMapping::ofCall);
   }
 
@@ -60,15 +75,15 @@ final class Answers {
    *
    * @param overdue gives up connections that have been silent for that long
    */
-  static <T> Mono<T> within(Duration limit, Mono<T> call, UnaryOperator<Duration> overdue) {
+  static <T> Mono<T> within(Duration limit, Mono<T> call, Consumer<Duration> overdue) {
     Mono<T> noAnswer =
-        Mono.fromSupplier(() -> overdue.apply(limit))
+        Mono.fromRunnable(() -> overdue.accept(limit))
             .then(Mono.error(() -> ErrorMapping.noAnswer(limit)));
     return Mono.defer(() -> of(call.timeout(Delays.over(limit), noAnswer).toFuture()));
   }
 
   /** After a cancellation a failure is dropped; Reactor would report it as a dropped error. */
-  private static <T> Mono<T> of(CompletableFuture<T> future) {
+  static <T> Mono<T> of(CompletableFuture<T> future) {
     return Mono.fromFuture(
             () ->
                 future.handle((value, e) -> e == null ? Mono.justOrEmpty(value) : Mono.<T>error(e)),

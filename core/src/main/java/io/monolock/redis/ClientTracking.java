@@ -62,7 +62,7 @@ final class ClientTracking implements ReconnectingConnection.SetUp {
   }
 
   private static StoreFailure oldProtocol() {
-    return new StoreFailure(Reason.MISUSE, false, "The connection speaks RESP2", null);
+    return new StoreFailure(Reason.MISUSE, false, "The connection uses RESP2", null);
   }
 
   /**
@@ -76,8 +76,7 @@ final class ClientTracking implements ReconnectingConnection.SetUp {
     }
     if (wakeUps.isFirstWithout()) {
       LOG.warn(
-          "Redis cannot wake waiters, which only try again by themselves: {}. Waking them takes"
-              + " RESP3, and a user of Redis that may run CLIENT TRACKING",
+          "Redis cannot wake waiters, so they fall back to polling: {}. Notifications require RESP3 and permission to run CLIENT TRACKING",
           failure.getMessage());
     }
     tracked = false;

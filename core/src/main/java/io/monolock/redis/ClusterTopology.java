@@ -79,6 +79,11 @@ final class ClusterTopology implements Topology {
   }
 
   @Override
+  public Flux<String> primaryChanges() {
+    return view.primaryChanges();
+  }
+
+  @Override
   public Mono<StoreHealth> health() {
     return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::both);
   }
@@ -146,6 +151,11 @@ final class ClusterTopology implements Topology {
     public boolean leadsTo(String name) {
       ClusterView.Master owner = view.owner(HashSlots.of(name));
       return owner != null && owner.address().equals(address);
+    }
+
+    @Override
+    public boolean credentialsMayChange() {
+      return Credentials.mayChange(uri());
     }
 
     @Override

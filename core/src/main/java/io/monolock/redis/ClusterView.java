@@ -9,6 +9,7 @@ import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode.NodeFlag;
 import io.monolock.redis.Topology.Purpose;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -47,6 +49,8 @@ final class ClusterView {
   private final RedisClusterClient cluster;
   private final Consumer<RedisURI> seen;
   private final Function<Address, RedisNode> nodes;
+  private final AtomicReference<@Nullable Set<Address>> knownOwners = new AtomicReference<>();
+  private final PrimaryChanges changes = new PrimaryChanges();
   private final Map<Address, Master> masters = new ConcurrentHashMap<>();
   private final AtomicReferenceArray<@Nullable Master> bySlot =
       new AtomicReferenceArray<>(SlotHash.SLOT_COUNT);
@@ -65,6 +69,11 @@ final class ClusterView {
     this.cluster = cluster;
     this.seen = seen;
     this.nodes = nodes;
+  }
+
+  /** Emits the address of each node that starts to serve slots, as a promoted replica does. */
+  Flux<String> primaryChanges() {
+    return changes.asFlux();
   }
 
   @Nullable Master owner(int slot) {
@@ -138,7 +147,7 @@ final class ClusterView {
   }
 
   private static boolean notLoaded(Awaited<Boolean> result, Throwable e) {
-    LOG.debug("the view of the cluster could not be renewed", ShownError.of(e));
+    LOG.debug("Could not refresh the cluster topology", ShownError.of(e));
     return result.fail(e);
   }
 
@@ -146,11 +155,13 @@ final class ClusterView {
     // others are named without an address, as they came back without their files
     List<RedisClusterNode> present =
         all.stream().filter(node -> node.getUri() != null && hasAddress(node.getUri())).toList();
+    Set<Address> owners = new HashSet<>();
     for (RedisClusterNode node : present) {
       seen.accept(node.getUri());
       if (!node.hasNoSlots()) {
         Master master = master(Address.of(node.getUri()));
         node.forEachSlot(slot -> bySlot.set(slot, master));
+        owners.add(master.address);
       }
     }
     Set<Address> addresses =
@@ -159,6 +170,10 @@ final class ClusterView {
             .map(node -> Address.of(node.getUri()))
             .collect(Collectors.toSet());
     masters().filter(master -> !addresses.contains(master.address)).forEach(this::dismiss);
+    Set<Address> before = knownOwners.getAndSet(owners);
+    owners.stream()
+        .filter(owner -> before != null && !before.contains(owner))
+        .forEach(changes::publish);
   }
 
   private static boolean hasAddress(RedisURI uri) {
@@ -177,6 +192,7 @@ final class ClusterView {
       bySlot.compareAndSet(slot, master, null);
     }
     master.node.replaced();
+
     Future<?> unused = Delays.after(LONGEST_CALL, () -> close(master));
   }
 
@@ -184,7 +200,9 @@ final class ClusterView {
     master
         .node
         .close()
-        .subscribe(nothing -> {}, e -> LOG.warn("{} could not be closed", master.address, e));
+        .subscribe(
+            nothing -> {},
+            e -> LOG.warn("Could not close the connections to {}", master.address, e));
   }
 
   /** As {@link Topology#overdue}. */

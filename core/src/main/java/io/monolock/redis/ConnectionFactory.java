@@ -10,6 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 /** Opens connections to the server that takes the writes at the moment. */
 @FunctionalInterface
@@ -21,6 +24,44 @@ interface ConnectionFactory {
   /** How long that may take, until the connection is ready for calls. */
   default Duration timeout() {
     return RedisURI.DEFAULT_TIMEOUT_DURATION;
+  }
+
+  /** Connects to one URI, without following failovers. */
+  static ConnectionFactory of(RedisClient client, RedisURI uri) {
+    return new ConnectionFactory() {
+      @Override
+      public CompletionStage<StatefulRedisConnection<String, String>> open() {
+        return connect(client, uri);
+      }
+
+      @Override
+      public boolean credentialsMayChange() {
+        return Credentials.mayChange(uri);
+      }
+    };
+  }
+
+  /** Fails unless a new connection leads to a supported server that is the store's primary. */
+  default CompletionStage<?> verify(StatefulRedisConnection<String, String> connection) {
+    return VersionCheck.of(connection).thenAccept(runId -> admit(connection, runId.orElse(null)));
+  }
+
+  /** See {@link CurrentPrimary#admit}. */
+  default void admit(StatefulRedisConnection<String, String> connection, @Nullable String runId) {}
+
+  /** See {@link Topology#primaryChanges}. */
+  default Flux<String> primaryChanges() {
+    return Flux.never();
+  }
+
+  /** Whether a new connection may authenticate as a different user. */
+  default boolean credentialsMayChange() {
+    return false;
+  }
+
+  /** Stops watching for failovers. */
+  default Mono<Void> close() {
+    return Mono.empty();
   }
 
   /**

@@ -10,8 +10,7 @@ import io.lettuce.core.StaticCredentialsProvider;
 final class Credentials {
 
   static final String HINT =
-      "; a RedisClusterClient does not show its credentials and its use of TLS, so name them with"
-          + " RedisLockStore.builder(client, uri)";
+      "; a RedisClusterClient does not expose its credentials or TLS settings, so pass them with RedisLockStore.builder(client, uri)";
 
   private Credentials() {}
 
@@ -26,6 +25,15 @@ final class Credentials {
     return provider instanceof StaticCredentialsProvider known
         ? known.resolveCredentialsNow().hasPassword()
         : provider != null;
+  }
+
+  /** Whether the credentials come from a provider that may return different ones later. */
+  static boolean mayChange(RedisURI uri) {
+    RedisCredentialsProvider provider = uri.getCredentialsProvider();
+    // Lettuce 7 wraps a fixed password in a lambda of RedisURI.
+    return provider != null
+        && !(provider instanceof StaticCredentialsProvider)
+        && !provider.getClass().getName().startsWith(RedisURI.class.getName());
   }
 
   /** The failure to connect with a URI in which there are none. */

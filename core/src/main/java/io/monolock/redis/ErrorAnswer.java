@@ -22,20 +22,40 @@ import org.jspecify.annotations.Nullable;
 record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern text) {
 
   static final String OTHER_MODE =
-      "A token has a key either for itself or shares it; release it, and acquire it the other way";
+      "A token cannot hold a key both exclusively and shared; release it before changing the mode";
 
   private static final ErrorAnswer OF_A_REPLICA =
       passing(
-          "Redis is a replica, which takes no writes; connect to the primary",
-          code("READONLY|UNBLOCKED|MASTERDOWN") + "|cannot be used with replica");
+          "Redis is a read-only replica; connect to the primary",
+          code("READONLY|UNBLOCKED|MASTERDOWN|REDIRECT")
+              + "|cannot be used with replica|on a stale replica");
 
-  private static final ErrorAnswer ANY = lasting(SERVER_STATE, "Redis answered with an error", "");
+  private static final ErrorAnswer DENIAL =
+      lasting(
+          PERMISSION,
+          "Redis denied access; check the ACL user's password, its commands and its key patterns",
+          code("NOPERM|NOAUTH|WRONGPASS|DENIED")
+              + "|The user executing the script|ACL failure in script|invalid password"
+              + "|invalid username-password|AUTH <password> called without any password"
+              + "|no password is set");
+
+  /**
+   * What MOVED, ASK, TRYAGAIN and CLUSTERDOWN become inside a script. The scripts declare all their
+   * keys, so these errors can only come from the state of the cluster.
+   */
+  private static final ErrorAnswer SLOT_UNAVAILABLE =
+      passing(
+          "The hash slot is unavailable while Redis is failing over, resharding or scaling",
+          "access a non local key|while the cluster is down|access a slot not served"
+              + "|during rehashing of the slot");
+
+  private static final ErrorAnswer ANY = lasting(SERVER_STATE, "Redis returned an error", "");
 
   private static final List<ErrorAnswer> ALL =
       List.of(
           lasting(
               MISUSE,
-              "A fencing number can neither be read nor issued; look at the key with the suffix "
+              "Cannot read or issue a fencing token; check the key with the suffix "
                   + Companions.FENCE,
               "^FENCE\\b"),
           lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
@@ -43,58 +63,66 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
               PERMISSION,
               "Redis lacks a command; it must be version 6.2 or newer and must not rename or"
                   + " disable EVAL, EVALSHA, SET, SETRANGE, GETEX, PTTL, PEXPIRE, DEL and TIME",
-              "(?i:unknown (?:\\w+ )?command)|This \\w+ command is not allowed from script"),
-          lasting(
-              PERMISSION,
-              "Redis refuses the user; check its password, its commands and its keys",
-              code("NOPERM|NOAUTH|WRONGPASS|DENIED")
-                  + "|The user executing the script can't|ACL failure in script|invalid password"
-                  + "|invalid username-password|AUTH <password> called without any password"
-                  + "|no password is set"),
+              "(?i:unknown (?:\\w+ )?command)|This (?:\\w+ )?command is not allowed from script"),
+          DENIAL,
           OF_A_REPLICA,
           passing("Redis is still loading its data", code("LOADING")),
-          passing("Redis is busy with a long script", code("BUSY")),
+          passing("Redis is busy with a long-running script or module command", code("BUSY")),
           passing(
-              "Redis has used up its maxmemory; give it more, or let it evict other keys",
+              "An administrator killed the script before it wrote anything",
+              "Script killed by user"),
+          passing("The script is missing from the script cache", code("NOSCRIPT")),
+          passing(
+              "Redis has too many connections; close some or raise maxclients",
+              "max number of clients"),
+          passing(
+              "Redis is out of memory; raise maxmemory or delete data that is no longer needed",
               code("OOM")),
           passing(
-              "Redis takes no writes as it cannot save its data; look at its log and its disk",
+              "Redis rejects writes because it cannot persist data; check its log and disk",
               code("MISCONF")),
           new ErrorAnswer(
               NOT_REPLICATED,
               true,
-              "Redis has fewer replicas than its min-replicas-to-write demands",
+              "Redis has fewer healthy replicas than min-replicas-to-write requires",
               Pattern.compile(code("NOREPLICAS"))),
           passing(
-              "The hash slot of the keys is on its way to another server, and some of them are"
-                  + " there already, some are not; they can be locked together again when all are",
+              "The hash slot is being migrated and the lock's keys are not all on one node; finish the migration",
               code("TRYAGAIN")),
-          passing("Redis is being failed over or resharded", code("CLUSTERDOWN")),
+          passing("Redis Cluster is down, failing over or resharding", code("CLUSTERDOWN")),
+          SLOT_UNAVAILABLE,
           lasting(
               MISUSE,
-              "A key holds a list, a hash or the like; a lock needs a key of its own",
+              "A key holds another type of data; use a different lock key or set a key prefix",
               code("WRONGTYPE")),
-          lasting(MISUSE, "The key holds no lock, but data of an application", code("NOLOCK")),
+          lasting(MISUSE, "The key holds application data, not a lock", code("NOLOCK")),
           lasting(
               MISUSE,
-              "In a cluster, all keys of a lock must have the same slot; give them one {hash tag}",
-              code("CROSSSLOT") + "|do not hash to the same slot|access a non local key"),
+              "All keys of a lock must be in one hash slot. Give keys that are locked together"
+                  + " the same {hash tag}. For a cluster behind one address, also set"
+                  + " RedisLockStore.Builder.hashTagAuxiliaryKeys(true) or"
+                  + " monolock.hash-tag-auxiliary-keys=true",
+              code("CROSSSLOT") + "|hash to the same slot"),
+          lasting(
+              MISUSE, "Redis runs in cluster mode; use a RedisClusterClient", code("MOVED|ASK")),
           lasting(
               MISUSE,
-              "Redis is a cluster; it needs the cluster client of Lettuce",
-              code("MOVED|ASK")),
-          lasting(
-              MISUSE, "Redis is no cluster; it needs a RedisClient", "cluster support disabled"),
+              "Redis does not run in cluster mode; use a RedisClient",
+              "cluster support disabled"),
           lasting(
               MISUSE,
-              "Redis does not have the database that the RedisURI names",
+              "Redis does not have the database that the RedisURI selects",
               "DB index|SELECT is not allowed"),
-          passing("The proxy has no server for the keys at the moment", "no upstream host"),
+          passing("The proxy currently has no server for the keys", "no upstream host"),
           new ErrorAnswer(
               UNKNOWN_OUTCOME,
               true,
-              "The proxy lost its server before the answer came, so the call may have taken effect"
-                  + " or not",
+              "The script ran out of memory, so the call may have partly taken effect",
+              Pattern.compile("not enough memory")),
+          new ErrorAnswer(
+              UNKNOWN_OUTCOME,
+              true,
+              "The proxy lost its connection to Redis, so the call may or may not have taken effect",
               Pattern.compile("(?i)upstream|connection|\\bconn\\b")),
           ANY);
 
@@ -112,9 +140,15 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
 
   /** The row of the answer that an error is or was caused by, null if there is none. */
   static @Nullable ErrorAnswer in(Throwable error) {
+    String text = textIn(error);
+    return text == null ? null : of(text);
+  }
+
+  /** The error reply that caused a failure, or null if there is none. */
+  static @Nullable String textIn(Throwable error) {
     for (Throwable t = error; t != null; t = t.getCause()) {
       if (t instanceof RedisCommandExecutionException) {
-        return of(t.getMessage());
+        return String.valueOf(t.getMessage());
       }
     }
     return null;
@@ -129,6 +163,16 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
 
   private static ErrorAnswer find(String text) {
     return ALL.stream().filter(row -> row.text.matcher(text).find()).findFirst().orElseThrow();
+  }
+
+  /** Whether the server rejected the user's login, or denied a key or command. */
+  static boolean isDenial(Throwable error) {
+    return DENIAL.equals(in(error));
+  }
+
+  /** Whether the state of the cluster aborted a running script. */
+  static boolean isSlotUnavailable(Throwable error) {
+    return SLOT_UNAVAILABLE.equals(in(error));
   }
 
   /** Whether it is the answer of a server that is a replica, or is just becoming one. */

@@ -6,11 +6,13 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Maps error answers of the server and exceptions of Lettuce to {@link StoreFailure}. */
@@ -46,7 +48,7 @@ final class ErrorMapping {
       return new StoreFailure(
           Reason.SERVER_STATE,
           false,
-          "Redis answered nothing to a script that always answers",
+          "Redis returned no result for a script that always returns one; check any proxy in between",
           shown);
     }
     if (error instanceof UnsupportedOperationException || error instanceof NumberFormatException) {
@@ -55,12 +57,12 @@ final class ErrorMapping {
     return isIn(error, "size exceeded")
         ? unavailable(
             true,
-            "Lettuce's request queue is full, so nothing was sent; enlarge requestQueueSize",
+            "Lettuce's request queue is full, so nothing was sent; increase requestQueueSize",
             shown)
         : new StoreFailure(
             Reason.UNKNOWN_OUTCOME,
             true,
-            "No answer came from Redis, so the call may have taken effect or not (" + shown + ")",
+            "No reply from Redis, so the call may or may not have taken effect (" + shown + ")",
             shown);
   }
 
@@ -70,8 +72,7 @@ final class ErrorMapping {
     return new StoreFailure(
         Reason.UNKNOWN_OUTCOME,
         false,
-        "The answer is none that Redis gives to this call, which may have taken effect or not; look"
-            + " at what stands between ("
+        "Unexpected reply, so the call may or may not have taken effect; check any proxy in front of Redis ("
             + shown
             + ")",
         shown);
@@ -86,14 +87,16 @@ final class ErrorMapping {
   static StoreFailure ofScript(Throwable thrown, String[] keys, String[] args) {
     StoreFailure failure = ofCall(thrown, args);
     boolean isUnknown = failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
-    if (isUnknown || (failure.reason() == Reason.PERMISSION && isIn(unwrapped(thrown), "script"))) {
+    if (isUnknown
+        || ErrorAnswer.isSlotUnavailable(thrown)
+        || (failure.reason() == Reason.PERMISSION && isIn(unwrapped(thrown), "script"))) {
       return failure.halfDone(); // Redis takes nothing back that a script has done
     }
     return failure.reason() == Reason.MISUSE && keys.length > 1
         ? new StoreFailure(
             Reason.MISUSE,
             failure.isTransient(),
-            failure.getMessage() + "; its keys in Redis were " + LockKeys.shown(List.of(keys)),
+            failure.getMessage() + "; the Redis keys were " + LockKeys.shown(List.of(keys)),
             failure.getCause())
         : failure;
   }
@@ -118,7 +121,7 @@ final class ErrorMapping {
       return new StoreFailure(
           Reason.PERMISSION,
           false,
-          "Redis and its client do not accept each other's TLS certificates ("
+          "The TLS handshake failed; check the TLS certificates and trust stores of Redis and the client ("
               + withRoot(refusal)
               + ")",
           shown);
@@ -127,7 +130,7 @@ final class ErrorMapping {
       return new StoreFailure(
           Reason.MISUSE,
           false,
-          "The RedisClient was created without a RedisURI; name the server with"
+          "The RedisClient was created without a RedisURI; pass one to"
               + " RedisLockStore.create(client, uri)",
           shown);
     }
@@ -136,8 +139,9 @@ final class ErrorMapping {
         (error instanceof RejectedExecutionException || error instanceof IllegalStateException)
             && (isIn(error, "terminated") || isIn(error, "shut down"));
     return isShutDown
-        ? unavailable(false, "The RedisClient opens no connections, it is shut down", shown)
-        : unavailable(true, "No connection to Redis could be opened", shown);
+        ? unavailable(
+            false, "The RedisClient is shut down; close the locker before the client", shown)
+        : unavailable(true, "Could not connect to Redis", shown);
   }
 
   private static StoreFailure failure(ErrorAnswer answer, Throwable shown, String text) {
@@ -153,7 +157,24 @@ final class ErrorMapping {
   /** The failure of a token that asks for a key for itself that it shares. */
   static StoreFailure otherMode() {
     return new StoreFailure(
-        Reason.MISUSE, false, ErrorAnswer.OTHER_MODE + " (the token shares a key already)", null);
+        Reason.MISUSE,
+        false,
+        ErrorAnswer.OTHER_MODE + " (the token already holds a shared lock)",
+        null);
+  }
+
+  /** The failure of a connection attempt; permanent only if it is permanent for every Sentinel. */
+  static StoreFailure noSentinel(Collection<StoreFailure> failures) {
+    StoreFailure first = failures.iterator().next();
+    boolean isTransient = failures.stream().anyMatch(StoreFailure::isTransient);
+    return new StoreFailure(
+        isTransient || first.isInDoubt() ? Reason.UNAVAILABLE : first.reason(),
+        isTransient,
+        failures.stream()
+            .map(StoreFailure::getMessage)
+            .distinct()
+            .collect(Collectors.joining("; ", "No Sentinel named the primary: ", "")),
+        first);
   }
 
   /** The failure of a call after the store was closed. */
@@ -166,8 +187,7 @@ final class ErrorMapping {
     return new StoreFailure(
         Reason.UNAVAILABLE,
         true,
-        "Nothing was sent, as no connection to Redis was ready in time; look at its address, at TLS,"
-            + " at the provider of credentials if there is one, and at the way to it",
+        "Nothing was sent because no connection to Redis was ready in time; check the address, TLS settings, credentials provider and network",
         null);
   }
 
@@ -176,7 +196,7 @@ final class ErrorMapping {
     return new StoreFailure(
         Reason.TIMEOUT,
         true,
-        "No answer from Redis within %,d ms".formatted(limit.toMillis()),
+        "No reply from Redis within %,d ms".formatted(limit.toMillis()),
         null);
   }
 

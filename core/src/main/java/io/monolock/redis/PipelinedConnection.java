@@ -11,6 +11,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.netty.util.internal.ThreadExecutorMap;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -40,12 +41,28 @@ import org.reactivestreams.Subscriber;
  */
 final class PipelinedConnection implements RedisConnectionStateListener {
 
+  /** Decides what failures on this connection mean for the next one. */
+  interface Owner {
+
+    /** The connection was reset or has timed out; it was last known to work at that time. */
+    default void onDead(long silentSince) {}
+
+    /** The server no longer accepts the connection's login. */
+    default void onLoggedOut() {}
+
+    /** Whether a denied key or command should replace the connection. */
+    default boolean reconnectsAfterDenial() {
+      return false;
+    }
+  }
+
   private static final Duration LONGEST_RETIREMENT = Duration.ofSeconds(10);
 
   final StatefulRedisConnection<String, String> lettuce;
   final RedisReactiveCommands<String, String> commands;
   final Confirmations confirmations;
 
+  private final Owner owner;
   private final boolean coalesces;
   private final AtomicBoolean closing = new AtomicBoolean();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -62,6 +79,11 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   private Executor loop = Delays::now;
 
   PipelinedConnection(StatefulRedisConnection<String, String> lettuce) {
+    this(lettuce, new Owner() {});
+  }
+
+  PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Owner owner) {
+    this.owner = owner;
     this.lettuce = lettuce;
     this.commands = lettuce.reactive();
     this.confirmations = new Confirmations(this);
@@ -141,13 +163,59 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /**
-   * Leaves the connection if Lettuce has ended a call by a timeout of its own, which the options of
-   * the client may set: the connection may be dead, and the engine does not get to find that out.
+   * Retires the connection if a failure shows that it is unusable, before the caller can retry on
+   * it. Lettuce fails a command with a reset before it reports the disconnect, and its own command
+   * timeout, if configured, hides a silent connection from the engine.
    */
   void failed(@Nullable Throwable e) {
-    if (e instanceof RedisCommandTimeoutException) {
+    if (e == null) {
+      return;
+    }
+    if (e instanceof RedisCommandTimeoutException
+        || e instanceof IOException
+        || e.getCause() instanceof IOException) {
+      reportDead();
+      retire();
+    } else if (Reauthentication.isLoggedOut(e)) {
+      owner.onLoggedOut();
       retire();
     }
+  }
+
+  /** Reports the failure of a command that the ACL user is expected to be allowed to run. */
+  void requiredCommandFailed(@Nullable Throwable e) {
+    if (e != null && isOpen() && ErrorAnswer.isDenial(e) && owner.reconnectsAfterDenial()) {
+      retire();
+    }
+  }
+
+  /** Whether a failed command had no effect, and would now be sent with a new login. */
+  boolean mayResendAfter(Throwable e) {
+    return !isOpen() && Reauthentication.wasNotExecuted(e);
+  }
+
+  /** Closes a connection that does not reply. Its calls in flight fail. */
+  void endAsDead() {
+    reportDead();
+    end();
+  }
+
+  private void reportDead() {
+    if (!ended.isDone() && !isIdle()) {
+      owner.onDead(aliveAt);
+    }
+  }
+
+  /** Whether nothing has been sent or received since that time. */
+  boolean isIdleSince(long time) {
+    return isIdle() && aliveAt - time <= 0;
+  }
+
+  /**
+   * Whether this side has closed it, as happens when the primary changes. Replies are void then.
+   */
+  boolean isClosed() {
+    return lettuce instanceof RedisChannelHandler<?, ?> handler && handler.isClosed();
   }
 
   /** One of the calls was answered, or has failed. */
@@ -213,7 +281,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
       closing.set(true);
       ended.complete(null);
     } else {
-      end();
+      endAsDead();
     }
   }
 
@@ -237,7 +305,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
 
   CompletableFuture<Void> ending() {
     ended.complete(null);
-    return closing.compareAndSet(false, true)
+    return closing.compareAndSet(false, true) && !isClosed()
         ? lettuce.closeAsync()
         : CompletableFuture.completedFuture(null);
   }

@@ -6,10 +6,15 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 /**
  * Opens connections to the primary among some servers, which it asks for their role.
@@ -26,7 +31,20 @@ final class PrimaryFinder implements ConnectionFactory {
   private final List<RedisURI> servers;
   private final boolean trustsReplicas;
   private final AtomicBoolean warned = new AtomicBoolean();
-  private volatile boolean asksRoles;
+  private final CurrentPrimary primary = new CurrentPrimary();
+  private final PrimaryWatch watch;
+
+  /** Connects to the first server without asking for its role. */
+  private final ConnectionFactory direct;
+
+  private volatile Search search;
+
+  /** When servers are asked for their roles. */
+  private enum Search {
+    NEVER,
+    AFTER_READONLY,
+    ALWAYS
+  }
 
   /**
    * @param servers one or more, checked
@@ -35,31 +53,91 @@ final class PrimaryFinder implements ConnectionFactory {
    */
   PrimaryFinder(
       RedisClient client, List<RedisURI> servers, boolean asksRoles, boolean trustsReplicas) {
+    this(
+        client,
+        servers,
+        ConnectionFactory.of(client, servers.get(0)),
+        asksRoles ? Search.ALWAYS : Search.AFTER_READONLY,
+        trustsReplicas);
+  }
+
+  private PrimaryFinder(
+      RedisClient client,
+      List<RedisURI> servers,
+      ConnectionFactory direct,
+      Search search,
+      boolean trustsReplicas) {
     this.client = client;
     this.servers = servers;
-    this.asksRoles = asksRoles;
+    this.direct = direct;
+    this.search = search;
     this.trustsReplicas = trustsReplicas;
+    this.watch = new PrimaryWatch(client, servers, this, primary);
+  }
+
+  /** Uses whichever server is behind one address, even if that is a replica. */
+  static PrimaryFinder fixed(RedisClient client, RedisURI uri, ConnectionFactory direct) {
+    return new PrimaryFinder(client, List.of(uri), direct, Search.NEVER, false);
   }
 
   static void check(List<RedisURI> servers) {
     if (servers.isEmpty()) {
-      throw new IllegalArgumentException("uris must name at least one server, there was none");
+      throw new IllegalArgumentException("uris must name at least one server, but was empty");
     }
     for (RedisURI uri : servers) {
       if (SentinelConnectionFactory.areIn(uri)) {
         throw new IllegalArgumentException(
-            "uris must name servers, was one of the Sentinels of "
+            "uris must name servers, but one names the Sentinels of "
                 + uri.getSentinelMasterId()
-                + "; a single URI names all of them");
+                + "; pass a Sentinel URI to RedisLockStore.create(client, uri)");
       }
     }
   }
 
   @Override
   public CompletionStage<StatefulRedisConnection<String, String>> open() {
-    return asksRoles
-        ? new PrimarySearch(client, servers, this::mayFollow).begin()
-        : ConnectionFactory.connect(client, servers.get(0));
+    CompletableFuture<Void> checked = watch.checkNames().toFuture();
+    return checked.isDone()
+        ? connect()
+        : checked.thenCompose(done -> ConnectionFactory.apart(this::connect));
+  }
+
+  private CompletionStage<StatefulRedisConnection<String, String>> connect() {
+    long generation = primary.generation();
+    CompletionStage<PrimarySearch.Result> result =
+        search == Search.ALWAYS
+            ? new PrimarySearch(client, servers, this::mayFollow).begin()
+            : direct
+                .open()
+                .thenApply(
+                    connection ->
+                        new PrimarySearch.Result(connection, List.of(Address.of(servers.get(0)))));
+    return result.thenApply(
+        found -> {
+          primary.opened(found.connection(), found.addresses().get(0), generation);
+          watch.found(Set.copyOf(found.addresses()));
+          return found.connection();
+        });
+  }
+
+  @Override
+  public void admit(StatefulRedisConnection<String, String> connection, @Nullable String runId) {
+    primary.admit(connection, runId);
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return primary.changes();
+  }
+
+  @Override
+  public boolean credentialsMayChange() {
+    return servers.stream().anyMatch(Credentials::mayChange);
+  }
+
+  @Override
+  public Mono<Void> close() {
+    return watch.close();
   }
 
   @Override
@@ -69,23 +147,24 @@ final class PrimaryFinder implements ConnectionFactory {
 
   @Override
   public void ledToReplica() {
-    asksRoles = true;
+    if (search == Search.AFTER_READONLY) {
+      search = Search.ALWAYS;
+    }
   }
 
   @Override
   public String topology() {
-    return asksRoles ? "primary and replicas" : "standalone";
+    return search == Search.ALWAYS ? "primary and replicas" : "standalone";
   }
 
-  /** An address that a server names may be that of a stranger, who gets no password. */
+  /** A replica can name any address, so credentials are sent there only if the user allows it. */
   private boolean mayFollow(RedisURI replica, RedisURI upstream) {
     if (trustsReplicas || !Credentials.secretIsIn(replica)) {
       return true;
     }
     if (!warned.getAndSet(true)) {
       LOG.warn(
-          "{} is a replica of {}, which was not named, so no password is sent there: name it with"
-              + " RedisLockStore.create(client, uris), or allow it with followWithCredentials",
+          "{} is a replica of {}, which is not a configured server, so credentials are not sent there. List it in RedisLockStore.create(client, uris), or enable followWithCredentials",
           Address.of(replica),
           Address.of(upstream));
     }

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * primary, their upstreams are asked. A server that does not answer delays the others only a
  * little.
  *
- * <p>If several say that they are the primary, one was promoted without demoting the other: with
- * any of them a lock might be held twice, so none is used until that is settled.
+ * <p>If several claim to be the primary, one was promoted without demoting the other: with any of
+ * them a lock might be held twice, so none is used until that is settled.
  */
 final class PrimarySearch {
 
@@ -56,11 +56,13 @@ final class PrimarySearch {
     }
   }
 
+  /** A connection to the primary, and all its addresses, starting with that of the connection. */
+  record Result(StatefulRedisConnection<String, String> connection, List<Address> addresses) {}
+
   private final RedisClient client;
   private final List<RedisURI> servers;
   private final BiPredicate<RedisURI, RedisURI> mayFollow;
-  private final CompletableFuture<StatefulRedisConnection<String, String>> found =
-      new CompletableFuture<>();
+  private final CompletableFuture<Result> found = new CompletableFuture<>();
 
   private final Map<Address, CompletableFuture<Candidate>> asked =
       new LinkedHashMap<>(); // guarded by this
@@ -78,7 +80,7 @@ final class PrimarySearch {
   }
 
   /** A connection to the primary; all others that were opened are closed. */
-  CompletionStage<StatefulRedisConnection<String, String>> begin() {
+  CompletionStage<Result> begin() {
     Future<?> unused =
         Delays.after(
             TIME_TO_ANSWER,
@@ -115,7 +117,10 @@ final class PrimarySearch {
       RedisURI uri, StatefulRedisConnection<String, String> connection) {
     CompletableFuture<Boolean> left = new CompletableFuture<>();
     CompletableFuture<?> unused = left.thenCompose(any -> connection.closeAsync());
-    unused = found.handle((chosen, e) -> connection.equals(chosen) || left.complete(true));
+    unused =
+        found.handle(
+            (chosen, e) ->
+                (chosen != null && connection.equals(chosen.connection)) || left.complete(true));
     return connection
         .async()
         .role()
@@ -158,12 +163,12 @@ final class PrimarySearch {
     if (primaries.size() > 1) {
       chooseIfOne(primaries);
     } else if (primaries.size() == 1) {
-      found.complete(primaries.get(0).connection);
+      choose(primaries);
     } else if (!upstreams.isEmpty()) {
       ask(upstreams);
     } else if (isComplete && !answers.isEmpty() && answers.get(0).role == null) {
       // a lone server that does not tell its role; its answers will say what is wrong
-      found.complete(answers.get(0).connection);
+      choose(answers.subList(0, 1));
     } else if (isComplete) {
       Throwable problem =
           all.stream()
@@ -175,9 +180,16 @@ final class PrimarySearch {
           answers.isEmpty() && problem != null
               ? problem
               : unsettled(
-                  "None of the servers that answer is the primary, %s are replicas",
+                  "No reachable server is the primary: %s are replicas; promote one or add the primary to the list",
                   answers, problem));
     }
+  }
+
+  private boolean choose(List<Candidate> aliases) {
+    return found.complete(
+        new Result(
+            aliases.get(0).connection,
+            aliases.stream().map(each -> Address.of(each.uri)).toList()));
   }
 
   private void chooseIfOne(List<Candidate> primaries) {
@@ -188,10 +200,10 @@ final class PrimarySearch {
             .handle(
                 (count, e) ->
                     Long.valueOf(1).equals(count)
-                        ? found.complete(primaries.get(0).connection)
+                        ? choose(primaries)
                         : found.completeExceptionally(
                             unsettled(
-                                "%s say that they are the primary; make one a replica of the other,"
+                                "%s all claim to be the primary; make one a replica of the other,"
                                     + " or use a RedisClusterClient if they are a cluster",
                                 primaries, e)));
   }
@@ -202,9 +214,7 @@ final class PrimarySearch {
     for (Candidate each : answers) {
       if (each.role instanceof RedisReplicaInstance replica && asked.size() < MOST_ASKED) {
         HostAndPort of = replica.getUpstream().getHost();
-        RedisURI upstream =
-            RedisURI.builder(each.uri).withHost(of.getHostText()).withPort(of.getPort()).build();
-        upstream.setSocket(null);
+        RedisURI upstream = new Address(of.getHostText(), of.getPort()).withSettingsOf(each.uri);
         if (!asked.containsKey(Address.of(upstream)) && mayFollow.test(each.uri, upstream)) {
           upstreams.add(upstream);
         }

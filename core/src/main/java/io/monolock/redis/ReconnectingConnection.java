@@ -3,7 +3,10 @@ package io.monolock.redis;
 
 import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
@@ -29,17 +32,21 @@ import reactor.core.publisher.Mono;
  * callers have given up meanwhile, another one begins beside it, as another server may have got the
  * address; the first connection that is ready is used, and all others are closed.
  */
-final class ReconnectingConnection implements Route {
+final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
 
   private static final Duration PAUSE = Duration.ofMillis(100);
 
   private final ConnectionFactory factory;
   private final SetUp setUp;
+  private final Reauthentication reauthentication = new Reauthentication();
 
   private volatile @Nullable Awaited<PipelinedConnection> current; // written under this
   private long begunAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private boolean closed; // guarded by this
   private volatile boolean overdue;
+
+  /** Why the last login was rejected, until the next attempt starts. */
+  private volatile @Nullable StoreFailure rejection;
 
   /** What a connection needs between its opening and its first call. */
   interface SetUp {
@@ -52,6 +59,9 @@ final class ReconnectingConnection implements Route {
 
     /** A connection that calls went over is closed. */
     default void lost() {}
+
+    /** See {@link PipelinedConnection.Owner#onDead}. */
+    default void foundDead(long silentSince) {}
   }
 
   /**
@@ -139,13 +149,37 @@ final class ReconnectingConnection implements Route {
     if (connection != null) {
       connection.confirmations.expire(latest);
       if (connection.isSilent(latest)) {
-        connection.end();
+        connection.endAsDead();
       }
     }
     if (again) {
       beginAfterPause(awaited);
     }
-    awaited.expire(latest, ErrorMapping.notReadyYet());
+    awaited.expire(latest, Objects.requireNonNullElseGet(rejection, ErrorMapping::notReadyYet));
+  }
+
+  @Override
+  public void onDead(long silentSince) {
+    setUp.foundDead(silentSince);
+  }
+
+  @Override
+  public void onLoggedOut() {
+    reauthentication.onRejected(System.nanoTime());
+  }
+
+  @Override
+  public boolean reconnectsAfterDenial() {
+    return factory.credentialsMayChange()
+        && reauthentication.reconnectsAfterDenial(System.nanoTime());
+  }
+
+  /** Retires the connection unless it has been used since that time. */
+  void retireIfIdleSince(long time) {
+    PipelinedConnection connection = usable();
+    if (connection != null && connection.isIdleSince(time)) {
+      connection.retire();
+    }
   }
 
   /** For how much of the last time that is so long the present connection was not open yet. */
@@ -201,7 +235,7 @@ final class ReconnectingConnection implements Route {
     long pause;
     synchronized (this) {
       long now = System.nanoTime();
-      pause = Math.max(0, begunAt + PAUSE.toNanos() - now);
+      pause = Math.max(0, begunAt + Math.max(PAUSE.toNanos(), reauthentication.pause(now)) - now);
       begunAt = now + pause;
     }
     if (pause == 0) {
@@ -219,6 +253,7 @@ final class ReconnectingConnection implements Route {
       }
       begun = begunAt;
     }
+    rejection = null;
     Duration timeout = factory.timeout();
     Future<?> limit = Delays.after(timeout, () -> failed(awaited, begun, notOpenAfter(timeout)));
     awaited.whenDone((any, e) -> Delays.cancel(limit));
@@ -237,6 +272,11 @@ final class ReconnectingConnection implements Route {
         return false;
       }
     }
+    StoreFailure failure = ErrorMapping.ofConnecting(e);
+    if (failure.reason() == StoreProblem.Reason.PERMISSION && !awaited.isDone()) {
+      rejection = failure;
+      reauthentication.onRejected(System.nanoTime());
+    }
     return awaited.fail(e);
   }
 
@@ -246,7 +286,7 @@ final class ReconnectingConnection implements Route {
 
   private CompletionStage<PipelinedConnection> prepared(
       StatefulRedisConnection<String, String> opened, Awaited<PipelinedConnection> awaited) {
-    PipelinedConnection connection = new PipelinedConnection(opened);
+    PipelinedConnection connection = new PipelinedConnection(opened, this);
     opened.addListener(connection);
     awaited.whenDone(
         (used, e) -> {
@@ -267,6 +307,7 @@ final class ReconnectingConnection implements Route {
     if (!awaited.complete(connection)) {
       return false;
     }
+    new KeepAlive(connection).start();
     setUp.usable();
     connection.whenEnded(setUp::lost);
     return true;

@@ -8,7 +8,6 @@ import static io.monolock.redis.ScriptSender.MARKER;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
-import io.lettuce.core.codec.StringCodec;
 import io.monolock.redis.ScriptSender.Acquisition;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
@@ -23,7 +22,6 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -202,9 +200,7 @@ public final class RedisLockStore implements LockStore {
    */
   public static Builder builder(RedisClient client) {
     Objects.requireNonNull(client, "client must not be null");
-    // the only way to the server of a client blocks the thread until the connection is open
-    return on(
-        settings -> () -> CompletableFuture.completedFuture(client.connect(StringCodec.UTF8)));
+    return on(settings -> ClientUri.connectionFactory(client));
   }
 
   /**

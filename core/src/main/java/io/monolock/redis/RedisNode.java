@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.redis.ReconnectingConnection.SetUp;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
@@ -39,16 +42,45 @@ final class RedisNode implements Topology {
     this.factory = factory;
     this.tracking = new ClientTracking(wakeUps, this::openWaitAgain);
     this.wakeUps = wakeUps;
-    this.work = new ReconnectingConnection(factory, VersionCheck::of);
-    this.wait = new ReconnectingConnection(factory, tracking);
+    this.work = connection(CompletableFuture::completedFuture);
+    this.wait = connection(tracking);
     // tracked as well: nothing else tells a waiter of a release after the slot has moved
-    this.asking = new ReconnectingConnection(factory, checked(tracking));
-    this.grants = new ReconnectingConnection(factory, checked(Replicas::permitted));
-    this.askingGrants = new ReconnectingConnection(factory, checked(Replicas::permitted));
+    this.asking = connection(tracking::prepare);
+    this.grants = connection(Replicas::permitted);
+    this.askingGrants = connection(Replicas::permitted);
   }
 
-  private static SetUp checked(SetUp then) {
-    return connection -> VersionCheck.of(connection).thenCompose(any -> then.prepare(connection));
+  private ReconnectingConnection connection(SetUp setUp) {
+    return new ReconnectingConnection(
+        factory,
+        new SetUp() {
+          @Override
+          public CompletionStage<?> prepare(StatefulRedisConnection<String, String> connection) {
+            return factory.verify(connection).thenCompose(verified -> setUp.prepare(connection));
+          }
+
+          @Override
+          public void usable() {
+            setUp.usable();
+          }
+
+          @Override
+          public void lost() {
+            setUp.lost();
+          }
+
+          @Override
+          public void foundDead(long silentSince) {
+            // A firewall that dropped one idle connection has probably dropped the others,
+            // and the retry of the failed call must not run into one of them.
+            all().forEach(other -> other.retireIfIdleSince(silentSince));
+          }
+        });
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return factory.primaryChanges();
   }
 
   ReconnectingConnection to(Purpose purpose) {
@@ -160,7 +192,9 @@ final class RedisNode implements Topology {
   @Override
   public Mono<Void> close() {
     isOver = true;
-    return Mono.whenDelayError(all().map(ReconnectingConnection::close).toList());
+    return Mono.whenDelayError(
+        Stream.concat(all().map(ReconnectingConnection::close), Stream.of(factory.close()))
+            .toList());
   }
 
   private Stream<ReconnectingConnection> all() {

@@ -30,7 +30,7 @@ final class Replicas {
       throw new IllegalArgumentException(
           "replicas must be 1 or more, was "
               + count
-              + "; leave replicas(...) out for grants that wait for none");
+              + "; leave replicas(...) out to grant locks without waiting for replication");
     }
     if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
@@ -81,7 +81,7 @@ final class Replicas {
     return new StoreFailure(
         Reason.NOT_REPLICATED,
         true,
-        "The lock had reached %d of %d replicas after %d ms, so it does not count"
+        "The lock was not granted: it had reached %d of %d replicas after %d ms; check replication"
             .formatted(number, count, timeout.toMillis()),
         null);
   }
@@ -91,7 +91,7 @@ final class Replicas {
     return new StoreFailure(
         Reason.NOT_REPLICATED,
         failure.isTransient(),
-        "It is not known whether replicas have the lock, so it does not count ("
+        "The lock was not granted because its replication could not be confirmed ("
             + failure.getMessage()
             + ")",
         failure);

@@ -76,6 +76,7 @@ final class ScriptCall<A, T> extends Mono<T> {
     private @Nullable PipelinedConnection connection;
     private boolean byText;
     private boolean hasAnswer;
+    private boolean resent;
     private long since;
 
     Exchange(ScriptCall<A, T> call, CoreSubscriber<? super T> subscriber) {
@@ -127,7 +128,7 @@ final class ScriptCall<A, T> extends Mono<T> {
       route.precede(connection);
       connection.ask(
           call.script.run(connection.commands, byText, call.type, call.keys, call.args), this);
-      if (!byText && !connection.isOpen()) {
+      if (!connection.lettuce.isOpen()) {
         // Lettuce may have accepted the command just after it had failed all others
         fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
       }
@@ -148,7 +149,13 @@ final class ScriptCall<A, T> extends Mono<T> {
       hasAnswer = true;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "what was answered was sent");
+      boolean late = connection.isClosed();
       connection.answered();
+      if (late) {
+        // The reply may come from a former primary.
+        fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
+        return;
+      }
       if (STATE.getAndSet(this, OVER) == UNDER_WAY) {
         T result;
         try {
@@ -169,9 +176,17 @@ final class ScriptCall<A, T> extends Mono<T> {
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "what has failed was sent");
       connection.failed(e);
-      connection.answered();
+      connection.requiredCommandFailed(e);
       if (!byText && e instanceof RedisNoScriptException) {
+        // Sent first, so that a retired connection does not close in between.
         send(connection, true);
+        connection.answered();
+        return;
+      }
+      connection.answered();
+      if (!resent && state == UNDER_WAY && connection.mayResendAfter(e)) {
+        resent = true;
+        begin(route);
         return;
       }
       Route other = route.after(connection, e);

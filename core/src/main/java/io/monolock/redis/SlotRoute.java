@@ -48,7 +48,7 @@ final class SlotRoute implements Route {
   @Override
   public void open(long since, Awaited.Listener<PipelinedConnection> call) {
     if (redirections > MOST_REDIRECTIONS) {
-      call.answered(null, unsettled("slot " + slot + " moves faster than it can be followed"));
+      call.answered(null, unsettled("slot " + slot + " was redirected too many times"));
     } else if (view.owner(slot) != null && !view.isWaitedFor()) {
       openNow(since, call);
     } else {
@@ -69,7 +69,7 @@ final class SlotRoute implements Route {
     Master master = view.owner(slot);
     asked = master;
     if (master == null) {
-      call.answered(null, unsettled("no server has slot " + slot));
+      call.answered(null, unsettled("no node serves slot " + slot));
       return;
     }
     ReconnectingConnection own = master.node().to(purpose);
@@ -106,13 +106,15 @@ final class SlotRoute implements Route {
     Redirection redirection = Redirection.in(failure);
     if (redirection == null) {
       if (!(failure instanceof RedisCommandExecutionException)
+          || ErrorAnswer.isSlotUnavailable(failure)
           || String.valueOf(failure.getMessage()).contains("CLUSTERDOWN")) {
         view.renew();
       }
       return null;
     }
     if (!redirection.hasPort()) {
-      return new Detour(asked, null, unsettled("no server says where slot " + slot + " is"));
+      return new Detour(
+          asked, null, unsettled("the owner of slot " + slot + " has no known address"));
     }
     Master other = view.master(redirection.from(asked.address()));
     if (other.equals(asked)) {
@@ -131,7 +133,7 @@ final class SlotRoute implements Route {
     return new StoreFailure(
         StoreProblem.Reason.SERVER_STATE,
         true,
-        "Redis Cluster is being failed over or resharded: " + what,
+        "Redis Cluster is failing over or resharding: " + what,
         null);
   }
 

@@ -53,10 +53,8 @@ interface Topology {
   /** The main connection to each primary, for commands without a key; see {@link Answers#send}. */
   Flux<ReconnectingConnection> primaries();
 
-  /** Emits a description of the new primary after calls have moved to it. Never fails. */
-  default Flux<String> primaryChanges() {
-    return Flux.never();
-  }
+  /** Emits after calls have moved to another primary. Never fails. */
+  Flux<String> primaryChanges();
 
   /** Describes the unsafe settings that the primaries reveal. Never fails. */
   default Flux<String> warnings() {

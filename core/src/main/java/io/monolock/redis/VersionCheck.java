@@ -6,8 +6,8 @@ import static io.lettuce.core.ScriptOutputType.STATUS;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
@@ -23,23 +23,29 @@ final class VersionCheck {
 
   private VersionCheck() {}
 
-  /** Fails if the server is refused. */
-  static CompletionStage<?> of(StatefulRedisConnection<String, String> connection) {
+  /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
+  static CompletionStage<Optional<String>> of(StatefulRedisConnection<String, String> connection) {
     // with an argument, as some proxies refuse a script that has neither keys nor arguments
-    return Mono.from(
+    return Mono.<String>from(
             RedisLockStore.VERSION.run(connection.reactive(), true, STATUS, new String[0], "GETEX"))
         .toFuture()
-        .handle((nothing, e) -> knows(e));
+        .handle(
+            (runId, e) -> {
+              if (e != null) {
+                failIfRefused(e);
+              }
+              return Optional.ofNullable(runId).filter(id -> !id.equals("OK"));
+            });
   }
 
-  private static boolean knows(@Nullable Throwable answer) {
-    if (answer != null) {
-      StoreFailure failure = ErrorMapping.ofCall(answer);
-      boolean isPassing = failure.isTransient() && failure.reason() != Reason.UNKNOWN_OUTCOME;
-      if (isPassing || failure.reason() == Reason.PERMISSION) {
-        throw failure;
-      }
+  private static void failIfRefused(Throwable error) {
+    StoreFailure failure = ErrorMapping.ofCall(error);
+    boolean notReady =
+        failure.isTransient()
+            && failure.reason() != Reason.UNKNOWN_OUTCOME
+            && !ErrorAnswer.isSlotUnavailable(error);
+    if (notReady || failure.reason() == Reason.PERMISSION) {
+      throw failure;
     }
-    return true;
   }
 }

@@ -1,8 +1,21 @@
--- no KEYS, no ARGV that counts
--- Fails: a server that lacks a command, as it is too old or hardened, does not know it; any other one says that its arguments are missing
-for _, answer in ipairs({redis.pcall('SET'), redis.pcall('PTTL'), redis.pcall('PEXPIRE'), redis.pcall('DEL')}) do
-  if string.find(answer.err, 'nknown') then
-    return answer
+-- SPDX-License-Identifier: Apache-2.0
+-- Checks that the server has the commands that locks need, and identifies it. Changes nothing.
+-- KEYS    none
+-- ARGV    ignored
+-- Returns an error if a command is unknown;
+--         else the server's run_id as a status, or OK if INFO is unavailable or it is a cluster node
+
+-- Without arguments, a known command fails with an arity error before any ACL check.
+local replies = {redis.pcall('SET'), redis.pcall('PTTL'), redis.pcall('PEXPIRE'), redis.pcall('DEL'), redis.pcall('GETEX')}
+for _, reply in ipairs(replies) do
+  if string.find(reply.err, 'nknown') or string.find(reply.err, 'not allowed from script') then
+    return reply
   end
 end
-return redis.pcall('GETEX')
+
+-- A proxy in front of a cluster may send this script to any node.
+local info = redis.pcall('INFO', 'server')
+if type(info) ~= 'string' or string.find(info, '_mode:cluster') then
+  return {ok = 'OK'}
+end
+return {ok = string.match(info, 'run_id:(%w+)') or 'OK'}

@@ -186,7 +186,64 @@ class ErrorMappingTest {
                 true),
             answer(
                 "ERR Script attempted to access a non local key in a cluster node",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer(
+                "ERR Lua script attempted to access a non local key in a cluster node",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer(
+                "ERR Script attempted to execute a command while the cluster is down",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer(
+                "ERR Script attempted to execute a write command while the cluster is down and readonly",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer(
+                "ERR Script attempted to access a slot not served", SERVER_STATE, TRANSIENT, true),
+            answer(
+                "ERR Unable to execute command 'del' in script because undeclared keys were accessed during rehashing of the slot",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer(
+                "ERR Can not execute the command on a stale replica",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer("ERR Script killed by user with SCRIPT KILL...", SERVER_STATE, TRANSIENT, true),
+            answer(
+                "ERR max number of clients + cluster connections reached",
+                SERVER_STATE,
+                TRANSIENT,
+                true),
+            answer("REDIRECT 127.0.0.1:6380", SERVER_STATE, TRANSIENT, true),
+            answer("NOSCRIPT No matching script.", SERVER_STATE, TRANSIENT, true),
+            answer("ERR not enough memory", UNKNOWN_OUTCOME, TRANSIENT, true),
+            answer(
+                "ERR Command 'del' in script attempted to access keys that don't hash to the same slot",
                 MISUSE,
+                FINAL,
+                true),
+            answer(
+                "ERR The user executing the script is lacking the permissions for the command",
+                PERMISSION,
+                FINAL,
+                true),
+            answer("ERR Unknown command called from script", PERMISSION, FINAL, true),
+            answer(
+                "ERR Write commands are not allowed from read-only scripts.",
+                SERVER_STATE,
+                FINAL,
+                true),
+            answer(
+                "ERR Wrong number of args calling Redis command from script",
+                SERVER_STATE,
                 FINAL,
                 true),
             answer("MOVED 3999 127.0.0.1:6381", MISUSE, FINAL, false),
@@ -237,6 +294,22 @@ class ErrorMappingTest {
     assertThat(failure.getCause()).isInstanceOf(RedisCommandExecutionException.class);
     assertThat(text).startsWith(failure.getCause().getMessage());
     assertThat(failure.getMessage() + failure.getCause()).doesNotContain("secret");
+  }
+
+  @Test
+  void scriptAbortedByTheClusterMayHaveWritten() {
+    Throwable error =
+        new RedisCommandExecutionException(
+            "ERR Script attempted to access a slot not served" + IN_7);
+
+    assertThat(ErrorMapping.ofScript(error, new String[] {"a"}, new String[0]).isInDoubt())
+        .isTrue();
+  }
+
+  @Test
+  void crossSlotErrorNamesTheOptionAndTheProperty() {
+    assertThat(ErrorMapping.ofCall(new RedisCommandExecutionException("CROSSSLOT Keys in request")))
+        .hasMessageContainingAll("hashTagAuxiliaryKeys(true)", "monolock.hash-tag-auxiliary-keys");
   }
 
   static Stream<Throwable> lostCalls() {

@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -196,7 +197,7 @@ class PrimaryTest extends OnPair {
     assertThat(failure.reason()).isEqualTo(Reason.SERVER_STATE);
     assertThat(failure.isTransient()).isTrue();
     assertThat(failure)
-        .hasMessageContaining("say that they are the primary")
+        .hasMessageContaining("claim to be the primary")
         .hasMessageContaining("if they are a cluster");
     stranger.command("REPLICAOF", pair.primary().host(), "" + pair.primary().port());
     assertThat(inTime(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
@@ -208,7 +209,7 @@ class PrimaryTest extends OnPair {
     RedisLockStore store = storeOnBoth();
 
     assertThat(failure(store.acquire(A, ALICE, "", LONG, false)))
-        .hasMessageContaining("None of the servers that answer is the primary")
+        .hasMessageContaining("No reachable server is the primary")
         .hasMessageContaining("" + pair.replica().port());
 
     pair.promote();
@@ -217,6 +218,7 @@ class PrimaryTest extends OnPair {
 
   @Test
   @DisplayName("B74: a replica whose primary is not found is asked now and then, not all the time")
+  @Tag("thorough")
   void aReplicaWithoutAPrimaryIsNotAskedWithoutEnd() {
     RedisServer replica = pair.replica();
     RedisLockStore store = storeOn(replica);
@@ -282,10 +284,12 @@ class PrimaryTest extends OnPair {
     RedisLockStore store = storeOnBoth();
     acquire(store, A, ALICE);
 
-    await().until(() -> clients(pair.replica(), "role") == 0);
+    // one connection stays, to watch for a promotion
+    await().until(() -> clients(pair.replica(), "role") <= 1);
     assertThat(clients(pair.primary(), "evalsha|eval")).isEqualTo(1);
     result(store.close());
     await().until(() -> clients(pair.primary(), "evalsha|eval") == 0);
+    await().until(() -> clients(pair.replica(), "role") == 0);
   }
 
   /** How many are connected whose last command was this one. */

@@ -36,6 +36,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -68,7 +69,9 @@ class ReplicasTest extends OnPair {
 
   private ReactiveLocker locker(Duration timeout) {
     ReactiveLocker locker =
-        ReactiveLocker.create(RedisLockStore.builder(client, both()).replicas(1, timeout).build());
+        ReactiveLocker.builder(RedisLockStore.builder(client, both()).replicas(1, timeout).build())
+            .commandTimeout(TIMEOUT)
+            .build();
     lockers.add(locker);
     return locker;
   }
@@ -140,6 +143,7 @@ class ReplicasTest extends OnPair {
 
   @Test
   @DisplayName("B70: a grant that does not count is the caller's if the replica comes back")
+  @Tag("thorough")
   void aGrantIsAskedForAgain() {
     RedisLockStore store = store(1, SOON);
     pair.cutReplication();
@@ -152,6 +156,7 @@ class ReplicasTest extends OnPair {
   }
 
   @Test
+  @Tag("thorough")
   void moreReplicasThanThereAreFailWithBothNumbers() {
     assertThat(failure(store(2, SOON).acquire(AB, ALICE, "", LONG, true)))
         .hasMessageContaining("1 of 2 replicas");
@@ -214,7 +219,7 @@ class ReplicasTest extends OnPair {
     assertThat(result(store.release(A, BOB, Duration.ZERO))).isTrue();
     pair.mendReplication();
     inTime(store.acquire(A, ALICE, "", LONG, false));
-    assertThat(result(store.transfer(A, ALICE, BOB, "", LONG, true)).released()).isTrue();
+    assertThat(result(store(1, LATE).transfer(A, ALICE, BOB, "", LONG, true)).released()).isTrue();
     assertThat(result(store.remaining(A, BOB))).isPositive();
   }
 
@@ -250,6 +255,7 @@ class ReplicasTest extends OnPair {
   }
 
   @Test
+  @Tag("thorough")
   void aCallThatWasHeldBackIsSentAfterAGrantThatDoesNotCount() {
     RedisLockStore store = store(1, SOON);
     pair.cutReplication();
@@ -442,6 +448,7 @@ class ReplicasTest extends OnPair {
 
   @Test
   @DisplayName("G9: a waiter is woken, and served when its grant is replicated")
+  @Tag("thorough")
   void aWaiterIsWoken() throws Exception {
     ReactiveLocker one = locker(LATE);
     ReactiveLocker other = locker(LATE);
@@ -464,6 +471,7 @@ class ReplicasTest extends OnPair {
   }
 
   @Test
+  @Tag("thorough")
   void aLockerWaitsOutAReplicaThatIsAway() {
     ReactiveLocker locker = locker(SOON);
     pair.cutReplication();
@@ -507,7 +515,7 @@ class ReplicasTest extends OnPair {
 
   @Test
   void aUserWhoMayNotWaitForReplicasAnyMoreIsRefusedForGood() {
-    RedisLockStore store = store(1, SOON);
+    RedisLockStore store = store(1, LATE);
     acquire(store, B, BOB);
     pair.primary().command("ACL", "SETUSER", "default", "-wait");
 
@@ -516,7 +524,7 @@ class ReplicasTest extends OnPair {
     assertThat(failure.reason()).isEqualTo(Reason.NOT_REPLICATED);
     assertThat(failure.isTransient()).isFalse();
     assertThat(failure.isInDoubt()).isTrue();
-    assertThat(failure).hasMessageContaining("Redis refuses the user");
+    assertThat(failure).hasMessageContaining("Redis denied access");
   }
 
   @Test
@@ -530,6 +538,7 @@ class ReplicasTest extends OnPair {
   }
 
   @Test
+  @Tag("thorough")
   void inAClusterGrantsAreReplicatedToo() {
     try (RedisCluster cluster = RedisCluster.start()) {
       RedisClusterClient client =

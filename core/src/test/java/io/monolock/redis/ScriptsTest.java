@@ -191,7 +191,7 @@ class ScriptsTest extends StoreOnRedis {
   private static final Pattern CALL = Pattern.compile("redis\\.p?call\\(([^)]*)\\)?");
   private static final Pattern ALLOWED =
       Pattern.compile(
-          "'(TIME|GETEX|SET|PTTL|PEXPIRE|DEL)'|'INFO', 'replication'"
+          "'(TIME|GETEX|SET|PTTL|PEXPIRE|DEL)'|'INFO', '(replication|server)'"
               + "|'[A-Z]+', KEYS\\[(\\d|[a-z])\\](, .*)?");
 
   /** Some services read scripts, and refuse those whose calls hide which keys they are for. */

@@ -141,7 +141,7 @@ class ServicesTest {
     for (Mono<?> call : List.of(locker.acquire("order:1", OPTIONS), locker.inspect("order:1"))) {
       assertThatExceptionOfType(LockStoreException.class)
           .isThrownBy(() -> get(call))
-          .withMessageMatching(".*(is none that Redis gives|Redis answered nothing).*");
+          .withMessageMatching(".*(Unexpected reply|Redis returned no result).*");
     }
   }
 

@@ -36,6 +36,6 @@ class UnsentCallTest {
     assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> locker.tryAcquire("order:2", OPTIONS).block(LIMIT))
         .satisfies(e -> assertThat(e.reason()).as(e.getMessage()).isEqualTo(Reason.UNAVAILABLE))
-        .withMessageContaining("look at its address, at TLS");
+        .withMessageContaining("check the address, TLS");
   }
 }

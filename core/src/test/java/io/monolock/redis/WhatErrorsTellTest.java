@@ -117,7 +117,7 @@ class WhatErrorsTellTest {
     assertThat(server.commandAsLong("EXISTS", "data", "list", "foreign", "eternal")).isEqualTo(2);
     assertThatExceptionOfType(LockNotAcquiredException.class)
         .isThrownBy(() -> locker.acquire("data", OPTIONS).block(LIMIT))
-        .withMessageContaining("data of an application");
+        .withMessageContaining("application data");
   }
 
   private static boolean isLock(ReactiveLocker locker, String key) {

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import reactor.core.publisher.Mono;
+
+/** A connection for questions about the topology. It carries no lock calls. */
+final class MonitorConnection {
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  private final ReconnectingConnection connection;
+
+  MonitorConnection(RedisClient client, RedisURI uri) {
+    this(ConnectionFactory.of(client, uri), CompletableFuture::completedFuture);
+  }
+
+  MonitorConnection(ConnectionFactory factory, ReconnectingConnection.SetUp setUp) {
+    this.connection = new ReconnectingConnection(factory, setUp);
+  }
+
+  /**
+   * Runs a query, opening the connection if necessary. Fails with a {@code StoreFailure}, whose
+   * reason is {@code TIMEOUT} if the server is silent; the next query then uses a new connection.
+   */
+  <T> Mono<T> query(Function<PipelinedConnection, CompletableFuture<T>> query) {
+    Mono<T> reply =
+        Mono.defer(() -> Answers.of(open().thenCompose(query))).onErrorMap(ErrorMapping::ofCall);
+    return Answers.within(TIMEOUT, reply, connection::overdue);
+  }
+
+  private CompletableFuture<PipelinedConnection> open() {
+    CompletableFuture<PipelinedConnection> result = new CompletableFuture<>();
+    connection.open(
+        System.nanoTime(),
+        (open, e) -> {
+          if (open != null) {
+            result.complete(open);
+          } else if (e != null) {
+            // A bare StoreFailure means that the wait expired, not that the attempt failed.
+            result.completeExceptionally(
+                e instanceof StoreFailure
+                    ? ErrorMapping.noAnswer(TIMEOUT)
+                    : ErrorMapping.ofConnecting(e));
+          }
+        });
+    return result;
+  }
+
+  /** Makes the next query use a new connection. */
+  void reconnect() {
+    connection.retire();
+  }
+
+  Mono<Void> close() {
+    return connection.close();
+  }
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Sinks;
+
+/** Publishes changes of primary, one at a time and never on the thread that detected them. */
+final class PrimaryChanges {
+
+  private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
+
+  void publish(Address primary) {
+    Delays.now(
+        () -> {
+          Sinks.EmitResult unused = sink.tryEmitNext(primary.toString());
+        });
+  }
+
+  /** A slow subscriber receives only the latest change. */
+  Flux<String> asFlux() {
+    return sink.asFlux().onBackpressureLatest();
+  }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.test.RedisServer;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class EvictionPolicyTest extends StoreOnRedis {
+
+  private final RedisServer server = RedisServer.start();
+  private final RedisLockStore store = storeOn(server);
+
+  @BeforeEach
+  void connect() {
+    result(store.warmUp());
+  }
+
+  @AfterEach
+  void closeServer() {
+    server.close();
+  }
+
+  private List<String> warnings() {
+    return result(store.warnings().collectList());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"allkeys-lru", "volatile-ttl"})
+  void evictingPolicyIsReportedUntilItIsCorrected(String policy) {
+    server.configure("maxmemory-policy", policy);
+    await()
+        .untilAsserted(
+            () -> assertThat(warnings()).singleElement().asString().contains(policy, "noeviction"));
+
+    server.configure("maxmemory-policy", "noeviction");
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void hiddenPolicyIsNeitherAWarningNorAnError() {
+    server.configure("maxmemory-policy", "allkeys-lru");
+    server.command("ACL", "SETUSER", "default", "-info");
+
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void outOfMemoryErrorDoesNotRecommendEviction() {
+    server.configure("maxmemory", "1");
+
+    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)))
+        .hasMessageContaining("raise maxmemory")
+        .hasMessageNotContaining("evict");
+  }
+}
