@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -277,6 +278,7 @@ class ClusterTest extends OnCluster {
 
   @Test
   @DisplayName("G10, B97: a master that is killed is waited out until another takes its place")
+  @Tag("thorough")
   void aMasterThatIsKilledIsWaitedOut() throws Exception {
     Lock lock = lock(locker, KEY);
     awaitReplicated(KEY);
@@ -320,6 +322,7 @@ class ClusterTest extends OnCluster {
 
   @Test
   @DisplayName("G10: a master that hangs is waited out until another takes its place")
+  @Tag("thorough")
   void aMasterThatHangsIsWaitedOut() {
     lock(locker, KEY).release().block(LIMIT);
     ServerNode hung = cluster.ownerOf(KEY);

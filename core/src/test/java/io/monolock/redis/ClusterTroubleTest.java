@@ -16,6 +16,7 @@ import io.monolock.test.ServerNode;
 import io.monolock.test.SlotMigration;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -36,6 +37,7 @@ class ClusterTroubleTest {
   }
 
   @Test
+  @Tag("thorough")
   void aHolderWhoseSlotIsHalfMovedIsNotToldThatTheServerIsUnreachable() {
     ReactiveLocker locker = lockers.on(cluster);
     get(locker.acquire("{order}:0", OPTIONS));

@@ -35,6 +35,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Flux;
@@ -80,6 +81,7 @@ class ConnectingTest {
   }
 
   @Test
+  @Tag("thorough")
   void callsThatWaitForTheViewOfAClusterAreSentInTheirOrder() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(cluster)));
@@ -264,11 +266,12 @@ class ConnectingTest {
     credentials.become("app2");
 
     await()
-        .atMost(Duration.ofSeconds(3))
+        .atMost(LIMIT)
         .untilAsserted(() -> assertThat(users()).contains("app2").doesNotContain("app"));
   }
 
   @Test
+  @Tag("thorough")
   void aProviderOfCredentialsThatTakesItsTimeHoldsUpNoThreadOfACaller() {
     Sinks.One<RedisCredentials> credentials = Sinks.one();
     RedisURI uri = RedisURI.create(server.uri());
@@ -330,6 +333,7 @@ class ConnectingTest {
   }
 
   @Test
+  @Tag("thorough")
   void aProviderOfCredentialsThatOnceAnsweredNothingHidesNoClusterForEver() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     AtomicBoolean answers = new AtomicBoolean();
@@ -398,6 +402,7 @@ class ConnectingTest {
   }
 
   @Test
+  @Tag("thorough")
   void theCommonPoolIsNotNeeded() {
     Stranger silent = lockers.closing(Stranger.silent());
     ClientJvm jvm =

@@ -12,6 +12,7 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.Disposable;
@@ -89,6 +90,7 @@ class HealthTest extends StoreOnRedis {
 
   /** As a firewall does with those that were idle, which the one of waiters mostly is. */
   @Test
+  @Tag("thorough")
   void everyConnectionThatDiedUnnoticedIsReplaced(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
@@ -105,6 +107,7 @@ class HealthTest extends StoreOnRedis {
 
   /** As readiness probes do that are less patient. */
   @Test
+  @Tag("thorough")
   void itIsReplacedAlsoWhenAllWhoAskGiveUpEarlier(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));

@@ -17,6 +17,7 @@ import io.monolock.test.RedisServer;
 import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -57,6 +58,7 @@ class NodeWithoutAddressTest {
   }
 
   @Test
+  @Tag("thorough")
   void aMasterWithoutAnAddressIsTroubleThatPasses() {
     RedisCluster cluster =
         lockers.closing(

@@ -155,10 +155,11 @@ class PipelinedConnectionTest extends StoreOnRedis {
   void oneThatAnswersOthersIsNotSilent() throws InterruptedException {
     ask();
     ask();
+    long asked = System.nanoTime();
     TimeUnit.NANOSECONDS.sleep(LIMIT.toNanos());
-    assertThat(link.isSilent(System.nanoTime() - LIMIT.toNanos())).isTrue();
+    assertThat(link.isSilent(asked)).isTrue();
     heard();
-    assertThat(link.isSilent(System.nanoTime() - LIMIT.toNanos())).isFalse();
+    assertThat(link.isSilent(asked)).isFalse();
   }
 
   @Test

@@ -138,6 +138,7 @@ class SentinelTest {
 
   @Test
   @DisplayName("B73, B74, G9: locks outlive a fail-over that is ordered")
+  @Tag("thorough")
   void aLockOutlivesAnOrderedFailOver() throws Exception {
     Lock lock = replicatedLock();
     CompletableFuture<Lock> waiter = waitingToBeWoken();
@@ -230,6 +231,7 @@ class SentinelTest {
   void healthNamesTheTopology() {
     RedisLockStore store = store();
 
+    get(store.warmUp());
     assertThat(get(store.health()).topology()).isEqualTo("sentinel");
 
     get(store.close());

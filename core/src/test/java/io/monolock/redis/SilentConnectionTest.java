@@ -68,7 +68,8 @@ class SilentConnectionTest extends StoreOnRedis {
   @DisplayName("B101: silent for the time of a call though it was asked, it is given up")
   void aSilentConnectionIsGivenUp() {
     CompletableFuture<Boolean> call = askInVain();
-    store.overdue(LIMIT);
+
+    store.overdue(LONG);
     await().during(LIMIT.dividedBy(2)).until(() -> !call.isDone());
 
     await()
@@ -85,10 +86,15 @@ class SilentConnectionTest extends StoreOnRedis {
 
   @Test
   void oneThatIsAskedAfterALongTimeIsNotSilentYet() {
-    await().pollDelay(LIMIT).until(() -> true);
-    CompletableFuture<Boolean> call = askInVain();
-    store.overdue(LIMIT);
-    await().during(LIMIT.dividedBy(2)).until(() -> !call.isDone());
+    PipelinedConnection connection =
+        store.scripts.topology.route("lock:a", Topology.Purpose.ANY).usable();
+    long idleSince = System.nanoTime();
+    await().until(() -> System.nanoTime() > idleSince);
+
+    askInVain();
+
+    assertThat(connection.isSilent(idleSince)).isFalse();
+    assertThat(connection.isSilent(System.nanoTime())).isTrue();
   }
 
   @Test
