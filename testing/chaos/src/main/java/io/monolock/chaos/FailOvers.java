@@ -80,6 +80,16 @@ final class FailOvers implements AutoCloseable {
     return List.copyOf(lossy);
   }
 
+  /** Ends the open failovers now, although the former master may still accept writes. */
+  synchronized void endNow() {
+    long now = System.nanoTime();
+    lossy.replaceAll(
+        each ->
+            each.until() == LossyFailOver.NOT_YET
+                ? new LossyFailOver(each.keys(), each.from(), now, each.master())
+                : each);
+  }
+
   /** Waits until each key has one master, as it has when all servers agree. */
   void awaitEnd() {
     long end = System.nanoTime() + TIMEOUT;

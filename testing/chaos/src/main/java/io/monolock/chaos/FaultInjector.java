@@ -53,6 +53,11 @@ final class FaultInjector {
         Thread.sleep(5);
       }
     }
+    endAll();
+  }
+
+  /** Ends all faults of clients and connections. */
+  void endAll() {
     heal(Long.MAX_VALUE);
     proxies.forEach(proxy -> proxy.proxy().reset());
     say("all faults end");

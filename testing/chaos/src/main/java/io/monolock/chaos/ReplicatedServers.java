@@ -84,6 +84,11 @@ abstract class ReplicatedServers implements ChaosServers {
     failOvers.orderly(node, change);
   }
 
+  /** From now on, the current failover excuses no violation between newly requested locks. */
+  final void expectClientsOnNewMaster() {
+    failOvers.endNow();
+  }
+
   final void flushScripts(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
       injector.happens("flush scripts");

@@ -12,7 +12,13 @@ import java.util.stream.Stream;
 /** A master, two replicas and three sentinels. */
 final class SentinelServers extends ReplicatedServers {
 
+  /** One polling interval of the clients, and a margin for a busy machine. */
+  private static final Duration TIME_TO_SWITCH = Duration.ofSeconds(3);
+
+  private static final Duration BETWEEN_PLANNED_FAILOVERS = Duration.ofMinutes(1);
+
   private final RedisSentinels sentinels;
+  private long nextPlannedFailover = System.nanoTime();
 
   private SentinelServers(RedisSentinels sentinels) {
     super(
@@ -44,7 +50,12 @@ final class SentinelServers extends ReplicatedServers {
   @Override
   public List<Fault> faults() {
     return List.of(
-        this::killMaster, this::failOver, this::pauseNode, this::killSentinel, this::flushScripts);
+        this::killMaster,
+        this::failOver,
+        this::plannedFailover,
+        this::pauseNode,
+        this::killSentinel,
+        this::flushScripts);
   }
 
   private void killMaster(FaultInjector injector, int number, Duration time) {
@@ -60,6 +71,40 @@ final class SentinelServers extends ReplicatedServers {
     if (isIdle()) {
       injector.happens("fail over");
       operate(injector, sentinels::failOver);
+    }
+  }
+
+  /**
+   * Fails over at Redis's default timers, which leave the former master writable. No other fault
+   * runs meanwhile, so every client must switch promptly and the checker excuses nothing after
+   * that.
+   */
+  private void plannedFailover(FaultInjector injector, int number, Duration time) {
+    if (System.nanoTime() - nextPlannedFailover < 0) {
+      return;
+    }
+    injector.endAll();
+    settle();
+    injector.happens("planned failover at default timers");
+    ServerNode former = sentinels.beginPlannedFailover();
+    ServerOperation.pass(TIME_TO_SWITCH);
+    expectClientsOnNewMaster();
+    disconnectHalfOfTheClients(former);
+    awaitSettled();
+    recover();
+    nextPlannedFailover = System.nanoTime() + BETWEEN_PLANNED_FAILOVERS.toNanos();
+  }
+
+  /** Splits any clients that have stayed on the former master between both masters. */
+  private static void disconnectHalfOfTheClients(ServerNode former) {
+    List<String> ids =
+        String.valueOf(former.server().commandAsString("CLIENT", "LIST"))
+            .lines()
+            .filter(line -> line.contains(" cmd=eval"))
+            .map(line -> line.substring("id=".length(), line.indexOf(' ')))
+            .toList();
+    for (int i = 0; i < ids.size(); i += 2) {
+      var unused = former.server().command("CLIENT", "KILL", "ID", ids.get(i));
     }
   }
 

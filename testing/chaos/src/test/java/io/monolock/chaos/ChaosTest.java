@@ -89,9 +89,19 @@ class ChaosTest {
     assertThat(out.toString()).contains("Violated: " + Checker.NOTHING_LEFT, ":queue");
   }
 
+  @Test
+  @Tag("thorough")
+  void noGuaranteeIsBrokenByAPlannedSentinelFailover() {
+    assertNoGuaranteeIsBroken("--seconds=22", "--topology=sentinel");
+    assertThat(out.toString()).contains("planned failover at default timers");
+  }
+
   /** Longer runs are made by hand. */
   @ParameterizedTest
-  @EnumSource(value = ChaosTopology.class, names = "STANDALONE", mode = EnumSource.Mode.EXCLUDE)
+  @EnumSource(
+      value = ChaosTopology.class,
+      names = {"STANDALONE", "SENTINEL"},
+      mode = EnumSource.Mode.EXCLUDE)
   @Tag("thorough")
   void noGuaranteeIsBrokenOnServersThatFailOver(ChaosTopology topology) {
     assertNoGuaranteeIsBroken("--seconds=3", "--topology=" + topology);
