@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-reactor-adapter</artifactId>
   <name>Monolock for Reactor</name>
-  <description>Operators, the lock in the Context, re-entrancy and leadership for Project Reactor.</description>
+  <description>Lock operators, reentrant locks and leader election for Project Reactor.</description>
 
   <properties>
     <module.name>io.monolock.reactor</module.name>

@@ -13,52 +13,40 @@ import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
- * The lock that the present flow holds. It is in the Reactor Context of every body that was started
- * through this adapter, by {@link LockOperators}, a {@link ReentrantLocker} or a {@link
- * Leadership}, or through that for coroutines. Code deep in a chain finds it there and needs no
- * parameter for it:
+ * Finds the locks of the enclosing scopes in the Reactor context, so that they need not be passed
+ * as parameters.
  *
  * <pre>{@code
  * Mono<Void> debit = CurrentLock.require("account:1").then(write);
  * }</pre>
  *
- * <p>It is not there in a body of a plain {@link io.monolock.ReactiveLocker}, nor in what is
- * subscribed without the Context of the body.
+ * <p>{@link LockOperators}, {@link ReentrantLocker}, {@link Leadership}, the Kotlin adapter and
+ * {@code @Locked} add their locks to the context. A plain {@link ReactiveLocker} does not, and a
+ * separate subscription does not inherit the context.
  */
 public final class CurrentLock {
 
   private CurrentLock() {}
 
   /**
-   * Gives the lock of the innermost scope, as it is: it may be lost already.
+   * Emits the lock of the innermost scope on the subscribing thread.
    *
-   * <p>Outcomes: the lock; empty outside of all scopes. Signals on the thread that subscribes.
-   *
-   * @return the lock, or empty
+   * @return the lock, which may have been lost, or empty outside a scope
    */
   public static Mono<Lock> get() {
     return Mono.deferContextual(context -> Mono.justOrEmpty(HeldLocks.of(context).innermost()));
   }
 
   /**
-   * Makes sure that the flow holds a key exclusively at this moment.
+   * Verifies that an enclosing scope holds a key exclusively.
    *
-   * <p>Outcomes:
+   * <p>The result fails with {@link IllegalStateException} if no scope locks the key exclusively,
+   * and with {@link LockLostException} if the lock was lost or released. The lock is emitted on the
+   * subscribing thread, and a loss on the locker's {@code publishOn} scheduler.
    *
-   * <ul>
-   *   <li>the lock that holds the key, of the innermost scope if several do;
-   *   <li>{@link IllegalStateException} when no scope around is one on this key, or one that only
-   *       shares it: a mistake in the program;
-   *   <li>the {@link LockLostException} of the lock when it was held and is lost, or its handle was
-   *       released.
-   * </ul>
-   *
-   * <p>A lock is signalled on the thread that subscribes, a loss where the locker signals.
-   * Cancelled, nothing happens.
-   *
-   * @param key the key
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @param key the key that must be held
+   * @return the innermost lock on the key, never empty
+   * @throws IllegalArgumentException if the key is invalid
    */
   public static Mono<Lock> require(String key) {
     return requireShared(key)
@@ -70,12 +58,12 @@ public final class CurrentLock {
   }
 
   /**
-   * Makes sure that the flow holds a key at this moment, exclusively or not. Its outcomes are those
-   * of {@link #require}, but for a lock that shares the key, which is enough.
+   * Verifies that an enclosing scope holds a key, like {@link #require}, but also accepts a shared
+   * lock or a permit.
    *
-   * @param key the key
-   * @return the lock, never empty
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @param key the key that must be held
+   * @return the innermost lock on the key, never empty
+   * @throws IllegalArgumentException if the key is invalid
    */
   public static Mono<Lock> requireShared(String key) {
     LockKeys.of(key); // throws
@@ -89,30 +77,29 @@ public final class CurrentLock {
 
   private static IllegalStateException onlyShared(String key) {
     return new IllegalStateException(
-        "this flow only shares " + key + ": open its scope without shared and permits");
+        "The enclosing scope only shares "
+            + LockKeys.escaped(key)
+            + ". Lock it without shared or permits, or use requireShared.");
   }
 
   /**
-   * Gives the lock of the innermost scope of a Context, as {@link #get} does, at once.
+   * Returns the lock of the innermost scope in a context.
    *
-   * @param context the Context of a subscriber
-   * @return the lock, which may be lost already, or empty
+   * @param context a subscriber's context
+   * @return the lock, which may have been lost, or empty outside a scope
    */
   public static Optional<Lock> of(ContextView context) {
     return HeldLocks.of(context).innermost();
   }
 
   /**
-   * Makes a scope of what is subscribed with the Context that is written, for code that takes and
-   * releases a lock itself: {@code body.contextWrite(CurrentLock.with(locker, lock))}. The body
-   * finds the lock here, and a {@link ReentrantLocker} lets it in.
+   * Makes a manually managed lock visible to this class and to {@link ReentrantLocker}: {@code
+   * body.contextWrite(CurrentLock.with(locker, lock))}. The caller must still refresh the lock, and
+   * release it after the body has ended.
    *
-   * <p>The lock is neither kept alive nor released; the caller does both, and releases it only when
-   * the body has ended.
-   *
-   * @param locker has granted the lock
-   * @param lock holds the keys of the body
-   * @return adds the lock to a Context, as the innermost one
+   * @param locker the locker that granted the lock
+   * @param lock the lock that protects the body
+   * @return a function that adds the lock to a context as the innermost one
    */
   public static Function<Context, Context> with(ReactiveLocker locker, Lock lock) {
     return HeldLocks.with(ReentrantLocker.unwrapped(locker), lock);
@@ -124,9 +111,9 @@ public final class CurrentLock {
 
   private static IllegalStateException notHeld(String key) {
     return new IllegalStateException(
-        "this flow does not hold "
-            + key
-            + ": run it in a scope on that key that was opened through LockOperators, a"
-            + " ReentrantLocker or a Leadership, and subscribe with the Context of its body");
+        "The caller does not hold "
+            + LockKeys.escaped(key)
+            + ". Lock it through LockOperators, ReentrantLocker, Leadership or @Locked, and subscribe"
+            + " with the Reactor context of that scope.");
   }
 }

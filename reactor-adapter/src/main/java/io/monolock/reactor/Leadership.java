@@ -21,41 +21,40 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Runs work on one of several instances: for consumers, projections and crons.
+ * Elects one application instance to run a consumer, a projection or a scheduled job.
  *
  * <pre>{@code
  * Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(10));
  * Flux<Event> applied = leadership.whileLeader(events);
  * }</pre>
  *
- * <p>Every instance of a service makes one for the same key. The one that holds the lock is the
- * leader; the ttl is how long it takes until another one follows a leader that has died. One {@code
- * Leadership} is for one piece of work: another one has another key and another {@code Leadership}.
- * Instances are safe for use by any number of threads.
+ * <p>Each instance creates a {@code Leadership} for the same key, and the holder of the lock is the
+ * leader. If the leader crashes, another instance takes over when the TTL expires. Use a separate
+ * key and {@code Leadership} for each task. This class is thread-safe.
  *
- * <p>Not promised: that no two instances ever believe to lead at the same moment. A lock is a
- * lease; see {@link ReactiveLocker}.
+ * <p>A leader that is paused beyond its TTL can overlap with its successor. Where that matters,
+ * enable {@link LockOptions#fenced} and check the fencing token at the resource.
  */
 public final class Leadership {
 
-  /** The status of an instance. */
+  /** The state of an instance in the election. */
   public enum Status {
-    /** It does not want to lead: {@link #whileLeader} has no subscriber. */
+    /** Not a candidate: {@link #whileLeader} has no subscriber. */
     IDLE,
-    /** It waits to become the leader. */
+    /** Waiting to become the leader. */
     WAITING,
-    /** It wants to lead, but the store is in trouble. */
+    /** Retrying after a transient store error. */
     TROUBLED,
-    /** It leads. */
+    /** Holding the lock and running the work. */
     LEADING
   }
 
   /**
-   * A change of the status of an instance.
+   * A status transition.
    *
    * @param status the new status
-   * @param reason why, if something went wrong: the {@link LockLostException} of the lock that it
-   *     had as the leader, or the {@link LockStoreException} of an attempt to get it
+   * @param reason the {@link LockLostException} or {@link LockStoreException} that caused the
+   *     transition, if any
    */
   public record Change(Status status, Optional<LockException> reason) {}
 
@@ -77,44 +76,42 @@ public final class Leadership {
   }
 
   /**
-   * The leadership over a key.
+   * Creates an election for a key without contacting the store.
    *
-   * @param locker takes the lock
-   * @param key the key, the same on all instances and for nothing else
-   * @param options how to hold the lock; {@code waitAtMost} does not count for {@link
-   *     #whileLeader}, which waits for ever, nor for {@link #oncePer}, which does not wait
-   * @return a new leadership; nothing is sent yet
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @param locker the locker to use
+   * @param key the election key, identical on all instances and used for nothing else
+   * @param options how to hold the lock; {@code waitAtMost} is ignored
+   * @return a new, idle leadership
+   * @throws IllegalArgumentException if the key is invalid
    */
   public static Leadership of(ReactiveLocker locker, String key, LockOptions options) {
     return of(locker, key, options, Schedulers.parallel());
   }
 
-  /** With the timer of the pauses after trouble. */
+  /** Takes the timer for the backoff between elections. */
   static Leadership of(ReactiveLocker locker, String key, LockOptions options, Scheduler timer) {
     return new Leadership(locker, key, options, timer);
   }
 
   /**
-   * The leadership over a key, with the locker's default options.
+   * Creates an election for a key with a TTL and the locker's other default options.
    *
-   * @param locker takes the lock
-   * @param key the key, the same on all instances and for nothing else
-   * @param ttl how long the lock of a leader that has died stands in the way of the next one, 10 ms
-   *     to 365 days
-   * @return a new leadership; nothing is sent yet
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule
+   * @param locker the locker to use
+   * @param key the election key, identical on all instances and used for nothing else
+   * @param ttl how long the lock of a crashed leader delays its successor, 10 ms to 365 days
+   * @return a new, idle leadership
+   * @throws IllegalArgumentException if the key or the TTL is invalid
    */
   public static Leadership of(ReactiveLocker locker, String key, Duration ttl) {
     return of(locker, key, locker.defaults().ttl(ttl));
   }
 
   /**
-   * Runs work while this instance leads, as {@link #whileLeader(Function)} does.
+   * Runs work while this instance is the leader. See {@link #whileLeader(Function)}.
    *
-   * @param work subscribed each time when this instance becomes the leader
-   * @param <T> the type of the elements
-   * @return the elements of the work, and its end
+   * @param work subscribed each time this instance is elected
+   * @param <T> the element type
+   * @return the elements of all terms as leader
    */
   public <T> Flux<T> whileLeader(Flux<T> work) {
     Objects.requireNonNull(work, "work");
@@ -122,38 +119,25 @@ public final class Leadership {
   }
 
   /**
-   * Runs work while this instance leads.
+   * Waits indefinitely to become the leader, then runs the work and refreshes the lock.
    *
-   * <p>One subscription waits, for ever if need be, until this instance gets the lock; then it
-   * subscribes the work and keeps the lock alive meanwhile. When the lock is lost, the work is
-   * cancelled first; then it contends again, and subscribes the work anew once it has the lock
-   * again. So it is when the work {@linkplain Lock#release() releases} its {@link CurrentLock}:
-   * this instance resigns, and contends like all others.
+   * <p>If the lock is lost, or the work resigns by {@linkplain Lock#release() releasing} it, the
+   * work is cancelled and this instance becomes a candidate again. If the work completes or fails,
+   * the lock is released and the result ends in the same way.
    *
-   * <p>Outcomes:
+   * <p>Transient store errors are retried with a real-time backoff of up to 5 seconds, logged once
+   * and reported by {@link #changes()}. The result fails with a permanent {@link
+   * LockStoreException}, with {@link LockerClosedException}, or with {@link IllegalStateException}
+   * if this {@code Leadership} already has a subscriber.
    *
-   * <ul>
-   *   <li>the elements of the work, of all the times that this instance leads, one after the other;
-   *   <li>completion when the work completes: this instance leads no more, the lock is free;
-   *   <li>the work's own error, when the lock is free;
-   *   <li>{@link LockStoreException} when the store refuses in a way that waiting cannot mend, and
-   *       {@link LockerClosedException}. Passing trouble of the store is waited out, with growing
-   *       pauses of up to 5 s in real time, and reported by {@link #changes()} and one line of the
-   *       log;
-   *   <li>{@link IllegalStateException} when another subscription of this {@code Leadership} has
-   *       not ended.
-   * </ul>
+   * <p>Cancellation leaves the election, cancels the work and releases the lock in the background.
+   * With {@link LockOptions#finishOnCancel} the work finishes first. The work is subscribed and
+   * cancelled on the locker's {@code publishOn} scheduler, with the lock as its {@link
+   * CurrentLock}.
    *
-   * <p>Cancelled, it contends no more; the work is cancelled and the lock freed in the background,
-   * at once or at the end of the work with {@link LockOptions#finishOnCancel}.
-   *
-   * <p>The work is called, subscribed and cancelled on the locker's {@code publishOn} scheduler,
-   * and finds the lock as its {@link CurrentLock}.
-   *
-   * @param work given the lock, what to run as the leader; called each time when this instance
-   *     becomes the leader
-   * @param <T> the type of the elements
-   * @return the elements of the work, and its end
+   * @param work called with the lock each time this instance is elected
+   * @param <T> the element type
+   * @return the elements of all terms as leader
    */
   public <T> Flux<T> whileLeader(Function<? super Lock, ? extends Publisher<T>> work) {
     Objects.requireNonNull(work, "work");
@@ -184,30 +168,30 @@ public final class Leadership {
   }
 
   /**
-   * The status of this instance, and each change of it. Never ends. Signalled where it changes: on
-   * the thread that subscribes or cancels {@link #whileLeader}, or on the locker's {@code
-   * publishOn} scheduler; do not block there. Cancelled, it signals no more.
+   * Emits the current status and every later transition. Signals arrive on the locker's {@code
+   * publishOn} scheduler or on the thread that subscribes to or cancels {@link #whileLeader}, so
+   * subscribers must not block.
    *
-   * @return the present status first, then each change
+   * @return a {@code Flux} that never completes
    */
   public Flux<Change> changes() {
     return state.changes();
   }
 
   /**
-   * Whether this instance leads at this moment. Exact, without a round trip. False once {@link
-   * #whileLeader} is cancelled, also while the work goes on with {@link
-   * LockOptions#finishOnCancel}: such work asks {@link Lock#isValid}.
+   * Checks locally whether this instance is the leader. The result is {@code false} as soon as
+   * {@link #whileLeader} is cancelled; work that continues with {@link LockOptions#finishOnCancel}
+   * should use {@link Lock#isValid}.
    *
-   * @return whether work that was not cancelled runs under a lock that is valid
+   * @return whether an active subscription holds a valid lock
    */
   public boolean isLeader() {
     return state.isLeader();
   }
 
   /**
-   * Runs a job once a period on one of all instances, whose clocks may differ. To be subscribed at
-   * each tick, on every instance:
+   * Runs a job on one instance per period, tolerating clock skew. Subscribe on every instance at
+   * each tick, and handle errors so that they do not end the schedule:
    *
    * <pre>{@code
    * Mono<Report> tick =
@@ -216,38 +200,26 @@ public final class Leadership {
    *     Flux.interval(Duration.ofHours(1)).onBackpressureDrop().concatMap(number -> tick);
    * }</pre>
    *
-   * <p>An error would end that Flux, and no tick would follow on this instance.
+   * <p>Each subscription makes a single attempt. The winner runs the job, and the key stays locked
+   * for {@link LockOptions#holdAtLeast} after the grant, by default half the period. Ticks within
+   * that time, or while the job is running, are skipped. Ticks that are further apart run the job
+   * again. A failed or cancelled job is not repeated within that time. If the instance crashes, the
+   * first tick after the TTL runs the job.
    *
-   * <p>One subscription makes one attempt to get the lock. The instance that gets it runs the job,
-   * and leaves the lock behind until the time of {@link LockOptions#holdAtLeast} is over, by
-   * default half of the period, counted from the grant. So a tick of another instance that comes up
-   * to half a period later finds it taken, and the next tick of this one finds it free. Nothing but
-   * the time since the grant counts, on the clock of the store: ticks of one period that are
-   * further apart than {@code holdAtLeast} run the job twice, and a tick that comes sooner than
-   * that after a run is skipped. A job that failed is not run again in its period either. If its
-   * instance dies, the lock stands until its ttl ends, and the next tick after that runs the job.
-   * While a job runs for longer than a period, ticks are skipped.
+   * <p>The result fails with the job's error, {@link LockLostException}, {@link
+   * LockerClosedException} or {@link LockStoreException}. After a store error, this instance has
+   * not run the job and waits for its next tick.
    *
-   * <p>Outcomes:
+   * <p>The job runs on the locker's {@code publishOn} scheduler, with the lock as its {@link
+   * CurrentLock}. Do not use {@link #whileLeader} on the same key: the leader's lock would make
+   * every tick skip.
    *
-   * <ul>
-   *   <li>the job's own: its value, its completion without one, or its error;
-   *   <li>empty when it is not for this instance to run it in this period;
-   *   <li>{@link LockLostException} as in every scope, {@link LockStoreException} when the store is
-   *       in trouble: the job did not run here, and no other attempt is made before the next tick;
-   *       {@link LockerClosedException}.
-   * </ul>
-   *
-   * <p>Cancelled, the job is cancelled, and not run again in this period. It runs on the locker's
-   * {@code publishOn} scheduler, and finds the lock as its {@link CurrentLock}. Do not use {@link
-   * #whileLeader} with the same key: then the leader's lock stands in the way.
-   *
-   * @param period the time between two ticks of one instance, 20 ms to 365 days
-   * @param job what to run
-   * @param <T> the type of its value
-   * @return the job's outcome, or empty
-   * @throws IllegalArgumentException when the period is out of range, or {@code holdAtLeast} is not
-   *     shorter than it
+   * @param period the interval between ticks, 20 ms to 365 days
+   * @param job the work to run
+   * @param <T> the type of the job's value
+   * @return the job's result, or empty if the tick is skipped
+   * @throws IllegalArgumentException if the period is out of range or not longer than {@code
+   *     holdAtLeast}
    */
   public <T> Mono<T> oncePer(Duration period, Mono<T> job) {
     Objects.requireNonNull(job, "job");

@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockException;
 import io.monolock.reactor.Leadership.Change;
 import io.monolock.reactor.Leadership.Status;
+import io.monolock.store.LockKeys;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -32,17 +33,16 @@ final class LeadershipState {
   private volatile @Nullable ElectionAttempt current; // written under the monitor
 
   LeadershipState(String key) {
-    this.key = key;
+    this.key = LockKeys.escaped(key); // only used in messages
   }
 
   ElectionAttempt enter(ElectionAttempt attempt) {
     synchronized (this) {
       if (current != null) {
         throw new IllegalStateException(
-            "whileLeader of this Leadership over "
+            "whileLeader for the key "
                 + key
-                + " is subscribed already: make a Leadership of its own for other work, with"
-                + " another key");
+                + " already has a subscriber. Create a Leadership with another key for other work.");
       }
       current = attempt;
     }
@@ -80,7 +80,7 @@ final class LeadershipState {
       try {
         sink.emitNext(change, Sinks.EmitFailureHandler.FAIL_FAST);
       } catch (Throwable e) { // even a fatal one must neither end the work nor silence the others
-        LOG.error("a subscriber to the changes of the leadership over {} has thrown", key, e);
+        LOG.error("A subscriber to the leadership changes of {} failed", key, e);
       }
     } while (undelivered.decrementAndGet() != 0);
   }
@@ -88,15 +88,15 @@ final class LeadershipState {
   private void log(Change change) {
     if (change.status() == Status.TROUBLED) {
       LOG.warn(
-          "cannot contend for the leadership over {} at the moment, going on trying",
+          "Leader election for {} failed with a transient store error; retrying",
           key,
           change.reason().orElse(null));
     } else {
       LOG.info(
-          "leadership over {}: {}{}",
+          "Leadership status of {} is now {}{}",
           key,
           change.status(),
-          change.reason().map(reason -> ", as " + reason.getMessage()).orElse(""));
+          change.reason().map(reason -> ": " + reason.getMessage()).orElse(""));
     }
   }
 

@@ -17,35 +17,34 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Locks as operators, for {@code transformDeferred} and {@code transform} of a Mono or a Flux.
+ * Lock operators for {@code transform} and {@code transformDeferred}.
  *
  * <pre>{@code
  * Mono<Receipt> receipt = charge.transformDeferred(locked(locker, "order:42", ttl));
  * Flux<Row> rows = export.transformDeferred(locked(locker, "export", ttl));
  * }</pre>
  *
- * <p>What stands above the operator is subscribed once the lock is held, and finds it in its
- * Context: see {@link CurrentLock}.
+ * <p>The upstream is subscribed once the lock is held, and can find it through {@link CurrentLock}.
+ * Downstream operators are not protected.
  */
 public final class LockOperators {
 
   private LockOperators() {}
 
   /**
-   * Puts a Mono or a Flux under a lock.
+   * Runs the upstream under a lock, which is acquired for each subscription, refreshed, and
+   * released on completion, error or cancellation.
    *
-   * <p>One subscription takes the keys, waiting for them as the options say, subscribes the source,
-   * keeps the lock alive meanwhile, and frees it whatever becomes of the source. Outcomes, cancel
-   * and threads are those of {@link ReactiveLocker#withLock(Collection, LockOptions, Function)} for
-   * a Mono, and of {@link ReactiveLocker#withLockMany(Collection, LockOptions, Function)} for
-   * anything else.
+   * <p>Results, cancellation and threading follow {@link ReactiveLocker#withLock(Collection,
+   * LockOptions, Function)} for a Mono and {@link ReactiveLocker#withLockMany(Collection,
+   * LockOptions, Function)} for other publishers.
    *
-   * @param locker takes the lock
-   * @param keys the keys, 1 to 1,024
+   * @param locker the locker to use
+   * @param keys 1 to 1,024 keys, acquired atomically
    * @param options how to wait for and hold the lock
-   * @param <T> the type of the elements
-   * @return makes of a Mono a Mono, of any other Publisher a Flux
-   * @throws IllegalArgumentException when a key breaks a rule
+   * @param <T> the element type
+   * @return an operator that maps a Mono to a Mono and any other publisher to a Flux
+   * @throws IllegalArgumentException if a key is invalid
    */
   public static <T> UnaryOperator<Publisher<T>> locked(
       ReactiveLocker locker, Collection<String> keys, LockOptions options) {
@@ -68,15 +67,15 @@ public final class LockOperators {
   }
 
   /**
-   * Puts a Mono or a Flux under a lock, as {@link #locked(ReactiveLocker, Collection, LockOptions)}
-   * does.
+   * Runs the upstream under a lock on one key. See {@link #locked(ReactiveLocker, Collection,
+   * LockOptions)}.
    *
-   * @param locker takes the lock
-   * @param key the key
+   * @param locker the locker to use
+   * @param key the key to lock
    * @param options how to wait for and hold the lock
-   * @param <T> the type of the elements
-   * @return makes of a Mono a Mono, of any other Publisher a Flux
-   * @throws IllegalArgumentException when the key breaks a rule
+   * @param <T> the element type
+   * @return an operator that maps a Mono to a Mono and any other publisher to a Flux
+   * @throws IllegalArgumentException if the key is invalid
    */
   public static <T> UnaryOperator<Publisher<T>> locked(
       ReactiveLocker locker, String key, LockOptions options) {
@@ -84,15 +83,15 @@ public final class LockOperators {
   }
 
   /**
-   * Puts a Mono or a Flux under a lock, as {@link #locked(ReactiveLocker, Collection, LockOptions)}
-   * does, with the locker's default options.
+   * Runs the upstream under a lock on one key with a TTL. See {@link #locked(ReactiveLocker,
+   * Collection, LockOptions)}.
    *
-   * @param locker takes the lock
-   * @param key the key
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param <T> the type of the elements
-   * @return makes of a Mono a Mono, of any other Publisher a Flux
-   * @throws IllegalArgumentException when the key or the ttl breaks a rule
+   * @param locker the locker to use
+   * @param key the key to lock
+   * @param ttl the TTL, 10 ms to 365 days; other options are the locker's defaults
+   * @param <T> the element type
+   * @return an operator that maps a Mono to a Mono and any other publisher to a Flux
+   * @throws IllegalArgumentException if the key or the TTL is invalid
    */
   public static <T> UnaryOperator<Publisher<T>> locked(
       ReactiveLocker locker, String key, Duration ttl) {
@@ -100,15 +99,15 @@ public final class LockOperators {
   }
 
   /**
-   * Puts a Mono or a Flux under a lock on several keys, as {@link #locked(ReactiveLocker,
-   * Collection, LockOptions)} does, with the locker's default options.
+   * Runs the upstream under a lock on several keys with a TTL. See {@link #locked(ReactiveLocker,
+   * Collection, LockOptions)}.
    *
-   * @param locker takes the lock
-   * @param keys the keys, 1 to 1,024
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days
-   * @param <T> the type of the elements
-   * @return makes of a Mono a Mono, of any other Publisher a Flux
-   * @throws IllegalArgumentException when a key or the ttl breaks a rule
+   * @param locker the locker to use
+   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param ttl the TTL, 10 ms to 365 days; other options are the locker's defaults
+   * @param <T> the element type
+   * @return an operator that maps a Mono to a Mono and any other publisher to a Flux
+   * @throws IllegalArgumentException if a key or the TTL is invalid
    */
   public static <T> UnaryOperator<Publisher<T>> locked(
       ReactiveLocker locker, Collection<String> keys, Duration ttl) {
@@ -116,45 +115,38 @@ public final class LockOperators {
   }
 
   /**
-   * Does some work for each element under the lock of the element's own key: work of different keys
-   * at the same time, work of one key one after the other, in the order of the source.
+   * Processes each element under the lock on its key. Different keys are processed concurrently;
+   * elements with the same key are processed sequentially, in source order.
    *
    * <pre>{@code
    * Flux<Receipt> receipts =
    *     orders.transform(lockEach(locker, Order::key, options, order -> ship(order), 8));
    * }</pre>
    *
-   * <p>At most {@code concurrency} elements are in work, which includes waiting for a lock that
-   * another process holds. As many others, but at least 32, are requested from the source
-   * beforehand and wait here for their turn; those of a busy key do not stand in the way of other
-   * keys until these places are taken. Nothing is sent to the store for an element before its turn.
-   * Results are passed on as they come, those of one key in order; up to 32 results of each element
-   * in work are kept until they are requested.
+   * <p>An element that waits for another process counts toward {@code concurrency}. Another {@code
+   * max(concurrency, 32)} elements are prefetched and queued locally without contacting the store.
+   * A busy key delays other keys only once it has filled that queue. Results keep their order per
+   * key, and up to 32 per element are buffered until requested.
    *
-   * <p>Outcomes:
+   * <p>The result completes when the source has completed and all locks are released. It fails with
+   * the first error from the source, {@code keyOf}, the work or a lock, such as {@link
+   * LockNotAcquiredException}, {@link LockLostException}, or {@link IllegalArgumentException} for
+   * an invalid key.
    *
-   * <ul>
-   *   <li>all results, then completion, once the source has completed and all keys are free;
-   *   <li>the first error of the source, of {@code keyOf}, of the work, or of a lock, which is
-   *       {@link LockNotAcquiredException} or {@link LockLostException} among others: the rest is
-   *       cancelled. {@link IllegalArgumentException} when a key breaks a rule.
-   * </ul>
+   * <p>An error or cancellation cancels the source and running work, discards queued elements and
+   * releases the locks in the background. With {@link LockOptions#finishOnCancel}, running work
+   * finishes first. Work is subscribed on the locker's {@code publishOn} scheduler; results are
+   * emitted on the thread that produces or requests them.
    *
-   * <p>Cancelled, and after an error, the source and all work are cancelled and their locks are
-   * freed in the background, at once or at the end of the work with {@link
-   * LockOptions#finishOnCancel}; the work of waiting elements does not begin. The work runs on the
-   * locker's {@code publishOn} scheduler, where results are signalled, too, or where they are
-   * requested.
-   *
-   * @param locker takes the locks
-   * @param keyOf gives the key of an element; must be quick
-   * @param options how to wait for and hold each lock
-   * @param work what to do for an element under the lock of its key
-   * @param concurrency how many elements are in work at the same time, at most; 1 to 100,000
-   * @param <T> the type of the elements
-   * @param <R> the type of the results
-   * @return makes a Flux of results
-   * @throws IllegalArgumentException when concurrency is out of range
+   * @param locker the locker to use
+   * @param keyOf returns the key of an element; must not block
+   * @param options how to wait for and hold the lock
+   * @param work processes one element under its lock
+   * @param concurrency the maximum number of elements in progress, 1 to 100,000
+   * @param <T> the element type
+   * @param <R> the result type
+   * @return an operator that emits the results
+   * @throws IllegalArgumentException if the concurrency is out of range
    */
   public static <T, R> Function<Flux<T>, Flux<R>> lockEach(
       ReactiveLocker locker,
@@ -190,19 +182,18 @@ public final class LockOperators {
   }
 
   /**
-   * Does some work for each element under the lock of the element's own key, as {@link
-   * #lockEach(ReactiveLocker, Function, LockOptions, Function, int)} does, with the locker's
-   * default options.
+   * Processes each element under the lock on its key, with a TTL. See {@link
+   * #lockEach(ReactiveLocker, Function, LockOptions, Function, int)}.
    *
-   * @param locker takes the locks
-   * @param keyOf gives the key of an element; must be quick
-   * @param ttl how long each lock lives without a refresh, 10 ms to 365 days
-   * @param work what to do for an element under the lock of its key
-   * @param concurrency how many elements are in work at the same time, at most; 1 to 100,000
-   * @param <T> the type of the elements
-   * @param <R> the type of the results
-   * @return makes a Flux of results
-   * @throws IllegalArgumentException when the ttl or concurrency is out of range
+   * @param locker the locker to use
+   * @param keyOf returns the key of an element; must not block
+   * @param ttl the TTL, 10 ms to 365 days; other options are the locker's defaults
+   * @param work processes one element under its lock
+   * @param concurrency the maximum number of elements in progress, 1 to 100,000
+   * @param <T> the element type
+   * @param <R> the result type
+   * @return an operator that emits the results
+   * @throws IllegalArgumentException if the TTL or the concurrency is out of range
    */
   public static <T, R> Function<Flux<T>, Flux<R>> lockEach(
       ReactiveLocker locker,

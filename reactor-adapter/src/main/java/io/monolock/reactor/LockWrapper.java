@@ -4,16 +4,16 @@ package io.monolock.reactor;
 import io.monolock.Lock;
 
 /**
- * A handle that a body is given in place of the lock itself, such as one that counts releases. Put
- * into a Context by {@link CurrentLock#with}, it is what the body finds there, while nested scopes
- * rely on the lock behind it.
+ * A handle that decorates another lock, for example to count releases. When it is added to a
+ * context with {@link CurrentLock#with}, the body sees the wrapper and nested scopes use the
+ * underlying lock.
  */
 public interface LockWrapper extends Lock {
 
   /**
-   * Gives the lock behind this handle, which has the same keys.
+   * Returns the underlying lock, which has the same keys.
    *
-   * @return the lock, which may be a wrapper, too
+   * @return the lock, which may itself be a wrapper
    */
   Lock unwrap();
 }

@@ -141,7 +141,10 @@ final class NestedLock implements Lock {
     Set<String> wanted = LockKeys.of(some).asSet();
     if (!keys.containsAll(wanted)) {
       throw new IllegalArgumentException(
-          "keys to extend must be among those of the lock, " + keys + ", was " + wanted);
+          "Cannot extend "
+              + LockKeys.shown(wanted)
+              + ": the lock holds only "
+              + LockKeys.shown(keys));
     }
     Map<Part, Mono<Void>> extensions = new LinkedHashMap<>();
     for (Part part : parts) {
@@ -214,6 +217,17 @@ final class NestedLock implements Lock {
   public <T> Flux<T> whileHeldMany(Publisher<T> body) {
     Objects.requireNonNull(body, "body");
     return Nesting.whileHeld(parts, own.isPresent() ? body : untilEnd(body));
+  }
+
+  @Override
+  public <T> Mono<T> releaseAfter(Mono<T> body) {
+    Objects.requireNonNull(body, "body");
+    Mono<T> scoped = Mono.using(() -> this, lock -> body, NestedLock::end);
+    if (own.isEmpty()) {
+      return Nesting.whileHeld(parts, scoped).singleOrEmpty();
+    }
+    List<Part> outer = parts.subList(1, parts.size());
+    return own.get().lock().releaseAfter(Nesting.untilCancelled(outer, scoped).singleOrEmpty());
   }
 
   private <T> Flux<T> untilEnd(Publisher<T> body) {

@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -62,24 +63,24 @@ final class Nesting {
     }
     if (options.permits() == 1 && !areHeldExclusively()) {
       throw new IllegalStateException(
-          "the flow shares keys of "
-              + keys
-              + ", which it cannot take exclusively meanwhile: take them exclusively in the outer"
-              + " scope, or nest with shared(true)");
+          "Cannot lock "
+              + LockKeys.shown(keys)
+              + " exclusively while an enclosing scope shares one of the keys. Make the outer lock"
+              + " exclusive, or use shared(true) in the nested scope.");
     }
     if (options.fenced() && !defaults.fenced() && !(isComplete() && hasOneFencingToken())) {
       throw new IllegalStateException(
-          "a nested scope on "
-              + keys
-              + " has a fencing token only if one lock of the flow holds all of these keys and is"
-              + " fenced: take them all, fenced, in the outer scope, or nest without fenced");
+          "The nested scope on "
+              + LockKeys.shown(keys)
+              + " has no fencing token. Acquire all its keys in one fenced outer lock, or turn off"
+              + " fenced in the nested scope.");
     }
     if (options.token().filter(token -> !areHeldBy(token)).isPresent()) {
       throw new IllegalStateException(
-          "the flow holds keys of "
-              + keys
-              + " with another token than the one given: nest without a token, or give the outer"
-              + " scope the same");
+          "The nested scope on "
+              + LockKeys.shown(keys)
+              + " has a different owner token than the enclosing lock. Omit the token, or use the"
+              + " same one in both scopes.");
     }
   }
 
@@ -132,6 +133,23 @@ final class Nesting {
             guarded = part.lock().whileHeldMany(guarded.doOnCancel(ended::tryEmitEmpty));
           }
           return guarded;
+        });
+  }
+
+  <T> Flux<T> untilCancelled(Publisher<T> body) {
+    return untilCancelled(held, body);
+  }
+
+  /**
+   * Guards the body of a scope that acquired keys of its own. Cancellation releases those keys, so
+   * it must stop the body even if an outer lock has finishOnCancel.
+   */
+  static <T> Flux<T> untilCancelled(List<Part> outer, Publisher<T> body) {
+    return Flux.defer(
+        () -> {
+          Sinks.Empty<Void> cancelled = Sinks.empty();
+          return whileHeld(outer, Flux.from(body).takeUntilOther(cancelled.asMono()))
+              .doOnCancel(cancelled::tryEmitEmpty);
         });
   }
 }

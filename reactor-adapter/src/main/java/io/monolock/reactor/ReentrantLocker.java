@@ -7,6 +7,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import java.util.Collection;
 import java.util.List;
@@ -19,10 +20,9 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
-import reactor.core.publisher.Sinks;
 
 /**
- * A locker that lets a flow enter again what it holds already.
+ * A locker whose nested scopes can reuse keys that an enclosing scope holds.
  *
  * <pre>{@code
  * ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
@@ -30,57 +30,48 @@ import reactor.core.publisher.Sinks;
  *     reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, charge));
  * }</pre>
  *
- * <p>What a flow holds is in the Reactor Context of the bodies of its scopes, and nowhere else. So
- * a flow never enters because it runs on some thread, and what is subscribed without that Context
- * waits as any other flow does. Scopes of the same locker that were opened by {@link LockOperators}
- * or a {@link Leadership} count as well; a lock that was taken by {@code acquire} does not, as it
- * has no body.
+ * <p>Ownership follows the Reactor context, not the thread, so a separate subscription waits like
+ * any other caller. Scopes that {@link LockOperators}, {@link Leadership} or another adapter opened
+ * on the same locker also count. Invalid locks and handles from {@code acquire} do not.
  *
- * <h2>A scope on keys that the flow holds</h2>
+ * <h2>All keys are held</h2>
  *
- * <ul>
- *   <li>It runs at once, on the thread that subscribes, and sends no command. Of its options only
- *       {@code fenced}, {@code token} and {@code permits} count: the lease is that of the outer
- *       scope, which goes on as its own options say, also when this one is cancelled. A cancelled
- *       body that is to finish has until the outer scope ends.
- *   <li>It ends with {@link LockLostException} when the outer lock is lost or released, with the
- *       reason of the outer lock; its body is cancelled.
- *   <li>Inner scopes that run at the same time share the outer lock: they do not exclude each
- *       other.
- *   <li>A scope that shares its keys enters any outer one; one that is exclusive fails with {@link
- *       IllegalStateException} while the flow only shares a key, as two such flows would wait for
- *       each other.
- *   <li>A lock that is no longer valid does not count as held.
- * </ul>
+ * <p>The nested scope starts immediately on the subscribing thread and sends no command. It uses
+ * the outer lease, so only its options {@code fenced}, {@code token} and {@code permits} apply. If
+ * the outer lock is lost or released, the nested body is cancelled with that lock's {@link
+ * LockLostException}. If the outer lock has {@code finishOnCancel}, a cancelled nested body
+ * continues until the outer scope ends.
  *
- * <h2>A scope on keys that the flow holds in part</h2>
+ * <p>Concurrent nested scopes do not exclude each other. A shared scope can nest in any lock. An
+ * exclusive scope inside a shared one fails with {@link IllegalStateException}, because two such
+ * upgrades would deadlock.
  *
- * <p>The missing keys are taken as the options say, and freed with the inner scope. An outer lock
- * that ends while it waits ends it once it has them; its body never runs. Two flows that each hold
- * a key and want the other's in such a scope wait for each other: that is not detected, and {@link
- * LockOptions#waitAtMost} ends it. Take all keys in the outer scope where you can.
+ * <h2>Some keys are held</h2>
  *
- * <h2>The handle of an inner scope</h2>
+ * <p>The nested scope acquires the missing keys with its own options and releases them when it
+ * ends. If an outer lock ends during the wait, the scope fails after the acquisition without
+ * running its body. Deadlocks are not detected and last until {@link LockOptions#waitAtMost}, so
+ * prefer acquiring all keys in the outer scope.
+ *
+ * <h2>Nested handles</h2>
  *
  * <ul>
- *   <li>{@code release} ends this handle and frees what was taken for this scope; keys of outer
- *       scopes stay held. Its value is whether the keys were ours until then. After it, {@code
- *       extend}, {@code keepAlive} and {@code whileHeld} fail with {@link LockLostException},
- *       though the outer locks may be held still.
- *   <li>{@code extend} extends the keys of this scope only. {@code remaining} and {@code isValid}
- *       are the least of all locks that hold one of them, and those of an outer lock do not move by
- *       extending some of its keys.
- *   <li>{@code token} and {@code metadata} are those of the lock that was taken for this scope,
- *       else those of the outer lock that holds the first key.
- *   <li>{@code fencingToken} is that of the outer lock if it holds all keys. A scope that is {@code
- *       fenced} fails with {@link IllegalStateException} if its keys are not held by one fenced
- *       lock, as no number is right for all of them; it goes without one where the locker's
- *       {@linkplain #defaults defaults} are fenced. A scope with a {@code token} that is not that
- *       of the outer locks fails, too.
+ *   <li>{@code release} ends the handle, releases only the keys acquired for it and emits whether
+ *       it was still valid. Afterwards {@code extend}, {@code keepAlive} and {@code whileHeld} fail
+ *       with {@link LockLostException}.
+ *   <li>{@code extend} affects only the handle's keys. {@code remaining} and {@code isValid}
+ *       reflect the earliest deadline among the underlying locks; extending part of an outer lock
+ *       does not move its deadline.
+ *   <li>{@code token} and {@code metadata} come from the lock on the missing keys, or else from the
+ *       outer lock on the first key. A caller-supplied token that differs from the outer one fails
+ *       with {@link IllegalStateException}.
+ *   <li>{@code fencingToken} is present only if one fenced outer lock holds all keys. Otherwise a
+ *       fenced scope fails with {@link IllegalStateException}, or runs without a token if the
+ *       locker's {@linkplain #defaults defaults} are fenced.
  * </ul>
  *
- * <p>{@code acquire} and {@code tryAcquire} in a body give such a handle, at once when all keys are
- * held. {@code attach} and all else is what the wrapped locker does.
+ * <p>Inside a scope, {@code acquire} and {@code tryAcquire} also emit nested handles. All other
+ * methods delegate to the wrapped locker.
  */
 public final class ReentrantLocker implements ReactiveLocker {
 
@@ -91,10 +82,10 @@ public final class ReentrantLocker implements ReactiveLocker {
   }
 
   /**
-   * Makes a locker re-entrant.
+   * Creates a reentrant view of a locker.
    *
-   * @param locker does the locking; all that wrap the same one see what each other's scopes hold
-   * @return the locker that flows can enter again
+   * @param locker the locker to wrap; all views of it recognize each other's scopes
+   * @return the reentrant view
    */
   public static ReentrantLocker wrap(ReactiveLocker locker) {
     return new ReentrantLocker(unwrapped(Objects.requireNonNull(locker, "locker")));
@@ -226,18 +217,7 @@ public final class ReentrantLocker implements ReactiveLocker {
     return nesting.isComplete()
         ? nesting.whileHeld(inScopeOf(nesting::lock, body))
         : Flux.from(
-            taking.apply(own -> whileHeld(nesting, inScopeOf(() -> nesting.lock(own), body))));
-  }
-
-  /** Cancelled, the body ends, also if outer locks would let it finish: the missing keys go now. */
-  private static <T> Flux<T> whileHeld(Nesting nesting, Flux<T> body) {
-    return Flux.defer(
-        () -> {
-          Sinks.Empty<Void> cancelled = Sinks.empty();
-          return nesting
-              .whileHeld(body.takeUntilOther(cancelled.asMono()))
-              .doOnCancel(cancelled::tryEmitEmpty);
-        });
+            taking.apply(own -> nesting.untilCancelled(inScopeOf(() -> nesting.lock(own), body))));
   }
 
   private <T> Flux<T> inScopeOf(
@@ -258,6 +238,11 @@ public final class ReentrantLocker implements ReactiveLocker {
   @Override
   public Flux<Holder> holders(String key) {
     return locker.holders(key);
+  }
+
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    return locker.list(prefix);
   }
 
   @Override

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Locks as operators of Reactor. The idea that carries it: what a flow holds is in its Reactor
- * Context and nowhere else.
+ * Lock operators, reentrant locks and leader election for Project Reactor. Held locks are tracked
+ * in the Reactor context, never per thread.
  *
- * <p>{@link io.monolock.reactor.LockOperators} is where to start: it puts what stands above it in a
- * chain under a lock, or each element under the lock of its own key. {@link
- * io.monolock.reactor.CurrentLock} is the lock that the present flow holds. {@link
- * io.monolock.reactor.ReentrantLocker} lets a flow enter again what it holds already. {@link
- * io.monolock.reactor.Leadership} runs a Flux on one instance at a time, and a job once a period.
+ * <p>Start with {@link io.monolock.reactor.LockOperators}, which locks a publisher or each of its
+ * elements. {@link io.monolock.reactor.CurrentLock} finds the lock of the enclosing scope, {@link
+ * io.monolock.reactor.ReentrantLocker} allows nested scopes on the same key, and {@link
+ * io.monolock.reactor.Leadership} runs work on one application instance at a time.
  */
 @NullMarked
 package io.monolock.reactor;

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.Disposable;
@@ -56,7 +57,8 @@ class AdapterOnRedisTest {
   private ReactiveLocker another() {
     RedisClient client = RedisClient.create(server.uri());
     clients.add(client);
-    ReactiveLocker made = ReactiveLocker.create(RedisLockStore.create(client));
+    ReactiveLocker made =
+        ReactiveLocker.builder(RedisLockStore.create(client)).commandTimeout(LIMIT).build();
     lockers.add(made);
     made.withLock("warm up", OPTIONS, lock -> Mono.empty())
         .block(LIMIT); // connects in its own time
@@ -105,6 +107,7 @@ class AdapterOnRedisTest {
   }
 
   @Test
+  @Tag("thorough")
   void flowsThatWantEachOthersKeysEndByTheirWaitAtMost() {
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     AtomicInteger ready = new AtomicInteger();

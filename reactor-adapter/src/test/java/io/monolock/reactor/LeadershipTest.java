@@ -402,7 +402,7 @@ class LeadershipTest {
     SignalProbe<Long> first = v.run(leadership.whileLeader(ticks()));
 
     assertThat(v.run(leadership.whileLeader(ticks())).error(IllegalStateException.class))
-        .hasMessageContaining("leader is subscribed already");
+        .hasMessageContaining("leader already has a subscriber");
     v.cancel(first);
 
     assertThat(v.run(leadership.whileLeader(Flux.just(1))).value()).isEqualTo(1);

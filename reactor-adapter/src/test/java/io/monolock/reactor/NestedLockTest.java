@@ -147,7 +147,7 @@ class NestedLockTest {
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> lock.extend(List.of("b"), Duration.ofSeconds(1)))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessage("keys to extend must be among those of the lock, [a], was [b]");
+        .hasMessage("Cannot extend [b]: the lock holds only [a]");
   }
 
   @Test

@@ -21,7 +21,7 @@ import reactor.core.publisher.Mono;
 class SharedNestingTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(20);
-  private static final LockOptions ALONE = LockOptions.of(LIMIT).waitAtMost(Duration.ofMillis(200));
+  private static final LockOptions ALONE = LockOptions.of(LIMIT).waitAtMost(Duration.ZERO);
 
   private final ReactiveLocker plain = ReactiveLocker.create(InMemoryLockStore.create());
   private final ReactiveLocker locker = ReentrantLocker.wrap(plain);
@@ -62,7 +62,7 @@ class SharedNestingTest {
   void anExclusiveScopeInASharedOneIsAMistakeAtOnce(LockMode outer) {
     assertThatIllegalStateException()
         .isThrownBy(() -> nested(in(outer), ALONE).block(LIMIT))
-        .withMessageContaining("the flow shares keys of [a]");
+        .withMessageContaining("Cannot lock [a] exclusively");
     assertThatIllegalStateException()
         .isThrownBy(
             () ->

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockerClosedException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+
+class ManualScopeTest {
+
+  private final LockerInVirtualTime v = new LockerInVirtualTime();
+  private final Lock lock = v.run(v.locker.acquire("a")).value();
+  private final AtomicInteger aborts = new AtomicInteger();
+
+  private ManualScope open(Lock handle) {
+    return ManualScope.open(v.locker, handle, Context.empty(), aborts::incrementAndGet);
+  }
+
+  @Test
+  void lockThatExpiredBeforeOpeningAbortsTheScope() {
+    v.pass(Duration.ofMinutes(1));
+
+    ManualScope scope = open(lock);
+
+    assertThat(scope.isHeld()).isFalse();
+    assertThat(v.run(scope.close()).error).isInstanceOf(LockLostException.class);
+    assertThat(aborts).hasValue(1);
+  }
+
+  @Test
+  void lockerThatClosedBeforeOpeningAbortsTheScope() {
+    v.run(v.locker.close());
+
+    assertThat(v.run(open(lock).close()).error).isInstanceOf(LockerClosedException.class);
+  }
+
+  @Test
+  void reentrantWorkThatOutlivesTheScopeIsCancelledBeforeTheRelease() {
+    ManualScope scope = open(lock);
+    AtomicBoolean heldAtCancellation = new AtomicBoolean();
+    Mono<Object> work = Mono.never().doOnCancel(() -> heldAtCancellation.set(lock.isValid()));
+    v.run(ReentrantLocker.wrap(v.locker).withLock("a", work).contextWrite(scope.context()));
+
+    assertThat(v.run(scope.close()).error).isNull();
+
+    assertThat(heldAtCancellation).isTrue();
+    assertThat(v.isFree("a")).isTrue();
+  }
+
+  @Test
+  void customHandleIsRefreshedAndReleasedByTheDefaultMethods() {
+    InvocationHandler forward =
+        (proxy, method, args) ->
+            method.isDefault()
+                ? InvocationHandler.invokeDefault(proxy, method, args)
+                : method.invoke(lock, args);
+    ManualScope scope =
+        open(
+            (Lock)
+                Proxy.newProxyInstance(
+                    Lock.class.getClassLoader(), new Class<?>[] {Lock.class}, forward));
+
+    v.pass(Duration.ofMinutes(5));
+    assertThat(scope.isHeld()).isTrue();
+
+    assertThat(v.run(scope.close()).error).isNull();
+    assertThat(v.isFree("a")).isTrue();
+    assertThat(aborts).hasValue(0);
+  }
+}
