@@ -64,10 +64,11 @@
     <netty.version>4.2.18.Final</netty.version>
     <jspecify.version>1.0.1</jspecify.version>
     <kotlin.version>2.4.21</kotlin.version>
-    <!-- what Spring Boot brings is older than our compiler: this is what users get, and what the tests run with -->
-    <kotlin.language>2.2</kotlin.language>
-    <kotlin.oldest>2.2.0</kotlin.oldest>
-    <kotlinx-coroutines.oldest>1.10.2</kotlinx-coroutines.oldest>
+    <!-- the oldest language version that the compiler can target; Kotlin 1.9 compilers can read its metadata -->
+    <kotlin.language>2.0</kotlin.language>
+    <!-- the versions of Spring Boot 3.5: the Kotlin modules are compiled, tested and published against them -->
+    <kotlin.oldest>1.9.25</kotlin.oldest>
+    <kotlinx-coroutines.oldest>1.8.1</kotlinx-coroutines.oldest>
     <spring-boot.version>4.0.7</spring-boot.version>
     <slf4j.version>2.0.20</slf4j.version>
 
@@ -329,6 +330,7 @@
             <args>
               <arg>-Xexplicit-api=strict</arg>
               <arg>-Xjsr305=strict</arg>
+              <arg>-Xsuppress-version-warnings</arg>
               <arg>${kotlin.warnings}</arg>
             </args>
           </configuration>
@@ -347,6 +349,7 @@
               <configuration>
                 <args combine.self="override">
                   <arg>-Xjsr305=strict</arg>
+                  <arg>-Xsuppress-version-warnings</arg>
                   <arg>${kotlin.warnings}</arg>
                 </args>
               </configuration>

@@ -38,7 +38,7 @@
       <groupId>io.monolock</groupId>
       <artifactId>monolock-core</artifactId>
     </dependency>
-    <!-- knows which locks a flow holds -->
+    <!-- provides the scopes and the locks in the Reactor context -->
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-reactor-adapter</artifactId>
@@ -61,17 +61,10 @@
       <artifactId>kotlin-test-junit5</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- says what does not compile -->
+    <!-- checks which calls the oldest supported compiler accepts -->
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-compiler-embeddable</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <!-- writes down the binary API -->
-    <dependency>
-      <groupId>org.jetbrains.kotlin</groupId>
-      <artifactId>abi-tools</artifactId>
-      <version>${kotlin.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-kotlin-coroutines-test</artifactId>
   <name>Monolock test support for Kotlin</name>
-  <description>Lockers in the virtual time of tests with coroutines.</description>
+  <description>In-memory lockers that run in the virtual time of kotlinx-coroutines-test.</description>
 
   <properties>
     <module.name>io.monolock.coroutines.test</module.name>

@@ -4,6 +4,7 @@ package io.monolock.coroutines
 import io.monolock.Lock
 import io.monolock.LockOptions
 import kotlinx.coroutines.CancellableContinuation
+import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.reactor.ReactorContext
 import kotlinx.coroutines.suspendCancellableCoroutine
@@ -11,50 +12,53 @@ import org.reactivestreams.Subscription
 import reactor.core.CoreSubscriber
 import reactor.core.publisher.Mono
 import reactor.util.context.Context
+import java.util.concurrent.CompletableFuture
+import kotlin.coroutines.resume
 import kotlin.coroutines.resumeWithException
 
 /**
- * The lock, or null, of an acquisition that is subscribed now. One that is granted when the
- * coroutine is cancelled, but has not been dispatched yet, is released, unless other callers may
- * hold the keys through the token.
+ * Awaits an acquisition. If the coroutine is cancelled between grant and dispatch, the lock is
+ * released, unless other callers may hold the keys through a caller-supplied token.
  */
 internal suspend fun Mono<Lock>.awaitLock(options: LockOptions): Lock? =
   await { unused ->
     if (options.token().isEmpty) {
-      unused.free()
+      unused.release().subscribe({}, {}) // the locker retries and reports a failed release
     }
   }
 
-/** The lock of an acquisition that waits, and so gives a lock or fails. */
+/** Awaits a waiting acquisition, which either emits a lock or fails. */
 internal suspend fun Mono<Lock>.awaitGranted(options: LockOptions): Lock =
-  checkNotNull(awaitLock(options)) { "an acquisition that waits has ended without a lock" }
+  checkNotNull(awaitLock(options)) { "ReactiveLocker.acquire completed without a lock" }
 
-/** Frees the keys in the background; the locker reports trouble with that. */
-internal fun Lock.free() {
-  release().subscribe({}, {})
-}
+internal suspend fun reactorContext(): Context =
+  currentCoroutineContext()[ReactorContext]?.context ?: Context.empty()
 
 /**
- * The value of this Mono, or null, subscribed with the caller's Reactor Context.
+ * Subscribes with the caller's Reactor context and returns the value, or null.
  *
- * The functions of kotlinx-coroutines-reactor cannot be used: they throw away a value that comes
- * when the coroutine is cancelled but has not been dispatched yet, and look for services in files
- * when they are first used, which may be in a thread that must not block.
+ * The functions of kotlinx-coroutines-reactor drop a value if the coroutine is cancelled before it
+ * is dispatched, and they read service files on first use, possibly on a non-blocking thread. The
+ * `resume` overload with a cancellation handler is avoided because it changed in coroutines 1.9.
  *
- * @param onUndelivered called with such a value
+ * @param onUndelivered receives a value that the cancelled caller will never see
  */
 internal suspend fun <T : Any> Mono<T>.await(onUndelivered: (T) -> Unit = {}): T? {
-  val context = currentCoroutineContext()[ReactorContext]?.context ?: Context.empty()
-  return suspendCancellableCoroutine { subscribe(AwaitingSubscriber(it, context, onUndelivered)) }
+  val context = reactorContext()
+  val emitted = CompletableFuture<T>()
+  try {
+    return suspendCancellableCoroutine { subscribe(AwaitingSubscriber(it, context, emitted)) }
+  } catch (e: CancellationException) {
+    emitted.thenAccept(onUndelivered)
+    throw e
+  }
 }
 
 private class AwaitingSubscriber<T : Any>(
   private val continuation: CancellableContinuation<T?>,
   private val context: Context,
-  private val onUndelivered: (T) -> Unit,
+  private val emitted: CompletableFuture<T>,
 ) : CoreSubscriber<T> {
-  private var hasValue = false
-
   override fun currentContext(): Context = context
 
   override fun onSubscribe(subscription: Subscription) {
@@ -63,13 +67,13 @@ private class AwaitingSubscriber<T : Any>(
   }
 
   override fun onNext(value: T) {
-    hasValue = true
-    continuation.resume(value) { _, unused, _ -> onUndelivered(unused) }
+    emitted.complete(value)
+    continuation.resume(value)
   }
 
   override fun onComplete() {
-    if (!hasValue) {
-      continuation.resume(null) { _, _, _ -> }
+    if (!emitted.isDone) {
+      continuation.resume(null)
     }
   }
 

@@ -11,39 +11,27 @@ import kotlin.time.Duration
 import kotlin.time.toJavaDuration
 
 /**
- * A flow that is collected under a lock: each collection takes the key, waiting for it, collects
- * this flow, keeps the lock alive meanwhile, and frees the key when the collection ends. With the
- * locker's [defaults][ReactiveLocker.defaults], changed by [ttl].
+ * Returns a cold flow that acquires a lock for each collection, refreshes it, and releases it after
+ * the upstream has ended.
  *
  * ```kotlin
  * val exported: Flow<String> = rows.withLock(locker, "export", 30.seconds)
  * ```
  *
- * The upstream sees [HeldLock] in its context. Elements are emitted in the collector's own context,
- * without a buffer; the time that the collector takes for them counts as held, too. A `buffer` or
- * `flowOn` behind this hands elements on, which then may arrive when the key is free.
+ * The upstream has [HeldLock] in its context. Elements are emitted in the collector's context
+ * without buffering, so the lock is also held while the collector processes them. After a
+ * downstream `buffer` or `flowOn`, elements may arrive when the lock is already released.
  *
- * A collection ends, always after the key is free and the upstream has really ended,
+ * If the lock is lost, the upstream and the collector are cancelled, no further element is emitted,
+ * and the collection throws [io.monolock.LockLostException]. Acquisition fails as in
+ * [SuspendingLocker.acquire]. A slow or failed release delays the end by at most one second.
  *
- * - as the upstream does, by completion or its failure; trouble with freeing the key delays that by
- *   about 1 s at most and never replaces it;
- * - with [io.monolock.LockLostException] when the lock is lost: the upstream, or the collector if
- *   it is at work on an element, is cancelled, and nothing that is emitted past the loss is passed
- *   on;
- * - with the errors that [SuspendingLocker.acquire] throws; then the upstream was never collected.
+ * Cancellation, `first` and `take` end the upstream before the lock is released.
+ * [LockOptions.finishOnCancel] does not prevent this, because the upstream runs in the collector's
+ * coroutine.
  *
- * Cancelled while it waits, waiting ends and nothing is left behind. Cancelled later, or ended
- * early as by `first` or `take`, the upstream ends, then the lock is released.
- * [LockOptions.finishOnCancel] does not count: the upstream runs in the collector's coroutine and
- * cannot outlive it.
- *
- * @param locker takes the key
- * @param key the key
- * @param ttl how long the lock lives without a refresh, 10 ms to 365 days, rounded up to whole
- *   milliseconds
- * @param T the type of the elements
- * @return a cold flow
- * @throws IllegalArgumentException when the key or the ttl breaks a rule
+ * @param ttl the TTL, 10 ms to 365 days; other options are the locker's defaults
+ * @throws IllegalArgumentException if the key or the TTL is invalid
  */
 public fun <T> Flow<T>.withLock(
   locker: ReactiveLocker,
@@ -51,64 +39,34 @@ public fun <T> Flow<T>.withLock(
   ttl: Duration,
 ): Flow<T> = withLock(locker, listOf(key), ttl)
 
-/**
- * A flow that is collected under a lock on several keys, taken together or not at all, as
- * [withLock] with one key does.
- *
- * @param locker takes the keys
- * @param keys the keys, 1 to 1,024
- * @param ttl how long the lock lives without a refresh, 10 ms to 365 days, rounded up to whole
- *   milliseconds
- * @param T the type of the elements
- * @return a cold flow
- * @throws IllegalArgumentException when a key or the ttl breaks a rule
- */
+/** Collects this flow under a lock on several keys, with a TTL. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: ReactiveLocker,
   keys: Collection<String>,
   ttl: Duration,
 ): Flow<T> = withLock(locker, keys, locker.defaults().ttl(ttl.toJavaDuration()))
 
-/**
- * A flow that is collected under a lock with these options, the locker's defaults if there are
- * none, as [withLock] with a ttl does.
- *
- * @param locker takes the key
- * @param key the key
- * @param options how to wait for and hold the lock
- * @param T the type of the elements
- * @return a cold flow
- * @throws IllegalArgumentException when the key breaks a rule
- */
+/** Collects this flow under a lock on one key, with options. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: ReactiveLocker,
   key: String,
   options: LockOptions = locker.defaults(),
 ): Flow<T> = withLock(locker, listOf(key), options)
 
-/**
- * A flow that is collected under a lock on several keys, taken together or not at all, with these
- * options, as [withLock] with a ttl does.
- *
- * @param locker takes the keys
- * @param keys the keys, 1 to 1,024
- * @param options how to wait for and hold the lock
- * @param T the type of the elements
- * @return a cold flow
- * @throws IllegalArgumentException when a key breaks a rule
- */
+/** Collects this flow under a lock on several keys, with options. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: ReactiveLocker,
   keys: Collection<String>,
   options: LockOptions = locker.defaults(),
 ): Flow<T> {
+  SupportedVersions.verify()
   val upstream = this
   val acquisition = locker.acquire(keys, options) // throws for bad input, before any collection
   return flow {
-    val scope = LockScope(locker, acquisition.awaitGranted(options))
+    val scope = LockScope(locker, acquisition.awaitGranted(options), reactorContext())
     // nothing is added to the context here, as elements have to be emitted in the collector's
     scope.run(EmptyCoroutineContext) {
-      upstream.flowOn(scope.context()).collect { element ->
+      upstream.flowOn(scope.context).collect { element ->
         scope.ensureHeld()
         emit(element)
       }
@@ -116,28 +74,28 @@ public fun <T> Flow<T>.withLock(
   }
 }
 
-/** A flow that is collected under a lock of a locker for coroutines, as [withLock] with a ttl. */
+/** Collects this flow under a lock on one key, with a TTL. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: SuspendingLocker,
   key: String,
   ttl: Duration,
 ): Flow<T> = withLock(locker.reactive, key, ttl)
 
-/** A flow that is collected under a lock on several keys, 1 to 1,024, as [withLock] with a ttl. */
+/** Collects this flow under a lock on several keys, with a TTL. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: SuspendingLocker,
   keys: Collection<String>,
   ttl: Duration,
 ): Flow<T> = withLock(locker.reactive, keys, ttl)
 
-/** A flow that is collected under a lock with these options, as [withLock] with options. */
+/** Collects this flow under a lock on one key, with options. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: SuspendingLocker,
   key: String,
   options: LockOptions = locker.reactive.defaults(),
 ): Flow<T> = withLock(locker.reactive, key, options)
 
-/** A flow that is collected under a lock on several keys, 1 to 1,024, with these options. */
+/** Collects this flow under a lock on several keys, with options. See [withLock]. */
 public fun <T> Flow<T>.withLock(
   locker: SuspendingLocker,
   keys: Collection<String>,

@@ -12,22 +12,20 @@ import kotlin.coroutines.CoroutineContext
 import kotlin.jvm.optionals.getOrNull
 
 /**
- * The lock that a coroutine runs under: in the block of [withLock][SuspendingLocker.withLock] and
- * in all coroutines started there, and in the upstream of a flow under a lock.
+ * The coroutine context element for the lock of a [withLock][SuspendingLocker.withLock] block, its
+ * children, or the upstream of a locked flow.
  *
  * ```kotlin
- * val number = HeldLock.current()?.fencingToken()
+ * val token = HeldLock.current()?.fencingToken()
  * ```
  *
- * [HeldLock.current] and [HeldLock.require] also find a lock that was taken by Reactor's means, as
- * by an annotation of Spring, and is in the [ReactorContext] of this coroutine, as [CurrentLock]
- * there finds those of blocks. `coroutineContext[HeldLock]` does not: it is the innermost lock of
- * blocks and flows only.
+ * Prefer [current] and [require] to `coroutineContext[HeldLock]`: they also find the locks that
+ * Reactor operators and `@Locked` put into the [ReactorContext].
  *
- * Tests of code that asks for it can put one in: `withContext(HeldLock(lock)) { ... }`. That
- * neither keeps the lock alive nor releases it.
+ * A test can supply a lock with `withContext(HeldLock(lock))`, which neither refreshes nor releases
+ * it.
  *
- * @property lock the lock; a release through it, too, is the block's own
+ * @property lock the same handle that the block receives
  */
 public class HeldLock(
   public val lock: Lock,
@@ -35,8 +33,7 @@ public class HeldLock(
   /** Finds the lock in a context. */
   public companion object Key : CoroutineContext.Key<HeldLock> {
     /**
-     * The lock of the innermost scope that this coroutine is in, as it is: it may be lost already.
-     * Null outside of all scopes.
+     * Returns the lock of the innermost scope, which may have been lost, or null outside a scope.
      */
     public suspend fun current(): Lock? {
       val context = currentCoroutineContext()
@@ -45,21 +42,16 @@ public class HeldLock(
     }
 
     /**
-     * Makes sure that this coroutine holds a key exclusively at this moment.
+     * Returns the lock through which this coroutine holds [key] exclusively.
      *
-     * @return the lock that holds the key
-     * @throws IllegalStateException when no scope around is one on this key, or one that only
-     *   shares it: a mistake in the program
-     * @throws io.monolock.LockLostException when the lock was held and is lost or released
-     * @throws IllegalArgumentException when the key breaks a rule
+     * @throws IllegalStateException if no enclosing scope locks the key exclusively
+     * @throws io.monolock.LockLostException if the lock was lost or released
+     * @throws IllegalArgumentException if the key is invalid
      */
     public suspend fun require(key: String): Lock =
       CurrentLock.require(key).orPutIn { key in it.keys() && it.mode() == LockMode.EXCLUSIVE }
 
-    /**
-     * Makes sure that this coroutine holds a key at this moment, exclusively or not. Its outcomes
-     * are those of [require], but for a lock that shares the key, which is enough.
-     */
+    /** Returns the lock on [key] like [require], but also accepts a shared lock or a permit. */
     public suspend fun requireShared(key: String): Lock =
       CurrentLock.requireShared(key).orPutIn { key in it.keys() }
 

@@ -8,16 +8,14 @@ import kotlin.time.toJavaDuration
 import kotlin.time.toKotlinDuration
 
 /**
- * Options with this ttl, what [settings] says, and the defaults of [LockOptions] for all others.
+ * Creates options from a TTL and [settings]. Other options have the defaults of [LockOptions].
  *
  * ```kotlin
  * val fenced = lockOptions(ttl = 30.seconds) { fenced = true }
  * ```
  *
- * @param ttl how long the lock lives without a refresh, 10 ms to 365 days, rounded up to whole
- *   milliseconds
- * @param settings sets other options
- * @throws IllegalArgumentException when a value is out of range
+ * @param ttl 10 ms to 365 days, rounded up to whole milliseconds
+ * @throws IllegalArgumentException if a value is out of range
  */
 public fun lockOptions(
   ttl: Duration,
@@ -25,15 +23,13 @@ public fun lockOptions(
 ): LockOptions = lockOptions(LockOptions.of(ttl.toJavaDuration()), settings)
 
 /**
- * Options that differ from others in what [settings] says.
+ * Returns a copy of [from] with [settings] applied.
  *
  * ```kotlin
- * val atOnce = lockOptions(from = locker.reactive.defaults()) { waitAtMost = Duration.ZERO }
+ * val noWait = lockOptions(from = locker.reactive.defaults()) { waitAtMost = Duration.ZERO }
  * ```
  *
- * @param from the others; they stay as they are
- * @param settings sets options
- * @throws IllegalArgumentException when a value is out of range
+ * @throws IllegalArgumentException if a value is out of range
  */
 public fun lockOptions(
   from: LockOptions,
@@ -41,28 +37,27 @@ public fun lockOptions(
 ): LockOptions = LockOptionsBuilder(from).apply(settings).options
 
 /**
- * Sets options by assignment. Each property is the option of [LockOptions] of the same name, whose
- * meaning, range and default are documented there. A value out of range is an
- * [IllegalArgumentException] at the assignment.
+ * Builds [LockOptions] by assignment; see that class for ranges and defaults. Assigning an invalid
+ * value throws [IllegalArgumentException].
  */
 public class LockOptionsBuilder internal constructor(
   internal var options: LockOptions,
 ) {
-  /** How long the lock lives in the store unless it is refreshed. */
+  /** The time after which the lock expires unless it is refreshed. */
   public var ttl: Duration
     get() = options.ttl().toKotlinDuration()
     set(value) {
       options = options.ttl(value.toJavaDuration())
     }
 
-  /** How the attempts of the first waiter are spaced, and when it gives up. */
+  /** The backoff between attempts of the first waiter in the local queue. */
   public var retry: Retry
     get() = options.retry()
     set(value) {
       options = options.retry(value)
     }
 
-  /** How long an acquisition waits at most; zero is a single attempt. */
+  /** The maximum time to wait for the lock; zero means a single attempt. */
   public var waitAtMost: Duration
     get() = options.waitAtMost().toKotlinDuration()
     set(value) {
@@ -76,7 +71,7 @@ public class LockOptionsBuilder internal constructor(
       options = options.autoRefresh(value)
     }
 
-  /** How long refreshes may hold a lock in all. */
+  /** The time after the grant beyond which the lock is not refreshed. */
   public var maxHold: Duration
     get() = options.maxHold().toKotlinDuration()
     set(value) {
@@ -90,14 +85,14 @@ public class LockOptionsBuilder internal constructor(
       options = options.fenced(value)
     }
 
-  /** Text that is stored behind the token, for people who look at Redis. */
+  /** Diagnostic text stored with the lock, such as a host name. */
   public var metadata: String
     get() = options.metadata()
     set(value) {
       options = options.metadata(value)
     }
 
-  /** A token of the caller's; null is a new one each time, and nothing that can be assigned. */
+  /** A caller-supplied owner token, or null if tokens are generated. Null cannot be assigned. */
   public var token: String?
     get() = options.token().orElse(null)
     set(value) {
@@ -107,35 +102,35 @@ public class LockOptionsBuilder internal constructor(
         )
     }
 
-  /** How long the keys stay taken at least, even if the lock is released earlier. */
+  /** The minimum time for which the keys stay locked, even after an earlier release. */
   public var holdAtLeast: Duration
     get() = options.holdAtLeast().toKotlinDuration()
     set(value) {
       options = options.holdAtLeast(value.toJavaDuration())
     }
 
-  /** Whether the block of a cancelled caller runs to its end instead of being cancelled. */
+  /** Whether the block runs to completion when its caller is cancelled. */
   public var finishOnCancel: Boolean
     get() = options.finishOnCancel()
     set(value) {
       options = options.finishOnCancel(value)
     }
 
-  /** Whether any number of callers may hold the keys at one time; the same as unlimited [permits]. */
+  /** Whether this is a read lock, which is the same as unlimited [permits]. */
   public var shared: Boolean
     get() = options.shared()
     set(value) {
       options = options.shared(value)
     }
 
-  /** How many callers may hold the keys at one time, over all processes. */
+  /** The maximum number of concurrent holders across all processes. */
   public var permits: Int
     get() = options.permits()
     set(value) {
       options = options.permits(value)
     }
 
-  /** Whether exclusive locks are granted in the order of arrival over all processes. */
+  /** Whether exclusive locks are granted in FIFO order across processes. */
   public var fair: Boolean
     get() = options.fair()
     set(value) {

@@ -8,30 +8,26 @@ import kotlin.time.Duration
 import kotlin.time.toJavaDuration
 
 /**
- * Holds the keys for at least a ttl from now on; never shortens.
- *
- * It returns when that is done, or throws [io.monolock.LockLostException] when the keys are no
- * longer ours or the deadline is past, and [io.monolock.LockStoreException] when the store is in
- * trouble; then the lock is held as long as it was, or longer. Cancelled, it may or may not have
- * been extended.
+ * Extends the lock to at least [ttl] from now; it is never shortened. After cancellation or a store
+ * error, the extension may or may not have taken effect.
  *
  * @param ttl 10 ms to 365 days, rounded up to whole milliseconds
- * @throws IllegalArgumentException when the ttl is out of range
+ * @throws io.monolock.LockLostException if the lock is no longer held
+ * @throws io.monolock.LockStoreException if the store fails
+ * @throws IllegalArgumentException if the TTL is out of range
  */
 public suspend fun Lock.extend(ttl: Duration) {
   extend(ttl.toJavaDuration()).await()
 }
 
 /**
- * Frees the keys and waits until that is done, also in a coroutine that is cancelled: it belongs
- * into a `finally`. Never touches another holder's lock.
+ * Releases the lock and waits for the result. The call is not cancellable, so it is safe in a
+ * `finally` block. It never affects another holder, and repeated calls return the first result.
  *
- * It throws [io.monolock.LockStoreException] when the store was in trouble for the whole command
- * time-out; the release then goes on in the background. A repeat gives the first outcome. It cannot
- * be cancelled, and never throws a `CancellationException`.
- *
- * @return true: the keys are free through us, or kept only by
- *   [io.monolock.LockOptions.holdAtLeast]; false: the lock was no longer ours
+ * @return true if the lock was released, or false if it was no longer held. The keys stay locked
+ *   for any remaining [io.monolock.LockOptions.holdAtLeast].
+ * @throws io.monolock.LockStoreException if the store fails until the command timeout; the release
+ *   continues in the background
  */
 public suspend fun Lock.releaseAndJoin(): Boolean =
   withContext(NonCancellable) {

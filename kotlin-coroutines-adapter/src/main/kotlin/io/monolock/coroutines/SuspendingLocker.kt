@@ -4,53 +4,52 @@ package io.monolock.coroutines
 import io.monolock.Lock
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
+import io.monolock.store.LockInfo
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.reactive.asFlow
 import kotlin.time.Duration
 import kotlin.time.toKotlinDuration
 
 /**
- * The same locker for coroutines: all of its functions suspend.
+ * Returns a view of this locker for coroutines.
  *
  * ```kotlin
  * val suspending = locker.suspending()
  * ```
+ *
+ * @throws IllegalStateException if Kotlin is older than 1.9 or kotlinx-coroutines is older than 1.7
  */
 public fun ReactiveLocker.suspending(): SuspendingLocker = SuspendingLocker(this)
 
 /**
- * A locker whose functions suspend: the type to declare in classes whose code is coroutines.
+ * Distributed locks for coroutines, created by [suspending].
  *
  * ```kotlin
  * val receipt = locker.withLock("order:42") { charge("order:42") }
  * ```
  *
- * [ReactiveLocker] has functions of the same names that return a Mono, which locks nothing unless
- * it is subscribed, and no function added to it could hide them. Here there are no others, so a
- * call means the same whether its arguments are named or not.
+ * Prefer this type to [ReactiveLocker] in coroutine code. The Java methods of the same names return
+ * a Mono, which locks nothing until it is subscribed.
  *
- * | | returns | when another holder has the key |
- * | --- | --- | --- |
- * | [withLock] | the block's value, when the key is free again | waits |
- * | [tryWithLock] | the same | null, the block never ran |
- * | [acquire] | the lock, to be released by the caller | waits |
- * | [tryAcquire] | the same | null |
+ * Each function takes one key, or 1 to 1,024 keys that are acquired atomically. It uses the given
+ * [LockOptions], or the locker's [defaults][ReactiveLocker.defaults] with an optional TTL of 10 ms
+ * to 365 days, rounded up to whole milliseconds. A key is non-empty, valid Unicode of at most 64
+ * KiB in UTF-8. Invalid arguments throw [IllegalArgumentException] before the store is contacted.
  *
- * Each takes a key or several, which are taken together or not at all; and nothing more, for the
- * locker's [defaults][ReactiveLocker.defaults], or a ttl that replaces theirs, or [LockOptions]
- * instead of them. [mutex] keeps keys and options.
+ * No lock error is a `CancellationException`. The view is stateless; close [reactive] to shut down.
  *
- * What throws [IllegalArgumentException] has sent nothing: for no keys, more than 1,024, one that
- * is empty or over 64 KiB of UTF-8 or has unpaired surrogates, and for an option out of range.
- *
- * Made by [suspending]; it has no state of its own, and is closed by closing [reactive].
- *
- * @property reactive the locker beneath, for its other functions and for flows
+ * @property reactive the underlying locker
  */
 public class SuspendingLocker internal constructor(
   public val reactive: ReactiveLocker,
 ) {
+  init {
+    SupportedVersions.verify()
+  }
+
   /**
-   * Takes a key, waiting for it, with the locker's defaults changed by [ttl] and [settings].
+   * Waits for a lock that the caller must release. The lock is not refreshed automatically.
    *
    * ```kotlin
    * val lock = locker.acquire("report", ttl = 30.seconds) { fenced = true }
@@ -61,26 +60,17 @@ public class SuspendingLocker internal constructor(
    * }
    * ```
    *
-   * Outcomes: the lock, which is not refreshed and which is the caller's to release; or it throws
+   * If the coroutine is cancelled before it resumes, a granted lock is released in the background.
+   * A lock with a caller-supplied [token][LockOptions.token] is left to expire instead, because
+   * others may share it. Limit the wait with [LockOptionsBuilder.waitAtMost]: `withTimeout` can
+   * leak a lock that is returned just as the timeout fires.
    *
-   * - [io.monolock.LockNotAcquiredException] when waiting ended and another holder has the key;
-   * - [io.monolock.LockStoreException] when the store was in trouble to the end, or at once when
-   *   waiting cannot help;
-   * - [io.monolock.LockerClosedException] when the locker is closed.
+   * The store receives the caller's [ReactorContext][kotlinx.coroutines.reactor.ReactorContext].
    *
-   * None of them is a `CancellationException`. Cancelled while it waits, waiting ends and nothing
-   * is left behind. Cancelled when the lock is granted but the coroutine has not gone on yet, the
-   * lock is released in the background, unless [LockOptions.token] is set: others may hold the keys
-   * with that token, so they are left to their ttl. Cancelled later, the lock is the caller's. So a
-   * `withTimeout` around it loses the lock if time is up just after it was returned:
-   * [LockOptionsBuilder.waitAtMost] limits the wait, and [withLock] has no such gap.
-   *
-   * The coroutine goes on in its own context, whose Reactor Context
-   * ([ReactorContext][kotlinx.coroutines.reactor.ReactorContext]) the store sees.
-   *
-   * @param ttl how long the lock lives unless it is extended, 10 ms to 365 days, rounded up to
-   *   whole milliseconds
-   * @param settings sets other options
+   * @param settings changes further options; this is not a block that runs under the lock
+   * @throws io.monolock.LockNotAcquiredException if the lock is still busy when the wait ends
+   * @throws io.monolock.LockStoreException if a store error is permanent or outlasts the wait
+   * @throws io.monolock.LockerClosedException if the locker is closed
    */
   public suspend fun acquire(
     key: String,
@@ -88,41 +78,37 @@ public class SuspendingLocker internal constructor(
     settings: LockOptionsBuilder.() -> Unit = {},
   ): Lock = acquire(listOf(key), options(ttl, settings))
 
-  /** Takes several keys together, 1 to 1,024, as [acquire] takes one. */
+  /** Waits for a lock on several keys, with a TTL. See [acquire]. */
   public suspend fun acquire(
     keys: Collection<String>,
     ttl: Duration = defaultTtl,
     settings: LockOptionsBuilder.() -> Unit = {},
   ): Lock = acquire(keys, options(ttl, settings))
 
-  /** Takes a key with these options, as [acquire] with a ttl does. */
+  /** Waits for a lock on one key, with options. See [acquire]. */
   public suspend fun acquire(
     key: String,
     options: LockOptions,
   ): Lock = acquire(listOf(key), options)
 
-  /** Takes several keys together, 1 to 1,024, with these options, as [acquire] takes one. */
+  /** Waits for a lock on several keys, with options. See [acquire]. */
   public suspend fun acquire(
     keys: Collection<String>,
     options: LockOptions,
   ): Lock = reactive.acquire(keys, options).awaitGranted(options)
 
   /**
-   * Makes one attempt to take a key, with the locker's defaults changed by [ttl] and [settings].
+   * Tries once to acquire a lock that the caller must release. Options for waiting are ignored, and
+   * cancellation behaves as in [acquire].
    *
    * ```kotlin
    * val lock = locker.tryAcquire("nightly", ttl = 30.seconds)
    * ```
    *
-   * Outcomes: the lock, which is not refreshed and which is the caller's to release; null when
-   * another holder has the key, or others wait for it in this locker;
-   * [io.monolock.LockStoreException] at once when the store is in trouble;
-   * [io.monolock.LockerClosedException] when the locker is closed. Cancel does what it does in
-   * [acquire].
-   *
-   * @param ttl how long the lock lives unless it is extended, 10 ms to 365 days, rounded up to
-   *   whole milliseconds
-   * @param settings sets other options; those about waiting do not count
+   * @return the lock, which is not refreshed automatically, or null if the key is held or other
+   *   callers are queued for it
+   * @throws io.monolock.LockStoreException if the store fails
+   * @throws io.monolock.LockerClosedException if the locker is closed
    */
   public suspend fun tryAcquire(
     key: String,
@@ -130,64 +116,47 @@ public class SuspendingLocker internal constructor(
     settings: LockOptionsBuilder.() -> Unit = {},
   ): Lock? = tryAcquire(listOf(key), options(ttl, settings))
 
-  /** Makes one attempt to take several keys, 1 to 1,024, as [tryAcquire] does for one. */
+  /** Tries once to lock several keys, with a TTL. See [tryAcquire]. */
   public suspend fun tryAcquire(
     keys: Collection<String>,
     ttl: Duration = defaultTtl,
     settings: LockOptionsBuilder.() -> Unit = {},
   ): Lock? = tryAcquire(keys, options(ttl, settings))
 
-  /** Makes one attempt to take a key with these options, as [tryAcquire] with a ttl does. */
+  /** Tries once to lock one key, with options. See [tryAcquire]. */
   public suspend fun tryAcquire(
     key: String,
     options: LockOptions,
   ): Lock? = tryAcquire(listOf(key), options)
 
-  /** Makes one attempt to take several keys, 1 to 1,024, with these options. */
+  /** Tries once to lock several keys, with options. See [tryAcquire]. */
   public suspend fun tryAcquire(
     keys: Collection<String>,
     options: LockOptions,
   ): Lock? = reactive.tryAcquire(keys, options).awaitLock(options)
 
   /**
-   * Runs a block under a lock: takes the key, waiting for it, runs the block, keeps the lock alive
-   * meanwhile, and frees the key whatever becomes of the block.
+   * Waits for the lock, runs [block] while refreshing it, and releases it after the block and its
+   * child coroutines have completed. Acquisition fails as in [acquire].
    *
-   * The block is a [CoroutineScope] of its own, as that of [kotlinx.coroutines.coroutineScope]: it
-   * runs in the caller's context, on the caller's dispatcher, with [HeldLock] added; coroutines
-   * that it starts are its children and are joined before the lock is released. It cannot `emit` to
-   * a flow that it stands in, which has the context of its collector: put the flow under the lock,
-   * by `flow.withLock(locker, key)`.
+   * The block runs in the caller's context with [HeldLock] added. It therefore cannot `emit` to an
+   * enclosing flow; use `Flow.withLock` instead. It may release the lock early and continue.
    *
-   * Outcomes:
+   * If the caller is cancelled, the block is cancelled too, unless [LockOptions.finishOnCancel] is
+   * set. Either way the lock is held until the block ends. The release cannot be cancelled, does
+   * not change the result and delays it by at most one second.
    *
-   * - the block's own value or failure, once its children have ended and the key is free; trouble
-   *   with freeing it delays the outcome by about 1 s at most and never replaces it;
-   * - [io.monolock.LockLostException] when the lock was lost before the block ended: the block is
-   *   cancelled at that moment and waited for, and a value that it returns does not count. A
-   *   failure of its own stays, with the loss suppressed. A block that releases its lock itself may
-   *   go on, nothing is lost then;
-   * - [io.monolock.LockerClosedException] when the locker was closed. A locker that closes frees
-   *   the locks of running blocks at once and does not wait for them; they are cancelled, also with
-   *   [LockOptions.finishOnCancel]. So join your coroutines first, then close the locker;
-   * - [io.monolock.LockNotAcquiredException] and [io.monolock.LockStoreException] as [acquire]
-   *   throws them; then the block never ran.
+   * If the lock is lost, the block is cancelled and joined, and its value is discarded. An
+   * exception from the block takes precedence, with the loss suppressed. A block that ignores
+   * cancellation can overlap with the next holder; check [Lock.fencingToken] at the resource where
+   * that matters.
    *
-   * None of them is a `CancellationException`.
+   * A closing locker cancels the block and releases the lock without joining it. With
+   * [LockOptions.finishOnCancel] it first waits for up to its `closeTimeout`.
    *
-   * Cancelled while it waits for the lock, waiting ends and nothing is left behind. Cancelled while
-   * the block runs, the block is cancelled, or runs to its end with [LockOptions.finishOnCancel].
-   * In both cases the lock is kept alive until the block has really ended, however long it ignores
-   * the cancellation, then it is released, then `withLock` throws the `CancellationException`.
-   * Cancelled after the block, the caller still gets the outcome. The release itself is never
-   * cancelled.
-   *
-   * A lock that is lost cannot wait for the block: if the block ignores its cancellation, another
-   * caller may have the lock meanwhile. Where that matters, check [Lock.fencingToken] at the
-   * resource.
-   *
-   * @param options how to wait for and hold the lock
-   * @param block given the lock, what to run under it; called once
+   * @return the block's value
+   * @throws io.monolock.LockLostException if the lock was lost before the block ended
+   * @throws io.monolock.LockerClosedException if the locker is closed
    */
   public suspend fun <T> withLock(
     key: String,
@@ -195,24 +164,21 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T = withLock(listOf(key), options, block)
 
-  /** Runs a block under a lock on several keys, 1 to 1,024, as [withLock] does for one. */
+  /** Runs [block] under a lock on several keys, with options. See [withLock]. */
   public suspend fun <T> withLock(
     keys: Collection<String>,
     options: LockOptions = reactive.defaults(),
     block: suspend CoroutineScope.(Lock) -> T,
-  ): T = LockScope(reactive, acquire(keys, options)).run(options, block)
+  ): T = reactive.runAndRelease(acquire(keys, options), options, block)
 
-  /**
-   * Runs a block under a lock that lives for [ttl] without a refresh, 10 ms to 365 days, rounded up
-   * to whole milliseconds, else with the locker's defaults, as [withLock] with options does.
-   */
+  /** Runs [block] under a lock on one key, with a TTL. See [withLock]. */
   public suspend fun <T> withLock(
     key: String,
     ttl: Duration,
     block: suspend CoroutineScope.(Lock) -> T,
   ): T = withLock(listOf(key), options(ttl), block)
 
-  /** Runs a block under a lock on several keys, 1 to 1,024, as [withLock] with a ttl for one. */
+  /** Runs [block] under a lock on several keys, with a TTL. See [withLock]. */
   public suspend fun <T> withLock(
     keys: Collection<String>,
     ttl: Duration,
@@ -220,18 +186,15 @@ public class SuspendingLocker internal constructor(
   ): T = withLock(keys, options(ttl), block)
 
   /**
-   * Runs a block under a lock if the key can be had at once: makes one attempt, and is null without
-   * having run the block when another holder has the key, or others wait for it in this locker.
+   * Runs [block] like [withLock] if a single attempt acquires the lock. Options for waiting are
+   * ignored.
    *
    * ```kotlin
-   * locker.tryWithLock("nightly-report") { report() } ?: println("runs elsewhere")
+   * locker.tryWithLock("nightly-report") { report() } ?: println("Already running")
    * ```
    *
-   * Else all is as in [withLock], but that trouble of the store is thrown at once. The block cannot
-   * give null itself, which would look like a key that is held.
-   *
-   * @param options how to hold the lock; those about waiting do not count
-   * @param block given the lock, what to run under it; called at most once
+   * @return the block's non-null value, or null if the key is held or other callers are queued for
+   *   it
    */
   public suspend fun <T : Any> tryWithLock(
     key: String,
@@ -239,26 +202,21 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T? = tryWithLock(listOf(key), options, block)
 
-  /** Runs a block under a lock on several keys, 1 to 1,024, if all can be had at once. */
+  /** Runs [block] if the lock on several keys is free, with options. See [tryWithLock]. */
   public suspend fun <T : Any> tryWithLock(
     keys: Collection<String>,
     options: LockOptions = reactive.defaults(),
     block: suspend CoroutineScope.(Lock) -> T,
-  ): T? = tryAcquire(keys, options)?.let { LockScope(reactive, it).run(options, block) }
+  ): T? = tryAcquire(keys, options)?.let { reactive.runAndRelease(it, options, block) }
 
-  /**
-   * Runs a block under a lock if the key can be had at once, as [tryWithLock] with options does.
-   *
-   * @param ttl how long the lock lives without a refresh, 10 ms to 365 days, rounded up to whole
-   *   milliseconds
-   */
+  /** Runs [block] if the lock on one key is free, with a TTL. See [tryWithLock]. */
   public suspend fun <T : Any> tryWithLock(
     key: String,
     ttl: Duration,
     block: suspend CoroutineScope.(Lock) -> T,
   ): T? = tryWithLock(listOf(key), options(ttl), block)
 
-  /** Runs a block under a lock on several keys, 1 to 1,024, if all can be had at once. */
+  /** Runs [block] if the lock on several keys is free, with a TTL. See [tryWithLock]. */
   public suspend fun <T : Any> tryWithLock(
     keys: Collection<String>,
     ttl: Duration,
@@ -266,7 +224,7 @@ public class SuspendingLocker internal constructor(
   ): T? = tryWithLock(keys, options(ttl), block)
 
   /**
-   * A view of one key that has the shape of a mutex.
+   * Creates a reusable mutex for one key.
    *
    * ```kotlin
    * val mutex = locker.mutex("order:42")
@@ -278,28 +236,29 @@ public class SuspendingLocker internal constructor(
     options: LockOptions = reactive.defaults(),
   ): KeyMutex = mutex(listOf(key), options)
 
-  /** A view of several keys, 1 to 1,024, as [mutex] gives of one. */
+  /** Creates a reusable mutex for several keys, with options. */
   public fun mutex(
     keys: Collection<String>,
     options: LockOptions = reactive.defaults(),
   ): KeyMutex = KeyMutex(reactive, keys, options)
 
-  /**
-   * A view of one key that has the shape of a mutex.
-   *
-   * @param ttl how long its locks live without a refresh, 10 ms to 365 days, rounded up to whole
-   *   milliseconds
-   */
+  /** Creates a reusable mutex for one key, with a TTL. */
   public fun mutex(
     key: String,
     ttl: Duration,
   ): KeyMutex = mutex(listOf(key), options(ttl))
 
-  /** A view of several keys, 1 to 1,024, as [mutex] with a ttl gives of one. */
+  /** Creates a reusable mutex for several keys, with a TTL. */
   public fun mutex(
     keys: Collection<String>,
     ttl: Duration,
   ): KeyMutex = mutex(keys, options(ttl))
+
+  /**
+   * Lists the keys that start with [prefix] and are locked by any process. Each collection scans
+   * the store; see [ReactiveLocker.list] for cost, consistency and the rules for the prefix.
+   */
+  public fun list(prefix: String): Flow<LockInfo> = reactive.list(prefix).asFlow()
 
   override fun toString(): String = "SuspendingLocker($reactive)"
 

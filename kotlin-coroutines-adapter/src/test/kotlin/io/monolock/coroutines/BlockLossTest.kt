@@ -233,7 +233,8 @@ class BlockLossTest {
           }
 
         assertThat(closed.keys()).containsExactly("a")
-        assertThat(v.time.passed() - start).isEqualTo(1.seconds + 1.minutes)
+        val closeTimeout = if (finishing) 5.seconds else 0.seconds
+        assertThat(v.time.passed() - start).isEqualTo(1.seconds + closeTimeout + 1.minutes)
       }
     }
 

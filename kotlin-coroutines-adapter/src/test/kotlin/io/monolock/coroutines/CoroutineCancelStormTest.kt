@@ -17,6 +17,7 @@ import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.awaitility.Awaitility.await
 import org.junit.jupiter.api.DisplayName
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.extension.ExtendWith
 import reactor.core.scheduler.Schedulers
@@ -106,15 +107,27 @@ class CoroutineCancelStormTest(
   @DisplayName(
     "G4, B27, B122: cancelled after a random time, coroutines leave no key and never overlap",
   )
-  fun leaveNothingBehind(dropped: DroppedSignals) {
+  fun leaveNothingBehind(dropped: DroppedSignals) = storm(dropped, ROUNDS / 5)
+
+  @Test
+  @Tag("thorough")
+  fun longStormLeavesNothingBehind(dropped: DroppedSignals) = storm(dropped, ROUNDS)
+
+  private fun storm(
+    dropped: DroppedSignals,
+    rounds: Int,
+  ) {
     dropped.allow() // the outcome of a release that has no subscriber any longer
     val lockers = listOf(locker(), locker())
+    var started = 0
     runBlocking(Dispatchers.Default) {
       lockers.forEach { it.withLock("warm-up", options) { } }
       trip =
         measureTime { repeat(50) { lockers[0].withLock("warm-up", options) { } } } / 50
       val room = Semaphore(IN_FLIGHT)
-      repeat(ROUNDS) { i ->
+      // on a busy machine it takes more rounds until some coroutines get as far as their block
+      while (started < rounds || granted.get() == 0 || held.get() == 0) {
+        val i = started++
         room.acquire()
         val job =
           launch {
@@ -132,7 +145,7 @@ class CoroutineCancelStormTest(
       }
     }
 
-    assertThat(ended).hasValue(ROUNDS)
+    assertThat(ended).hasValue(started)
     assertThat(granted).hasPositiveValue()
     assertThat(held).hasPositiveValue()
     assertThat(overlaps).hasValue(0)

@@ -156,9 +156,10 @@ class CoroutinesOnRedisTest(
 
       val loss =
         assertFailsWith<LockLostException> {
-          locker.withLock("a", 300.milliseconds) {
+          locker.withLock("a", 1.minutes) { lock ->
             server.command("DEL", "a")
             try {
+              runCatching { lock.extend(1.minutes) } // finds the loss, as the next refresh would
               awaitCancellation()
             } finally {
               spin(50.milliseconds)

@@ -21,7 +21,12 @@ abstract class LockerOnRedis(
 
   protected fun locker(uri: String = server.uri()): SuspendingLocker {
     val client = RedisClient.create(uri).also { clients += it }
-    return ReactiveLocker.create(RedisLockStore.create(client)).also { lockers += it }.suspending()
+    return ReactiveLocker
+      .builder(RedisLockStore.create(client))
+      .commandTimeout(Duration.ofSeconds(20))
+      .build()
+      .also { lockers += it }
+      .suspending()
   }
 
   @AfterEach

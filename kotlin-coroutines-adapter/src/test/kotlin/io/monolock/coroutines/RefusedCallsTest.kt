@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.coroutines
 
+import io.monolock.Lock
+import io.monolock.LockOptions
+import io.monolock.ReactiveLocker
 import org.assertj.core.api.Assertions.assertThat
 import org.jetbrains.kotlin.cli.jvm.K2JVMCompiler
+import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.Timeout
+import org.junit.jupiter.api.condition.EnabledForJreRange
+import org.junit.jupiter.api.condition.JRE
 import org.junit.jupiter.api.io.TempDir
+import reactor.core.publisher.Mono
 import java.io.ByteArrayOutputStream
 import java.io.File
 import java.io.PrintStream
@@ -18,6 +25,8 @@ import kotlin.io.path.writeText
  * supported, so this also shows that it can read what the present one wrote.
  */
 @Timeout(300)
+@Tag("thorough")
+@EnabledForJreRange(max = JRE.JAVA_21, disabledReason = "Kotlin 1.9 supports JDKs up to 21")
 class RefusedCallsTest {
   @TempDir
   lateinit var folder: Path
@@ -43,10 +52,7 @@ class RefusedCallsTest {
       """locker.withLock("a", options) { println("no Mono") }""",
       """locker.withLock("a") { println("no Mono") }""",
       """locker.tryWithLock("a") { println("no Mono") }""",
-      // a ttl of Kotlin's: only withLock of a ReactiveLocker knows it
-      """locker.acquire("a", 3.seconds)""",
-      """locker.acquire(keys, 3.seconds) { fenced = true }""",
-      """locker.tryAcquire("a", 3.seconds)""",
+      // ReactiveLocker has no tryWithLock that takes a Kotlin duration
       """locker.tryWithLock("a", 3.seconds) { work() }""",
       // a Mono is no lock
       """locker.acquire("a", options = options)""",
@@ -60,6 +66,9 @@ class RefusedCallsTest {
 
   private val accepted =
     listOf(
+      """locker.acquire("a", 3.seconds)""",
+      """locker.acquire(keys, 3.seconds) { fenced = true }""",
+      """locker.tryAcquire("a", 3.seconds)""",
       """suspending.withLock("a", options) { work() }""",
       """suspending.withLock("a") { lock -> work(lock) }""",
       """if (suspending.tryAcquire("a", lockOptions(ttl = 3.seconds)) == null) return""",
@@ -124,18 +133,13 @@ class RefusedCallsTest {
     )
   }
 
-  /** Without the tools of the newer compiler, which this one cannot read. */
+  /** Without JUnit, whose Kotlin metadata is too new for this compiler. */
   private val classPath =
     System
       .getProperty("java.class.path")
       .split(File.pathSeparator)
-      .filterNot {
-        Path
-          .of(it)
-          .fileName
-          .toString()
-          .contains(Regex("abi|metadata-jvm"))
-      }.joinToString(File.pathSeparator)
+      .filterNot { "junit" in File(it).name }
+      .joinToString(File.pathSeparator)
 
   /** What the compiler says. */
   private fun compile(): String {

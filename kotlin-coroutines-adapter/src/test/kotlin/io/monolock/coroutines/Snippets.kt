@@ -162,7 +162,7 @@ class Snippets(
     runBlocking<Unit> {
       var reports = 0
       val report = { reports++ }
-      locker.tryWithLock("nightly-report") { report() } ?: println("runs elsewhere")
+      locker.tryWithLock("nightly-report") { report() } ?: println("Already running")
 
       assertThat(reports).isEqualTo(1)
     }
@@ -180,12 +180,12 @@ class Snippets(
 
       val instance =
         launch {
-          val patient = lockOptions(ttl = 10.seconds) { waitAtMost = 365.days }
+          val untilElected = lockOptions(ttl = 10.seconds) { waitAtMost = 365.days }
           while (true) {
             try {
-              locker.withLock("projection", patient) { project() }
+              locker.withLock("projection", untilElected) { project() }
             } catch (lost: LockLostException) {
-              println("contends again: ${lost.message}")
+              println("Leadership lost: ${lost.message}")
             }
           }
         }
@@ -217,10 +217,10 @@ class Snippets(
         metadata = "host-7"
       }
     val fenced = lockOptions(ttl = 30.seconds) { fenced = true }
-    val atOnce = lockOptions(from = locker.reactive.defaults()) { waitAtMost = Duration.ZERO }
+    val noWait = lockOptions(from = locker.reactive.defaults()) { waitAtMost = Duration.ZERO }
 
     assertThat(options.fenced() && fenced.fenced()).isTrue()
-    assertThat(atOnce.waitAtMost()).isZero()
+    assertThat(noWait.waitAtMost()).isZero()
   }
 
   @Test
@@ -249,6 +249,7 @@ class Snippets(
   @Test
   fun limitedWait() =
     runBlocking<Unit> {
+      locker.withLock("warm-up") { }
       val lock = locker.acquire("report") { waitAtMost = 2.seconds }
 
       assertThat(lock.releaseAndJoin()).isTrue()
@@ -267,9 +268,9 @@ class Snippets(
     runBlocking<Unit> {
       val fenced = lockOptions(30.seconds) { this.fenced = true }
       locker.withLock("order:42", fenced) {
-        val number = HeldLock.current()?.fencingToken()
+        val token = HeldLock.current()?.fencingToken()
 
-        assertThat(number).isNotNull()
+        assertThat(token).isNotNull()
         save()
       }
       mono { save() }.transformDeferred(locked(locker.reactive, "order:42", fenced)).awaitSingle()
@@ -278,7 +279,7 @@ class Snippets(
     }
 
   private suspend fun save() {
-    val lock = HeldLock.current() ?: error("save() is called under a lock")
+    val lock = HeldLock.current() ?: error("save() requires a lock")
     write(lock.fencingToken().asLong)
   }
 
@@ -314,7 +315,7 @@ class Snippets(
   fun errors() =
     runBlocking<Unit> {
       locker.acquire("order:42", 30.seconds)
-      val options = lockOptions(ttl = 30.seconds) { waitAtMost = 500.milliseconds }
+      val options = lockOptions(ttl = 30.seconds) { waitAtMost = Duration.ZERO }
 
       val answer =
         try {
@@ -322,11 +323,11 @@ class Snippets(
         } catch (busy: LockNotAcquiredException) {
           "try again in ${busy.retryAfter().orElse(java.time.Duration.ZERO)}"
         } catch (lost: LockLostException) {
-          "stopped, as the lock was lost: ${lost.reason()}"
-        } catch (trouble: LockStoreException) {
-          "look at Redis: ${trouble.reason()}"
+          "lock lost: ${lost.reason()}"
+        } catch (failure: LockStoreException) {
+          "Redis error: ${failure.reason()}"
         } catch (closed: LockerClosedException) {
-          "we are stopping"
+          "shutting down"
         }
 
       assertThat(answer).startsWith("try again in PT")

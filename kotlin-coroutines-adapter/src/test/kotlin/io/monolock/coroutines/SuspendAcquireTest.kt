@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.coroutines
 
+import io.monolock.LockActivity
 import io.monolock.LockLostException
 import io.monolock.LockNotAcquiredException
 import io.monolock.LockOptions
@@ -10,26 +11,19 @@ import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.store.StoreFailure
 import io.monolock.store.StoreProblem
-import kotlinx.coroutines.Dispatchers
-import kotlinx.coroutines.asCoroutineDispatcher
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
-import kotlinx.coroutines.runBlocking
-import kotlinx.coroutines.withContext
+import kotlinx.coroutines.test.runTest
 import org.assertj.core.api.Assertions.assertThat
-import org.awaitility.Awaitility.await
 import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import reactor.core.publisher.Sinks
-import java.util.concurrent.CountDownLatch
-import java.util.concurrent.Executors
+import reactor.test.scheduler.VirtualTimeScheduler
 import kotlin.test.assertFailsWith
-import kotlin.time.Duration
 import kotlin.time.Duration.Companion.hours
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
-import kotlin.time.TimeSource
 import kotlin.time.toJavaDuration
 
 class SuspendAcquireTest {
@@ -140,60 +134,24 @@ class SuspendAcquireTest {
     options: LockOptions,
     taking: suspend (SuspendingLocker, LockOptions) -> Any?,
   ): Boolean {
-    val store = TroubledStore(InMemoryLockStore.create())
-    val locker = ReactiveLocker.create(store).suspending()
+    val time = VirtualTimeScheduler.create()
+    val store = TroubledStore(InMemoryLockStore.create(time))
+    val builder = ReactiveLocker.builder(store).timer(time).publishOn(time)
+    val locker = builder.build().suspending()
     val letThrough = Sinks.empty<Any>()
     store.onAcquire = { call -> call.delayUntil { letThrough.asMono() } }
-    val blocked = CountDownLatch(1)
-    val unblock = CountDownLatch(1)
     var lock: Any? = null
-    Executors.newSingleThreadExecutor().asCoroutineDispatcher().use { dispatcher ->
-      runBlocking {
-        val taker =
-          launch(dispatcher) {
-            this@runBlocking.launch(dispatcher) {
-              // its turn comes when this one waits for the lock
-              blocked.countDown()
-              unblock.await()
-            }
-            lock = taking(locker, options)
-          }
-        withContext(Dispatchers.IO) { blocked.await() }
-        store.onAcquire = { it }
-        letThrough.tryEmitEmpty()
-        await().until { isGranted(locker.reactive) }
-        taker.cancel()
-        unblock.countDown()
-      }
+    runTest {
+      val taker = launch { lock = taking(locker, options) }
+      testScheduler.runCurrent()
+      letThrough.tryEmitEmpty()
+      time.advanceTime()
+      assertThat(locker.reactive.activity().map { it.state })
+        .containsExactly(LockActivity.State.HELD)
+      taker.cancel()
     }
+    time.advanceTime()
     assertThat(lock).isNull()
-    try {
-      return within(1.seconds) {
-        locker.reactive
-          .inspect("a")
-          .blockOptional()
-          .isEmpty
-      }
-    } finally {
-      locker.reactive.close().block()
-    }
+    return store.inspect("a").blockOptional().isEmpty
   }
-
-  private fun within(
-    limit: Duration,
-    condition: () -> Boolean,
-  ): Boolean {
-    val start = TimeSource.Monotonic.markNow()
-    while (!condition()) {
-      if (start.elapsedNow() > limit) {
-        return false
-      }
-      Thread.onSpinWait()
-    }
-    return true
-  }
-
-  /** Asked behind everything that was published for this key. */
-  private fun isGranted(locker: ReactiveLocker): Boolean =
-    locker.tryAcquire("a", TTL.toJavaDuration()).blockOptional().isEmpty
 }

@@ -6,11 +6,13 @@ import io.monolock.LockLostException
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
 import io.monolock.ReactiveLocker
+import io.monolock.reactor.ReentrantLocker
 import io.monolock.store.StoreFailure
 import io.monolock.store.StoreProblem
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.single
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.withContext
@@ -39,6 +41,16 @@ class SuspendingLockerTest {
       assertHasDefaults(locker.acquire("a"))
       assertHasDefaults(locker.tryAcquire("b")!!)
       assertThat(locker.acquire("c") { metadata = "m" }.metadata()).isEqualTo("m")
+    }
+
+  @Test
+  fun listIsForwardedThroughWrappers() =
+    virtually { v ->
+      v.locker.acquire(listOf("order:1", "stock:1"))
+
+      val wrapped = ReentrantLocker.wrap(v.other.reactive).suspending()
+
+      assertThat(wrapped.list("order:").single().key).isEqualTo("order:1")
     }
 
   private fun lockerWithDefaults(v: TestScopeLocker): SuspendingLocker =

@@ -5,13 +5,11 @@ import io.monolock.LockNotAcquiredException
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
 import io.monolock.ReactiveLocker
-import io.monolock.memory.InMemoryLockStore
 import io.monolock.store.StoreFailure
 import io.monolock.store.StoreProblem
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
@@ -24,7 +22,6 @@ import kotlin.time.Duration
 import kotlin.time.Duration.Companion.hours
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
-import kotlin.time.measureTime
 import kotlin.time.toJavaDuration
 
 class WithLockTest {
@@ -241,27 +238,13 @@ class WithLockTest {
   @ParameterizedTest
   @MethodSource("releaseTrouble")
   @DisplayName("G6 B125: trouble of the release neither replaces the value nor delays it for long")
-  fun releaseTroubleLeavesTheValue(trouble: Mono<*>) {
-    val store = TroubledStore(InMemoryLockStore.create())
-    store.onRelease = { trouble }
-    val locker =
-      ReactiveLocker
-        .builder(store)
-        .commandTimeout(1.hours.toJavaDuration())
-        .closeTimeout(java.time.Duration.ZERO)
-        .build()
-        .suspending()
+  fun releaseTroubleLeavesTheValue(trouble: Mono<*>) =
+    virtually { v ->
+      v.store.onRelease = { trouble }
 
-    val time =
-      measureTime {
-        assertThat(
-          runBlocking { locker.withLock("a", TTL) { "done" } },
-        ).isEqualTo("done")
-      }
-
-    assertThat(time).isLessThan(30.seconds)
-    locker.reactive.close().subscribe({}, { throw AssertionError(it) })
-  }
+      assertThat(v.locker.withLock("a", TTL) { "done" }).isEqualTo("done")
+      assertThat(v.time.passed()).isLessThanOrEqualTo(1.seconds)
+    }
 
   companion object {
     @JvmStatic

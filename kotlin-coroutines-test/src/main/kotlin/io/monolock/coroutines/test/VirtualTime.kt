@@ -12,8 +12,8 @@ import kotlinx.coroutines.test.TestScope
 import reactor.core.scheduler.Scheduler
 
 /**
- * A locker in the virtual time of this test, over keys in memory. Waiting for a lock, its ttl and
- * its refreshes take as long as the test's `delay`s do, which is no time at all.
+ * Creates an in-memory locker whose waits, TTLs and refreshes use this test's virtual time. It
+ * needs no closing.
  *
  * ```kotlin
  * @Test
@@ -28,15 +28,14 @@ import reactor.core.scheduler.Scheduler
  *   }
  * ```
  *
- * The locker need not be closed. What it does later, such as giving up or a refresh, is background
- * work as that of [TestScope.backgroundScope]: awaiting an outcome, `delay` and `advanceTimeBy` let
- * it happen, while `advanceUntilIdle` does not wait for it, and so ends while a lock is held.
- * With an `UnconfinedTestDispatcher` let time pass by `delay` only: what follows an awaited lock runs
- * within the locker's signal there, which has to end before the next one.
+ * The locker's timers are background work, as in [TestScope.backgroundScope]. They run during
+ * `delay`, `advanceTimeBy` or while a result is awaited, but `advanceUntilIdle` does not wait for
+ * them. With an `UnconfinedTestDispatcher`, advance time only with `delay`: the test resumes inside
+ * a locker signal, which must return before the next one can run.
  *
- * @param store where the locks are, for several lockers that exclude each other as processes do:
+ * @param store the store; to simulate several processes, share one created by
  *   `InMemoryLockStore.create(testScheduler.asReactorScheduler())`
- * @param settings of the locker, such as its `defaults`
+ * @param settings customizes the locker, for example its `defaults`
  */
 public fun TestScope.virtualLocker(
   store: LockStore = InMemoryLockStore.create(testScheduler.asReactorScheduler()),
@@ -52,11 +51,9 @@ public fun TestScope.virtualLocker(
 }
 
 /**
- * The virtual time of tests with coroutines as a scheduler of Reactor: its clock, its timer, and the
- * thread that runs its tasks.
+ * Returns a Reactor scheduler that uses this scheduler's virtual clock and thread.
  *
- * Tasks without a delay are work of the test, which `advanceUntilIdle` runs. Those with a delay, and
- * periodic ones, are background work, which runs when time passes for another reason. A task that
- * throws fails the test.
+ * Immediate tasks are run by `advanceUntilIdle`. Delayed and periodic tasks are background work,
+ * which runs only when something else advances the time. A task that throws fails the test.
  */
 public fun TestCoroutineScheduler.asReactorScheduler(): Scheduler = VirtualScheduler(this)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Tests of coroutines that lock, in the virtual time of {@code runTest}.
+ * Runs lockers in the virtual time of {@code runTest}.
  *
- * <p>{@code virtualLocker()} gives a test a locker over keys in memory. What carries it is {@code
- * testScheduler.asReactorScheduler()}, which lets anything of Reactor run in that time.
+ * <p>{@code virtualLocker()} creates an in-memory locker. {@code
+ * testScheduler.asReactorScheduler()} makes the same clock available to other Reactor code.
  */
 @NullMarked
 package io.monolock.coroutines.test;

@@ -23,7 +23,8 @@ class KotlinVersionsTest {
   void oldestVersionsThatAreSupportedAreAskedFor() {
     String language = parent.text("/project/properties/kotlin.language");
 
-    assertThat(versionOf("kotlin-stdlib")).isEqualTo(language + ".0");
-    assertThat(versionOf("kotlinx-coroutines-reactor")).startsWith("1.10.");
+    assertThat(versionOf("kotlin-stdlib")).isEqualTo("1.9.25");
+    assertThat(language).as("the newest metadata that Kotlin 1.9 reads").isEqualTo("2.0");
+    assertThat(versionOf("kotlinx-coroutines-reactor")).isEqualTo("1.8.1");
   }
 }
