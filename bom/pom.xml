@@ -9,7 +9,7 @@
   <artifactId>monolock-bom</artifactId>
   <packaging>pom</packaging>
   <name>Monolock BOM</name>
-  <description>The artifacts of Monolock in one version, and no others: importing it moves no version of anything else.</description>
+  <description>Aligns the versions of all Monolock artifacts. It manages no third-party dependencies.</description>
 
   <dependencyManagement>
     <!-- project.version stays as it is in the published file, which has no parent and no properties -->
@@ -32,6 +32,11 @@
       <dependency>
         <groupId>io.monolock</groupId>
         <artifactId>monolock-reactor-adapter</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-blocking-adapter</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -65,7 +70,7 @@
         <configuration>
           <flattenMode>bom</flattenMode>
           <pomElements>
-            <!-- what stands in this file: not what the parent manages -->
+            <!-- only the entries of this file, not those inherited from the parent -->
             <dependencyManagement>interpolate</dependencyManagement>
             <properties>remove</properties>
           </pomElements>

@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.blocking;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.LockerClosedException;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.ReentrantLocker;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Optional;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+import reactor.util.context.ContextView;
+
+/**
+ * Runs blocking code under the distributed locks of a {@link ReactiveLocker}.
+ *
+ * <pre>{@code
+ * BlockingLocker blocking = BlockingLocker.of(locker);
+ * String receipt = blocking.withLock("order:42", lock -> charge(42));
+ * }</pre>
+ *
+ * <p>The body runs on the calling thread, so transactions, the MDC and the security context work as
+ * usual. The lock is refreshed in the background. Blocking code cannot be cancelled, so {@link
+ * LockOptions#finishOnCancel} is always on: a closing locker waits for the body for up to its
+ * {@code closeTimeout}. A nested call on the same key waits for the outer one unless the locker is
+ * a {@link ReentrantLocker}.
+ *
+ * <p>Every method that acquires a lock can throw:
+ *
+ * <ul>
+ *   <li>{@link LockStoreException} if the store fails, or {@link LockerClosedException};
+ *   <li>{@link LockInterruptedException} if the thread is interrupted. A lock granted at that
+ *       moment is released, unless it has a {@linkplain LockOptions#token caller-supplied token};
+ *   <li>{@link IllegalStateException} on a non-blocking thread of Reactor or Lettuce;
+ *   <li>{@link IllegalArgumentException} if an argument is null or a key is invalid.
+ * </ul>
+ *
+ * <p>Instances are immutable and thread-safe, and do not pin virtual threads.
+ */
+public final class BlockingLocker {
+
+  /**
+   * Work that runs under a lock.
+   *
+   * @param <T> the type of the result
+   * @param <E> the checked exception that the work may throw
+   */
+  @FunctionalInterface
+  public interface Body<T extends @Nullable Object, E extends Throwable> {
+    /**
+     * Does the work.
+     *
+     * @param lock the held lock; closing it releases it early
+     * @return the result, which may be null
+     * @throws E if the work fails
+     */
+    T run(BlockingLock lock) throws E;
+  }
+
+  private final ReactiveLocker locker;
+  private final boolean interruptOnLoss;
+
+  private BlockingLocker(ReactiveLocker locker, boolean interruptOnLoss) {
+    this.locker = locker;
+    this.interruptOnLoss = interruptOnLoss;
+  }
+
+  /**
+   * Creates a blocking view of a locker. The view needs no closing.
+   *
+   * @param locker the locker that acquires, refreshes and releases the locks
+   * @return a view that does not interrupt on loss
+   */
+  public static BlockingLocker of(ReactiveLocker locker) {
+    requireArgument(locker, "locker");
+    return new BlockingLocker(locker, false);
+  }
+
+  /**
+   * Returns a view that interrupts the acquiring thread when its lock is lost, or is released by a
+   * closing locker. The interrupt status is cleared when that thread leaves the body or closes the
+   * handle. If an interrupted body throws, {@code withLock} throws the loss with the body's
+   * exception suppressed.
+   *
+   * @param enabled whether to interrupt; off by default, because an interrupt closes NIO channels
+   *     and some JDBC connections
+   * @return a new view of the same locker
+   */
+  public BlockingLocker interruptOnLoss(boolean enabled) {
+    return new BlockingLocker(locker, enabled);
+  }
+
+  /**
+   * Returns the underlying locker, for its default options and to inspect, list or close.
+   *
+   * @return the locker that was passed to {@link #of}
+   */
+  public ReactiveLocker reactive() {
+    return locker;
+  }
+
+  /**
+   * Waits for the lock, runs the body on the calling thread and releases the lock when the body has
+   * returned or thrown.
+   *
+   * <p>An exception from the body propagates unchanged. If the lock was also lost, the loss is
+   * added as a suppressed exception.
+   *
+   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param options how to wait for and hold the lock
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result
+   * @throws E if the body throws it
+   * @throws LockNotAcquiredException if the lock is still busy when the wait ends
+   * @throws LockLostException if the lock was lost before the body returned
+   */
+  public <T extends @Nullable Object, E extends Throwable> T withLock(
+      Collection<String> keys, LockOptions options, Body<T, E> body) throws E {
+    requireArgument(body, "body");
+    return acquire(keys, options).runAndRelease(body);
+  }
+
+  /**
+   * Runs a body under a lock on one key. See {@link #withLock(Collection, LockOptions, Body)}.
+   *
+   * @param key the key to lock
+   * @param options how to wait for and hold the lock
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result
+   * @throws E if the body throws it
+   */
+  public <T extends @Nullable Object, E extends Throwable> T withLock(
+      String key, LockOptions options, Body<T, E> body) throws E {
+    return withLock(Collections.singletonList(key), options, body);
+  }
+
+  /**
+   * Runs a body under a lock on one key, with the locker's default options. See {@link
+   * #withLock(Collection, LockOptions, Body)}.
+   *
+   * @param key the key to lock
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result
+   * @throws E if the body throws it
+   */
+  public <T extends @Nullable Object, E extends Throwable> T withLock(String key, Body<T, E> body)
+      throws E {
+    return withLock(key, locker.defaults(), body);
+  }
+
+  /**
+   * Runs the body like {@link #withLock(Collection, LockOptions, Body)} if a single attempt
+   * acquires the lock.
+   *
+   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param options how to hold the lock; options for waiting are ignored
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result; empty if the lock is busy or the body returns null
+   * @throws E if the body throws it
+   * @throws LockLostException if the lock was lost before the body returned
+   */
+  public <T, E extends Throwable> Optional<T> tryWithLock(
+      Collection<String> keys, LockOptions options, Body<@Nullable T, E> body) throws E {
+    requireArgument(body, "body");
+    Optional<BlockingLock> lock = tryAcquire(keys, options);
+    return lock.isPresent()
+        ? Optional.ofNullable(lock.get().runAndRelease(body))
+        : Optional.empty();
+  }
+
+  /**
+   * Runs a body if the lock on one key is free. See {@link #tryWithLock(Collection, LockOptions,
+   * Body)}.
+   *
+   * @param key the key to lock
+   * @param options how to hold the lock; options for waiting are ignored
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result; empty if the lock is busy or the body returns null
+   * @throws E if the body throws it
+   */
+  public <T, E extends Throwable> Optional<T> tryWithLock(
+      String key, LockOptions options, Body<@Nullable T, E> body) throws E {
+    return tryWithLock(Collections.singletonList(key), options, body);
+  }
+
+  /**
+   * Runs a body if the lock on one key is free, with the locker's default options. See {@link
+   * #tryWithLock(Collection, LockOptions, Body)}.
+   *
+   * @param key the key to lock
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result; empty if the lock is busy or the body returns null
+   * @throws E if the body throws it
+   */
+  public <T, E extends Throwable> Optional<T> tryWithLock(String key, Body<@Nullable T, E> body)
+      throws E {
+    return tryWithLock(key, locker.defaults(), body);
+  }
+
+  /**
+   * Waits for the lock and returns a handle for use in try-with-resources.
+   *
+   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param options how to wait for and hold the lock
+   * @return a handle that the caller must close
+   * @throws LockNotAcquiredException if the lock is still busy when the wait ends
+   */
+  public BlockingLock acquire(Collection<String> keys, LockOptions options) {
+    return open(keys, options, locker::acquire).orElseThrow();
+  }
+
+  /**
+   * Waits for the lock on one key. See {@link #acquire(Collection, LockOptions)}.
+   *
+   * @param key the key to lock
+   * @param options how to wait for and hold the lock
+   * @return a handle that the caller must close
+   */
+  public BlockingLock acquire(String key, LockOptions options) {
+    return acquire(Collections.singletonList(key), options);
+  }
+
+  /**
+   * Waits for the lock on one key, with the locker's default options. See {@link
+   * #acquire(Collection, LockOptions)}.
+   *
+   * @param key the key to lock
+   * @return a handle that the caller must close
+   */
+  public BlockingLock acquire(String key) {
+    return acquire(key, locker.defaults());
+  }
+
+  /**
+   * Makes a single attempt to acquire the lock. It counts as busy if a key is held or other callers
+   * are queued for it.
+   *
+   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param options how to hold the lock; options for waiting are ignored
+   * @return a handle that the caller must close, or empty if the lock is busy
+   */
+  public Optional<BlockingLock> tryAcquire(Collection<String> keys, LockOptions options) {
+    return open(keys, options, locker::tryAcquire);
+  }
+
+  /**
+   * Makes a single attempt to lock one key. See {@link #tryAcquire(Collection, LockOptions)}.
+   *
+   * @param key the key to lock
+   * @param options how to hold the lock; options for waiting are ignored
+   * @return a handle that the caller must close, or empty if the lock is busy
+   */
+  public Optional<BlockingLock> tryAcquire(String key, LockOptions options) {
+    return tryAcquire(Collections.singletonList(key), options);
+  }
+
+  /**
+   * Makes a single attempt to lock one key, with the locker's default options. See {@link
+   * #tryAcquire(Collection, LockOptions)}.
+   *
+   * @param key the key to lock
+   * @return a handle that the caller must close, or empty if the lock is busy
+   */
+  public Optional<BlockingLock> tryAcquire(String key) {
+    return tryAcquire(key, locker.defaults());
+  }
+
+  private Optional<BlockingLock> open(
+      Collection<String> keys,
+      LockOptions options,
+      BiFunction<Collection<String>, LockOptions, Mono<Lock>> acquire) {
+    requireArgument(options, "options");
+    Awaiter.requireBlockingThread();
+    ContextView caller = BlockingLock.current().map(BlockingLock::context).orElse(Context.empty());
+    Mono<Lock> acquisition =
+        acquire.apply(keys, options.finishOnCancel(true)).contextWrite(caller).contextCapture();
+    if (Thread.currentThread().isInterrupted()) {
+      throw new LockInterruptedException(keys);
+    }
+    try {
+      return Awaiter.subscribeTo(acquisition)
+          .awaitInterruptibly(lock -> discard(lock, options))
+          .map(lock -> new BlockingLock(locker, lock, caller, interruptOnLoss));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new LockInterruptedException(keys);
+    }
+  }
+
+  /** Keys with a caller-supplied token are left to expire, because others may hold them too. */
+  private static void discard(Lock lock, LockOptions options) {
+    if (options.token().isEmpty()) {
+      lock.release().subscribe(null, retriedByLocker -> {});
+    }
+  }
+
+  private static void requireArgument(@Nullable Object value, String name) {
+    if (value == null) {
+      throw new IllegalArgumentException(name + " must not be null");
+    }
+  }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.blocking;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.reactor.CurrentLock;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+/** Runs the examples of docs/blocking.md and of this module's Javadoc. */
+class Snippets {
+
+  private final ReactiveLocker locker = ReactiveLocker.create(InMemoryLockStore.create());
+  private final BlockingLocker blocking = BlockingLocker.of(locker);
+  private final List<String> written = new ArrayList<>();
+
+  @AfterEach
+  void close() {
+    locker.close().block();
+  }
+
+  private static String charge(long order) {
+    return "paid " + order;
+  }
+
+  private void write(String row) {
+    written.add(row);
+  }
+
+  @Test
+  void body() {
+    BlockingLocker blocking = BlockingLocker.of(locker);
+    String receipt = blocking.withLock("order:42", lock -> charge(42));
+
+    assertThat(receipt).isEqualTo("paid 42");
+  }
+
+  @Test
+  void handle() {
+    List<String> rows = List.of("1", "2");
+
+    try (BlockingLock lock = blocking.acquire("export")) {
+      for (String row : rows) {
+        lock.ensureHeld();
+        write(row);
+      }
+    }
+
+    assertThat(written).isEqualTo(rows);
+  }
+
+  @Test
+  void blockingCallInAPipeline() {
+    Mono<String> receipt =
+        Mono.fromCallable(() -> blocking.withLock("order:42", lock -> charge(42)))
+            .subscribeOn(Schedulers.boundedElastic());
+
+    assertThat(receipt.block()).isEqualTo("paid 42");
+  }
+
+  @Test
+  void blockingWorkInAReactiveBody() {
+    LockOptions options = locker.defaults().finishOnCancel(true);
+    Mono<String> work = Mono.fromCallable(() -> charge(42));
+    Mono<String> receipt =
+        locker.withLock("order:42", options, work.subscribeOn(Schedulers.boundedElastic()));
+
+    assertThat(receipt.block()).isEqualTo("paid 42");
+  }
+
+  @Test
+  void reactiveWorkInABlockingBody() {
+    Mono<String> payment = CurrentLock.require("order:42").thenReturn("paid");
+
+    String receipt =
+        blocking.withLock("order:42", lock -> payment.contextWrite(lock.context()).block());
+
+    assertThat(receipt).isEqualTo("paid");
+  }
+}
