@@ -9,9 +9,7 @@ import java.lang.annotation.Target;
 import org.springframework.aot.hint.annotation.Reflective;
 
 /**
- * Runs a method of a bean under a lock. The method returns a {@code Mono}, a {@code Flux}, a {@code
- * CompletableFuture} or a {@code CompletionStage}, or is a {@code suspend} function of Kotlin; any
- * other one fails the start of the application.
+ * Runs a bean method under a distributed lock.
  *
  * <pre>{@code
  * @Locked(keys = "'order:' + #id", ttl = "10s", waitAtMost = "2s")
@@ -20,41 +18,34 @@ import org.springframework.aot.hint.annotation.Reflective;
  * }
  * }</pre>
  *
- * <p>The lock spans the subscription, not the call: each subscription of what the method returns
- * evaluates the keys, takes them, calls the method, and frees them when what the method returned
- * has ended. Without a subscription nothing is locked. The outcomes are those of {@link
- * io.monolock.ReactiveLocker#withLock(java.util.Collection, io.monolock.LockOptions,
- * java.util.function.Function)}; when the keys cannot be evaluated, an {@link
- * IllegalArgumentException} that names the method and the expression, and then the method was not
- * called.
+ * <p>The return type determines what the lock covers:
  *
- * <p>The method, and what it returned, find the lock in the Reactor Context: {@link
- * io.monolock.reactor.CurrentLock}.
+ * <ul>
+ *   <li>{@code Mono}, {@code Flux} or a Kotlin {@code suspend} function: each subscription
+ *       evaluates the keys, acquires the lock, calls the method and releases the lock when the
+ *       result ends. {@link io.monolock.reactor.CurrentLock} provides the handle.
+ *   <li>{@code CompletableFuture} or {@code CompletionStage}: the call starts the acquisition, the
+ *       method runs on the locker's scheduler, and the lock is held until its future completes.
+ *   <li>A plain value or {@code void}: the calling thread waits for the lock and runs the method,
+ *       as with {@link io.monolock.blocking.BlockingLocker}. {@link
+ *       io.monolock.blocking.BlockingLock#current} provides the handle.
+ * </ul>
  *
- * <p>A method that returns a future takes the lock when it is called, as no subscription tells that
- * the result is wanted; it is called later, on the scheduler of the locker, and its work does not
- * find the lock in a Context. To cancel the future that the caller has, which is another one, is to
- * cancel the subscription.
+ * <p>Cancelling an asynchronous call cancels its work and releases the lock. A coroutine or a
+ * commit may still be running at that point; {@link #finishOnCancel} holds the lock until the work
+ * ends.
  *
- * <p>Cancelled, the subscription of what the method returned is cancelled and the lock is freed at
- * once, or at the end of the work with {@link #finishOnCancel}. The body of a {@code suspend}
- * function is cancelled cooperatively when its caller is: it may still be running when the lock is
- * free already, unless {@link #finishOnCancel} is on.
+ * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
+ * precedes the release. A blocking transaction rolls back if the lock is known to be lost before
+ * the commit. A transaction that the caller started commits after the release.
  *
- * <p>Options that are not set are those of the locker's defaults, which are the properties {@code
- * monolock.*}. All texts may have {@code ${placeholders}}. Times have a unit; without one they fail
- * the start.
+ * <p>Unset options use the locker's defaults ({@code monolock.*}). String attributes accept {@code
+ * ${placeholders}}, and durations need a unit. The annotation also works on interface methods and
+ * as a meta-annotation, once per method.
  *
- * <p>Not locked are calls that do not go through the bean that Spring hands out: of another method
- * of the same object, or on an object created with {@code new}. Methods that Spring cannot stand
- * before, as they are {@code private}, {@code final} or {@code static}, or inherited from another
- * package without a modifier, fail the start. The annotation is also found on other annotations, of
- * which a method has one, and on methods of interfaces, those of which Spring makes a client or a
- * repository included.
- *
- * <p>The lock is outside of a transaction of the same method: it is taken before that begins, and
- * freed after that has ended; of a call that is cancelled only with {@link #finishOnCancel}, as the
- * transaction may still commit then. A transaction that a caller has begun ends later.
+ * <p>Only calls through the Spring proxy are locked, not calls on {@code this}. The application
+ * fails at startup if an attribute is invalid, if the result is another lazy or asynchronous type,
+ * or if Spring cannot proxy the method.
  */
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
 @Retention(RetentionPolicy.RUNTIME)
@@ -63,144 +54,147 @@ import org.springframework.aot.hint.annotation.Reflective;
 public @interface Locked {
 
   /**
-   * The key, as it stands here: the same one for each call, as {@code nightly-report}. Keys that
-   * depend on the call are {@link #keys}; an annotation has one or the other.
+   * Sets a literal key for all calls, such as {@code nightly-report}. Use either this or {@link
+   * #keys}.
    *
-   * @return the key, empty for none
+   * @return the key, or empty if {@link #keys} is set
    */
   String key() default "";
 
   /**
-   * Expressions in the language of Spring (SpEL) for the keys; all are taken together. The
-   * parameters of the annotated method are variables: by their name, as {@code #id}, which takes
-   * the compiler option {@code -parameters} in Java, or by their position, as {@code #p0}. A method
-   * that overrides it may name them otherwise. The root has {@code method}, the annotated one,
-   * {@code methodName}, {@code args}, {@code target} and {@code targetClass}; {@code @name} is a
-   * bean. A text stands in quotes. A variable, or a name of the root, that does not exist fails the
-   * start.
+   * Sets SpEL expressions for keys, which are acquired atomically. Refer to the annotated method's
+   * parameters by name ({@code #id}, which needs {@code -parameters}) or position ({@code #p0}),
+   * and to beans as {@code @name}. The root object has {@code method}, {@code methodName}, {@code
+   * args}, {@code target} and {@code targetClass}. Unknown variables and root properties fail at
+   * startup.
    *
-   * <p>A collection or an array gives several keys. A key is a text, a number, a {@code UUID}, an
-   * enum, a time or another simple value, or put together of such, and neither null nor empty. Note
-   * that {@code 'order:' + null} is a text, too. A {@code Date} has the text of its instant, in
-   * UTC.
+   * <p>A collection or array yields several keys. Keys are built from simple values such as
+   * strings, numbers, UUIDs, enums and times; a {@code Date} is formatted in UTC. A null or empty
+   * key, or any other object, fails the call with {@link IllegalArgumentException}. Note that
+   * {@code 'order:' + null} is the valid key {@code order:null}.
    *
-   * @return one expression or several, or none with {@link #key}
+   * @return the expressions, or none if {@link #key} is set
    */
   String[] keys() default {};
 
   /**
-   * The name of the {@link io.monolock.ReactiveLocker} bean. Default: the only or primary one; with
-   * several, of which none is primary, the start fails.
+   * Selects the {@link io.monolock.ReactiveLocker} bean. It is required if there are several
+   * candidates and none is primary.
    *
-   * @return the name, empty for the default
+   * @return the bean name, or empty for the only or primary locker
    */
   String locker() default "";
 
   /**
-   * How long the lock lives without a refresh, as {@code 10s}, {@code 500ms} or {@code PT10S}; 10
-   * ms to 365 days.
+   * Sets the time after which the lock expires unless refreshed, such as {@code 10s} or {@code
+   * PT10S}; 10 ms to 365 days.
    *
-   * @return the time, empty for the default of the locker
+   * @return a duration, or empty for the locker's default
    */
   String ttl() default "";
 
   /**
-   * How long to wait for the lock at most, as {@code 2s}; {@code 0s} is a single attempt.
+   * Limits the wait for the lock. {@code 0s} means a single attempt, which is the default with
+   * {@link OnBusy#SKIP}.
    *
-   * @return the time, empty for the default of the locker, or for a single attempt with {@link
-   *     OnBusy#SKIP}
+   * @return a duration, or empty for the locker's default
    */
   String waitAtMost() default "";
 
   /**
-   * What becomes of a call while another holder has a key.
+   * Chooses what happens if the lock is still busy when the wait ends.
    *
-   * @return to fail, unless set
+   * @return whether the call fails or is skipped
    */
   OnBusy onBusy() default OnBusy.FAIL;
 
   /**
-   * How long refreshes may hold the lock in all, as {@code 1h}.
+   * Sets the time after the grant beyond which the lock is not refreshed.
    *
-   * @return the time, empty for the default of the locker
+   * @return a duration, or empty for the locker's default
    */
   String maxHold() default "";
 
   /**
-   * How long the keys stay taken at least, counted from the grant, as {@code 1m}. With {@link
-   * OnBusy#SKIP} the method runs at most once in this time, on all instances together.
+   * Keeps the keys locked for a minimum time after the grant. With {@link OnBusy#SKIP}, the method
+   * runs at most once in that time across all instances.
    *
-   * @return the time, empty for the default of the locker
+   * @return a duration, or empty for the locker's default
    */
   String holdAtLeast() default "";
 
   /**
-   * Text that is stored behind the token, for people who look at Redis.
+   * Sets diagnostic text to store with the lock, such as a host name.
    *
-   * @return the text, empty for the default of the locker
+   * @return the text, or empty for the locker's default
    */
   String metadata() default "";
 
   /**
-   * Whether the lock is refreshed while the method's work runs: {@code autoRefresh = false}.
+   * Controls whether the lock is refreshed while the work runs.
    *
-   * @return one value, or none for the default of the locker
+   * @return one value, or none for the locker's default
    */
   boolean[] autoRefresh() default {};
 
   /**
-   * Whether the lock gets a fencing token: {@code fenced = true}. With {@link #permits}, or with
-   * {@link #shared} and several keys, there is none: asked for here, it fails the start, or the
-   * call that has several keys; as a default of the locker it is left out.
+   * Requests a fencing token. {@link #permits} and {@link #shared} locks on several keys cannot be
+   * fenced: setting this attribute on them is an error, while a fenced locker default is ignored.
    *
-   * @return one value, or none for the default of the locker
+   * @return one value, or none for the locker's default
    */
   boolean[] fenced() default {};
 
   /**
-   * Whether work that is cancelled runs to its end under the lock: {@code finishOnCancel = true}.
+   * Lets cancelled work run to completion under the lock. Blocking methods always do.
    *
-   * @return one value, or none for the default of the locker
+   * @return one value, or none for the locker's default
    */
   boolean[] finishOnCancel() default {};
 
   /**
-   * Whether calls share the keys, as readers do, and exclude only those that do not: {@code shared
-   * = true}.
+   * Makes this a read lock, which excludes only exclusive holders.
    *
-   * @return one value, or none for the default of the locker
+   * @return one value, or none for the locker's default
    */
   boolean[] shared() default {};
 
   /**
-   * How many calls may hold the keys at one time, on all instances together: {@code permits = 5}.
+   * Makes this a semaphore with the given number of concurrent holders across all instances.
    *
-   * @return one value, or none for the default of the locker, which is 1
+   * @return one value, or none for the locker's default
    */
   int[] permits() default {};
 
   /**
-   * Whether calls on all instances together get the lock in the order of their arrival: {@code fair
-   * = true}.
+   * Grants the lock in FIFO order across all instances.
    *
-   * @return one value, or none for the default of the locker
+   * @return one value, or none for the locker's default
    */
   boolean[] fair() default {};
 
-  /** What becomes of a call while another holder has a key. */
+  /**
+   * Interrupts a blocking method when its lock is lost. Other methods are cancelled instead, and
+   * setting this on them fails at startup.
+   *
+   * @return whether to interrupt the thread that runs the method
+   * @see io.monolock.blocking.BlockingLocker#interruptOnLoss
+   */
+  boolean interruptOnLoss() default false;
+
+  /** The result of a call whose lock is busy. */
   enum OnBusy {
 
-    /** It fails with a {@link io.monolock.LockNotAcquiredException}. */
+    /** The call fails with {@link io.monolock.LockNotAcquiredException}. */
     FAIL,
 
     /**
-     * It is skipped: the method is not called, and what it would return completes empty; a {@code
-     * suspend} function or a future gives null. One attempt is made, unless {@link
-     * Locked#waitAtMost} is set on the annotation. A line of the level debug and {@link
-     * SkipObserver} beans tell of it.
+     * The method is not called. A {@code Mono}, {@code Flux} or plain {@code Optional} result is
+     * empty; a future completes with null, and other methods return null. Primitive and non-null
+     * Kotlin return types, except {@code void} and {@code Unit}, fail at startup.
      *
-     * <p>For a {@code suspend} function the type of the result must have null, or be {@code Unit};
-     * any other fails the start.
+     * <p>A single attempt is made unless the annotation sets {@link Locked#waitAtMost}. The skip is
+     * logged at DEBUG and reported to {@link SkipObserver} beans.
      */
     SKIP
   }

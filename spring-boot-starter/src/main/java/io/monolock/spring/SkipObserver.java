@@ -4,8 +4,8 @@ package io.monolock.spring;
 import java.lang.reflect.Method;
 
 /**
- * Notified of the calls that {@link Locked.OnBusy#SKIP} has skipped. All beans of this type are;
- * one counts them in the meters of the application, if it has any.
+ * Observes calls skipped by {@link Locked.OnBusy#SKIP}. Every bean of this type is notified; with
+ * Micrometer, a built-in one maintains the counter {@code monolock.skipped}.
  */
 @FunctionalInterface
 public interface SkipObserver {
@@ -18,7 +18,7 @@ public interface SkipObserver {
   default void maySkip(Method method) {}
 
   /**
-   * Called when a call was skipped, before its caller is told; must be quick, and must not block.
+   * Called after a call is skipped and before its result is delivered. Must not block.
    *
    * @param method the annotated method
    */

@@ -53,11 +53,7 @@ final class ExpressionCheck {
 
   /** What to write for a text that was meant as it stands. */
   static String asText(String text) {
-    return "for a text as it stands, write key = \""
-        + text
-        + "\", or quote it, keys = \"'"
-        + text
-        + "'\"";
+    return "for a literal key, write key = \"" + text + "\" or keys = \"'" + text + "'\"";
   }
 
   /** Looks at a node that is evaluated on the root. */
@@ -113,11 +109,11 @@ final class ExpressionCheck {
       throw new IllegalArgumentException(
           "the expression \""
               + whole.getExpressionString()
-              + "\" for a key names #"
+              + "\" uses the unknown variable #"
               + name
-              + ", but there are only "
+              + "; available variables are "
               + variables
-              + "; names of parameters take the compiler option -parameters");
+              + ". Parameter names require the compiler option -parameters.");
     }
   }
 
@@ -126,9 +122,9 @@ final class ExpressionCheck {
       throw new IllegalArgumentException(
           "the expression \""
               + whole.getExpressionString()
-              + "\" for a key names "
+              + "\" refers to "
               + name
-              + ", which its root has not: "
+              + ", which is neither a variable nor a quoted string; "
               + (variables.contains(name)
                   ? "the parameter is #" + name
                   : asText(whole.getExpressionString())));

@@ -60,8 +60,8 @@ final class KeyExpressions {
       String owner, String key, List<String> texts, Method method, BeanFactory beans) {
     if (key.isEmpty() == texts.isEmpty()) {
       throw new IllegalArgumentException(
-          "it must have either key, a text, or keys, expressions, but has "
-              + (key.isEmpty() ? "none" : "both"));
+          "set either key (a literal) or keys (SpEL expressions); found "
+              + (key.isEmpty() ? "neither" : "both"));
     }
     Set<String> variables = variablesOf(method);
     List<SpelExpression> expressions = texts.stream().map(KeyExpressions::parsed).toList();
@@ -80,9 +80,9 @@ final class KeyExpressions {
     while (variable.find()) {
       if (variables.contains(variable.group(1))) {
         throw new IllegalArgumentException(
-            "key is a text as it stands, but names the parameter #"
+            "key is a literal and cannot refer to the parameter #"
                 + variable.group(1)
-                + ": write the expression as keys, was "
+                + ". Use an expression in keys instead of "
                 + key);
       }
     }
@@ -95,7 +95,7 @@ final class KeyExpressions {
       throw new IllegalArgumentException(
           "the expression \""
               + text
-              + "\" for a key cannot be understood: "
+              + "\" cannot be parsed: "
               + e.getMessage()
               + (text.isEmpty() ? "" : "; " + ExpressionCheck.asText(text)),
           e);
@@ -133,7 +133,7 @@ final class KeyExpressions {
             owner
                 + ": the expression \""
                 + expression.getExpressionString()
-                + "\" for a key failed: "
+                + "\" failed to produce a key: "
                 + e.getMessage(),
             e);
       }
@@ -153,7 +153,7 @@ final class KeyExpressions {
 
   private static void addAll(Set<String> keys, Collection<?> several) {
     if (several.isEmpty()) {
-      throw new IllegalArgumentException("it must give a key, gave none");
+      throw new IllegalArgumentException("expected at least one key, got none");
     }
     several.forEach(one -> keys.add(key(one)));
   }
@@ -162,7 +162,7 @@ final class KeyExpressions {
     String key = value == null ? "" : KeyTexts.of(value);
     if (key.isEmpty()) {
       throw new IllegalArgumentException(
-          "a key has at least one character, gave " + (value == null ? "null" : "an empty one"));
+          "expected a non-empty key, got " + (value == null ? "null" : "an empty string"));
     }
     return key;
   }

@@ -25,9 +25,9 @@ final class KeyTexts implements TypeConverter {
   static String of(Object value) {
     if (!BeanUtils.isSimpleValueType(value.getClass())) {
       throw new IllegalArgumentException(
-          "a key is made of texts, numbers and other simple values, gave a "
+          "expected a string, number or other simple value, got "
               + value.getClass().getTypeName()
-              + ": name a property, as #order.id");
+              + ". Use a property such as #order.id.");
     }
     if (value instanceof Enum<?> constant) {
       return constant.name();

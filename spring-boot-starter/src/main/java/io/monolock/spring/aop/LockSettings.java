@@ -73,7 +73,7 @@ final class LockSettings {
     if (options.fenced() && !canBeFenced(options, keys)) {
       throw new IllegalArgumentException(
           options.shared()
-              ? "a shared lock of several keys cannot be fenced, was fenced = true with "
+              ? "a shared lock on multiple keys cannot be fenced, was fenced = true with "
                   + keys
                   + " keys"
               : "permits cannot be fenced, was fenced = true with permits = " + options.permits());
@@ -112,12 +112,13 @@ final class LockSettings {
       try {
         Duration value = DurationStyle.detectAndParse(text);
         if (!value.isZero() && NUMBER.matcher(text).matches()) {
-          throw new IllegalArgumentException("without a unit, Spring takes it for milliseconds");
+          throw new IllegalArgumentException("the unit is missing");
         }
         return value;
       } catch (IllegalArgumentException e) {
         throw new IllegalArgumentException(
-            attribute + " must be a time with a unit, like 10s, 500ms or PT10S, was " + text, e);
+            attribute + " must be a duration with a unit, like 10s, 500ms or PT10S, was " + text,
+            e);
       }
     }
 

@@ -5,6 +5,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.SkipObserver;
 import java.lang.reflect.Method;
 import org.aopalliance.aop.Advice;
+import org.jspecify.annotations.Nullable;
 import org.springframework.aop.ClassFilter;
 import org.springframework.aop.Pointcut;
 import org.springframework.aop.PointcutAdvisor;
@@ -22,15 +23,20 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
   private final LockedMethods methods;
   private final Lockers lockers;
   private final ObjectProvider<SkipObserver> skipObservers;
+  private final @Nullable TransactionRules transactions;
   private final LockedInterceptor interceptor;
   private final Pointcut pointcut;
 
   LockedAdvisor(
-      LockedMethods methods, Lockers lockers, ObjectProvider<SkipObserver> skipObservers) {
+      LockedMethods methods,
+      Lockers lockers,
+      ObjectProvider<SkipObserver> skipObservers,
+      @Nullable TransactionRules transactions) {
     this.methods = methods;
     this.lockers = lockers;
     this.skipObservers = skipObservers;
-    this.interceptor = new LockedInterceptor(methods, lockers, skipObservers);
+    this.transactions = transactions;
+    this.interceptor = new LockedInterceptor(methods, lockers, skipObservers, transactions);
     this.pointcut = new LockedPointcut(methods);
   }
 
@@ -49,12 +55,15 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
     return ORDER;
   }
 
-  /** A locker that does not exist fails the start, not the first call. */
+  /** Reports configuration problems at startup instead of at the first call. */
   @Override
   public void afterSingletonsInstantiated() {
     methods.forEach(
         locked -> {
           ReactiveLocker unused = lockers.of(locked);
+          if (transactions != null) {
+            transactions.warnIfUnsafe(locked, ORDER);
+          }
           if (locked.mayBeSkipped()) {
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));
           }

@@ -1,31 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLocker;
+import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
 import org.springframework.aop.config.AopConfigUtils;
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
+import org.springframework.util.ClassUtils;
 
 /**
- * Puts a lock around the methods that are {@link io.monolock.spring.Locked}.
+ * Enables {@link io.monolock.spring.Locked} and provides a {@link BlockingLocker} for the only or
+ * primary locker.
  *
- * <p>It does so in every application, so that the annotation is never silently ignored: without a
- * locker the start fails as soon as a method has it.
+ * <p>The advice is unconditional so that the annotation is never silently ignored: an application
+ * with an annotated method and no locker fails at startup.
  */
-@AutoConfiguration
+@AutoConfiguration(after = MonolockAutoConfiguration.class)
 @Import(LockedAutoConfiguration.AutoProxies.class)
 @ImportRuntimeHints(KeyRootHints.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 public final class LockedAutoConfiguration {
+
+  private static final String SPRING_TX =
+      "org.springframework.transaction.TransactionExecutionListener";
 
   /** Created by Spring. */
   LockedAutoConfiguration() {}
@@ -33,11 +45,31 @@ public final class LockedAutoConfiguration {
   /** Made before all other beans, so it must not ask for any of them yet. */
   @Bean
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-  static LockedAdvisor monolockLockedAdvisor(BeanFactory beans, Environment environment) {
+  static LockedAdvisor monolockLockedAdvisor(
+      ConfigurableBeanFactory beans, Environment environment) {
     return new LockedAdvisor(
         new LockedMethods(new LockedMethod.Reader(beans, environment)),
         new Lockers(beans),
-        beans.getBeanProvider(SkipObserver.class));
+        beans.getBeanProvider(SkipObserver.class),
+        ClassUtils.isPresent(SPRING_TX, beans.getBeanClassLoader())
+            ? new TransactionRules(beans)
+            : null);
+  }
+
+  @Bean
+  @ConditionalOnMissingBean
+  @ConditionalOnSingleCandidate(ReactiveLocker.class)
+  BlockingLocker monolockBlockingLocker(ReactiveLocker locker) {
+    return BlockingLocker.of(locker);
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = SPRING_TX)
+  static final class Transactions {
+    @Bean
+    static CommitGuard monolockCommitGuard() {
+      return new CommitGuard();
+    }
   }
 
   /** Asks Spring for proxies without AspectJ; of which kind they are is left to Spring Boot. */

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.LockException;
+import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
+import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.spring.SkipObserver;
 import java.util.Collection;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -21,11 +27,12 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Gives the caller a publisher that takes the lock when it is subscribed, and calls the method
- * under it: once for each subscription. A future is subscribed at once.
+ * Runs intercepted methods under their locks. A reactive method is locked and called once per
+ * subscription, a method that returns a future is subscribed immediately, and a plain method runs
+ * on the calling thread.
  *
- * <p>Suspend functions need nothing of their own: Spring makes a Mono of what lies behind an
- * interceptor, and suspends the caller until the Mono that the interceptor gives has ended.
+ * <p>Suspend functions need no special handling, because Spring presents them to interceptors as a
+ * Mono.
  */
 final class LockedInterceptor implements MethodInterceptor {
 
@@ -34,12 +41,17 @@ final class LockedInterceptor implements MethodInterceptor {
   private final LockedMethods methods;
   private final Lockers lockers;
   private final ObjectProvider<SkipObserver> skipObservers;
+  private final @Nullable TransactionRules transactions;
 
   LockedInterceptor(
-      LockedMethods methods, Lockers lockers, ObjectProvider<SkipObserver> skipObservers) {
+      LockedMethods methods,
+      Lockers lockers,
+      ObjectProvider<SkipObserver> skipObservers,
+      @Nullable TransactionRules transactions) {
     this.methods = methods;
     this.lockers = lockers;
     this.skipObservers = skipObservers;
+    this.transactions = transactions;
   }
 
   @Override
@@ -53,6 +65,7 @@ final class LockedInterceptor implements MethodInterceptor {
       return invocation.proceed();
     }
     return switch (method.result()) {
+      case BLOCKING -> blocking(method, invocation);
       case FLUX -> many(method, invocation);
       case MONO, SUSPENDED -> one(method, invocation);
       // no subscriber brings a Context, but the caller's thread may have what belongs into one
@@ -72,7 +85,8 @@ final class LockedInterceptor implements MethodInterceptor {
           LockedCall call = new LockedCall(method, invocation);
           Mono<Object> work = Mono.defer(() -> Mono.from(call.proceed()));
           return Mono.from(call.lock(lockers.of(method)).apply(work))
-              .onErrorResume(call::isSkipped, busy -> skip(method, busy));
+              .onErrorResume(
+                  call::isSkipped, busy -> Mono.fromRunnable(() -> reportSkip(method, busy)));
         });
   }
 
@@ -82,21 +96,42 @@ final class LockedInterceptor implements MethodInterceptor {
           LockedCall call = new LockedCall(method, invocation);
           Flux<Object> work = Flux.defer(call::proceed);
           return Flux.from(call.lock(lockers.of(method)).apply(work))
-              .onErrorResume(call::isSkipped, busy -> skip(method, busy));
+              .onErrorResume(
+                  call::isSkipped, busy -> Mono.fromRunnable(() -> reportSkip(method, busy)));
         });
   }
 
-  private Mono<Object> skip(LockedMethod method, Throwable busy) {
-    LOG.debug("{} is skipped: {}", method, busy.getMessage());
+  private @Nullable Object blocking(LockedMethod method, MethodInvocation invocation)
+      throws Throwable {
+    LockedCall call = new LockedCall(method, invocation);
+    try {
+      return call.runBlocking(lockers.of(method));
+    } catch (LockNotAcquiredException busy) {
+      if (!call.isSkipped(busy)) {
+        throw busy;
+      }
+      reportSkip(method, busy);
+      return method.method().getReturnType() == Optional.class ? Optional.empty() : null;
+    } catch (Throwable failure) {
+      if (transactions != null) {
+        call.lossIn(failure).ifPresent(loss -> transactions.vetoJoinedTransaction(method, loss));
+      }
+      throw failure;
+    }
+  }
+
+  private void reportSkip(LockedMethod method, Throwable busy) {
+    LOG.debug("{} was skipped: {}", method, busy.getMessage());
     try {
       skipObservers.forEach(observer -> observer.skipped(method.method()));
     } catch (RuntimeException e) {
-      LOG.warn("an observer of skipped calls failed", e);
+      LOG.warn("A SkipObserver failed for {}", method, e);
     }
-    return Mono.empty();
   }
 
-  /** One subscription. Spring lets an invocation proceed once, hence the clone. */
+  /**
+   * One blocking call or subscription. An invocation proceeds only once, so subscriptions clone it.
+   */
   private static final class LockedCall {
 
     private final LockedMethod method;
@@ -119,6 +154,37 @@ final class LockedInterceptor implements MethodInterceptor {
       return LockOperators.locked(locker, keys, method.options(locker.defaults(), keys.size()));
     }
 
+    @Nullable Object runBlocking(ReactiveLocker locker) throws Throwable {
+      Collection<String> keys = method.keys(invocation.getThis(), invocation.getArguments());
+      return BlockingLocker.of(locker)
+          .interruptOnLoss(method.interruptOnLoss())
+          .withLock(keys, method.options(locker.defaults(), keys.size()), lock -> proceedBlocking())
+          .orElse(null);
+    }
+
+    private Optional<Object> proceedBlocking() throws Throwable {
+      begun = true;
+      Object result = invocation.proceed();
+      if (result instanceof Publisher || result instanceof CompletionStage) {
+        throw new IllegalStateException(
+            method
+                + ": the method returned a "
+                + result.getClass().getName()
+                + ", whose work would run after the lock is released. Declare the return type as"
+                + " Mono, Flux or CompletableFuture.");
+      }
+      return Optional.ofNullable(result);
+    }
+
+    /** Finds a loss that ended a blocking call or was suppressed by the method's own exception. */
+    Optional<LockException> lossIn(Throwable failure) {
+      return Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
+          .filter(
+              e -> begun && (e instanceof LockLostException || e instanceof LockerClosedException))
+          .map(LockException.class::cast)
+          .findFirst();
+    }
+
     Publisher<Object> proceed() {
       begun = true;
       MethodInvocation once =
@@ -128,8 +194,7 @@ final class LockedInterceptor implements MethodInterceptor {
       try {
         Publisher<Object> result = method.result().asPublisher(once.proceed());
         return result == null
-            ? Mono.error(
-                new IllegalStateException(method + ": the method must not return null, but did"))
+            ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
             : result;
       } catch (Error e) {
         throw e;

@@ -28,8 +28,10 @@ import org.springframework.scheduling.annotation.Async;
 record LockedMethod(
     String name,
     Method method,
+    Class<?> beanClass,
     ResultType result,
     boolean mayBeSkipped,
+    boolean interruptOnLoss,
     String locker,
     KeyExpressions keys,
     LockSettings settings) {
@@ -72,13 +74,19 @@ record LockedMethod(
       try {
         new ProxyCheck(beans).check(method, type);
         checkAlone(annotated);
-        checkThread(method, type);
         boolean mayBeSkipped = locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP;
+        boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
+        ResultType result = ResultType.of(method, mayBeSkipped);
+        if (result != ResultType.BLOCKING) {
+          checkThread(method, type, interruptOnLoss);
+        }
         return new LockedMethod(
             name,
             method,
-            ResultType.of(method, mayBeSkipped),
+            type,
+            result,
             mayBeSkipped,
+            interruptOnLoss,
             placeholders.resolveRequiredPlaceholders(locked.getString("locker")),
             KeyExpressions.parse(
                 name,
@@ -102,17 +110,24 @@ record LockedMethod(
               .toList();
       if (all.size() > 1) {
         throw new IllegalArgumentException(
-            "it has " + all + ", of which only one would lock: write one annotation with all keys");
+            "only one of " + all + " would take effect. Use one annotation with all keys.");
       }
     }
 
-    /** The thread of {@link Async} would only wait for what the locker calls on another one. */
-    private static void checkThread(Method method, Class<?> type) {
+    /**
+     * Rejects settings that assume a dedicated thread, which an asynchronous method does not have.
+     */
+    private static void checkThread(Method method, Class<?> type, boolean interruptOnLoss) {
+      if (interruptOnLoss) {
+        throw new IllegalArgumentException(
+            "interruptOnLoss applies only to blocking methods. Remove it; asynchronous work is"
+                + " cancelled when its lock is lost.");
+      }
       if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
           || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {
         throw new IllegalArgumentException(
-            "it is @Async, too, but runs on the scheduler of the locker: remove @Async, and do work"
-                + " that blocks in CompletableFuture.supplyAsync(() -> ..., executor)");
+            "the method is @Async, but would run on the locker's scheduler. Return void, or remove"
+                + " @Async and use CompletableFuture.supplyAsync(() -> ..., executor).");
       }
     }
 

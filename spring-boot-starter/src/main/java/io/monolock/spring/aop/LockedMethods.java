@@ -80,7 +80,7 @@ final class LockedMethods {
       return MethodIntrospector.selectMethods(type, (Method method) -> annotationOf(method));
     } catch (IllegalStateException | LinkageError e) {
       // classes that its methods name are missing, so its methods cannot be called either
-      LOG.debug("the methods of {} cannot be read", type, e);
+      LOG.debug("Cannot inspect the methods of {}", type, e);
       return Map.of();
     }
   }

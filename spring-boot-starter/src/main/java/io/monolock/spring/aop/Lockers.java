@@ -18,9 +18,9 @@ record Lockers(BeanFactory beans) {
     } catch (NoUniqueBeanDefinitionException e) {
       throw new IllegalStateException(
           method
-              + " does not say which ReactiveLocker it means, of "
+              + " matches several ReactiveLocker beans: "
               + e.getBeanNamesFound()
-              + ": name one with locker = \"...\", or mark one bean as @Primary, or the others as"
+              + ". Select one with locker = \"...\", or mark one bean as @Primary, or the others as"
               + " @Bean(defaultCandidate = false)",
           e);
     } catch (BeansException e) {

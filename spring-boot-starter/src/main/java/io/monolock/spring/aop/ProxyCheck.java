@@ -36,9 +36,8 @@ record ProxyCheck(BeanFactory beans) {
         || Modifier.isFinal(modifiers)
         || Modifier.isStatic(modifiers)) {
       throw new IllegalArgumentException(
-          "it has no effect, as the method is private, final or static, which Spring cannot"
-              + " override: make it an open method of the bean (in Kotlin: `open`, or the compiler"
-              + " plugin `spring`)");
+          "Spring cannot proxy a private, final or static method. Make it an overridable instance"
+              + " method (in Kotlin, mark it `open` or use the kotlin-spring compiler plugin).");
     }
   }
 
@@ -48,9 +47,9 @@ record ProxyCheck(BeanFactory beans) {
     boolean hasModifier = (method.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) != 0;
     if (!hasModifier && !declaring.getPackage().equals(type.getPackage())) {
       throw new IllegalArgumentException(
-          "it has no effect, as only classes in the package of "
+          "Spring cannot proxy a package-private method from outside the package of "
               + declaring.getName()
-              + " can override the method: make it public or protected");
+              + ". Make it public or protected.");
     }
   }
 
@@ -63,9 +62,9 @@ record ProxyCheck(BeanFactory beans) {
                 .anyMatch(any -> !Modifier.isPrivate(any.getModifiers()));
     if (!canBeExtended && (type.getInterfaces().length == 0 || classesAreExtended())) {
       throw new IllegalArgumentException(
-          "it has no effect, as its class is final or sealed, or has only private constructors, so"
-              + " that Spring cannot extend it: make it an open class, or let it implement an"
-              + " interface and set spring.aop.proxy-target-class=false");
+          "Spring cannot proxy the method because its class is final or sealed, or has only private"
+              + " constructors. Make the class extensible, or implement an interface and set"
+              + " spring.aop.proxy-target-class=false.");
     }
   }
 

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.MethodParameter;
+import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -20,7 +21,10 @@ enum ResultType {
   /** The call itself takes the lock, as nothing else tells that the result is wanted. */
   FUTURE,
   /** The method is a suspend function, which Spring calls as if it gave a Mono. */
-  SUSPENDED;
+  SUSPENDED,
+
+  /** A plain value or void: the method runs on the calling thread. */
+  BLOCKING;
 
   /**
    * Fails with an IllegalArgumentException when the method cannot be locked.
@@ -32,8 +36,8 @@ enum ResultType {
     Class<?> type = result.getParameterType();
     if (type.getName().equals("kotlinx.coroutines.flow.Flow")) {
       throw new IllegalArgumentException(
-          "it returns a Flow, which the annotation cannot lock: remove it, and use Flow.withLock of"
-              + " monolock-kotlin-coroutines-adapter in the method");
+          "Flow results are not supported. Remove the annotation and use Flow.withLock from"
+              + " monolock-kotlin-coroutines-adapter.");
     }
     if (KotlinDetector.isSuspendingFunction(method)) {
       checkCoroutines(method);
@@ -50,13 +54,13 @@ enum ResultType {
     if (type == CompletableFuture.class || type == CompletionStage.class) {
       return FUTURE;
     }
-    throw new IllegalArgumentException(
-        "it returns "
-            + method.getReturnType().getName()
-            + ", so nothing tells when its work ends, which the lock could span without blocking a"
-            + " thread: return a Mono, a Flux or a CompletableFuture, or make it a suspend function;"
-            + " work that blocks goes into Mono.fromCallable(() -> ...)"
-            + ".subscribeOn(Schedulers.boundedElastic())");
+    DeferredResults.reject(ResolvableType.forMethodReturnType(method));
+    if (type.isPrimitive()
+        || (KotlinDetector.isKotlinReflectPresent()
+            && KotlinDetector.isKotlinType(method.getDeclaringClass()))) {
+      checkNullable(result, mayBeSkipped);
+    }
+    return BLOCKING;
   }
 
   /**
@@ -84,8 +88,8 @@ enum ResultType {
     if (!ClassUtils.isPresent("kotlinx.coroutines.reactor.MonoKt", loader)
         || !ClassUtils.isPresent("kotlin.reflect.full.KClasses", loader)) {
       throw new IllegalArgumentException(
-          "it is a suspend function, which Spring can only intercept with"
-              + " kotlinx-coroutines-reactor and kotlin-reflect: add both to the application");
+          "Spring needs kotlinx-coroutines-reactor and kotlin-reflect to intercept a suspend"
+              + " function. Add both dependencies.");
     }
   }
 
@@ -96,10 +100,10 @@ enum ResultType {
             .anyMatch(any -> any.annotationType().getName().equals("kotlin.jvm.JvmInline"));
     if (isValueClass) {
       throw new IllegalArgumentException(
-          "its result is a "
+          "the function returns "
               + type.getSimpleName()
-              + ", a value class, which Spring does not hand on as Kotlin expects it: return what"
-              + " is in it, or another class");
+              + ", a value class, which Spring proxies do not unbox correctly. Return the"
+              + " underlying value or a regular class.");
     }
   }
 
@@ -107,9 +111,9 @@ enum ResultType {
   private static void checkNullable(MethodParameter result, boolean mayBeSkipped) {
     if (mayBeSkipped && result.getParameterType() != void.class && !result.isOptional()) {
       throw new IllegalArgumentException(
-          "it may be skipped, and then gives null, but its result is a "
+          "a skipped call returns null, but the return type "
               + result.getParameterType().getSimpleName()
-              + " that is never null: make that nullable (`?`), or leave onBusy out");
+              + " is never null. Use a nullable type, or remove onBusy = SKIP.");
     }
   }
 }

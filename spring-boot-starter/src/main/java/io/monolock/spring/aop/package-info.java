@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What makes {@link io.monolock.spring.Locked} work: {@link
- * io.monolock.spring.aop.LockedAutoConfiguration} lets Spring put an interceptor before the methods
- * that have it.
+ * The Spring AOP implementation of {@link io.monolock.spring.Locked}. {@code LockedMethods}
+ * validates annotations at startup, {@code LockedInterceptor} runs each call under its lock, and
+ * {@code CommitGuard} rolls back blocking transactions whose lock was lost.
  */
 @NullMarked
 package io.monolock.spring.aop;

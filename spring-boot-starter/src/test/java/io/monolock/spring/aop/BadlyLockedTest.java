@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.http.ResponseEntity;
 import org.springframework.scheduling.annotation.Async;
 import reactor.core.publisher.Mono;
 
@@ -52,21 +53,43 @@ class BadlyLockedTest {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause);
   }
 
-  static class ReturnsText {
+  static class ReturnsDeferredBody {
     @Locked(keys = "'a'")
     Mono<String> fine() {
       return Mono.empty();
     }
 
     @Locked(keys = "'a'")
-    String text(int one, String two) {
-      return "";
+    ResponseEntity<Mono<String>> text(int one, String two) {
+      return ResponseEntity.ok(fine());
     }
   }
 
-  static class ReturnsNothing {
-    @Locked(keys = "'a'")
-    void nothing() {}
+  static class ReturnsStream {
+    @Locked(key = "a")
+    Stream<String> rows() {
+      return Stream.of();
+    }
+  }
+
+  static class SkipsPrimitive {
+    @Locked(key = "a", onBusy = Locked.OnBusy.SKIP)
+    int count() {
+      return 0;
+    }
+  }
+
+  static class InterruptsMono {
+    @Locked(key = "a", interruptOnLoss = true)
+    Mono<String> work() {
+      return Mono.empty();
+    }
+  }
+
+  @Test
+  void attributeDoesNotFitTheReturnType() {
+    fails(SkipsPrimitive.class, "count()", "int is never null");
+    fails(InterruptsMono.class, "work()", "only to blocking methods");
   }
 
   static class ReturnsFuture {
@@ -79,12 +102,12 @@ class BadlyLockedTest {
   @Test
   void anotherReturnType() {
     fails(
-        ReturnsText.class,
+        ReturnsDeferredBody.class,
         "text(int, String)",
-        "returns java.lang.String",
+        "returns org.springframework.http.ResponseEntity",
         "return a Mono, a Flux or a CompletableFuture",
-        "Mono.fromCallable");
-    fails(ReturnsNothing.class, "nothing()", "returns void");
+        "after the lock is released");
+    fails(ReturnsStream.class, "rows()", "returns java.util.stream.Stream");
     fails(ReturnsFuture.class, "future()", "returns java.util.concurrent.Future");
   }
 
@@ -188,7 +211,7 @@ class BadlyLockedTest {
   @Test
   void aClassThatCannotBeExtended() {
     for (Class<?> type : List.of(FinalClass.class, FinalRecord.class, SealedClass.class)) {
-      fails(type, "work()", "its class is final or sealed", "make it an open class");
+      fails(type, "work()", "its class is final or sealed", "Make the class extensible");
     }
     fails(
         runner.withBean(Singleton.class, () -> Singleton.ONE),
@@ -231,12 +254,12 @@ class BadlyLockedTest {
         UnknownVariable.class,
         "work(long)",
         "\"'order:' + #order.id\"",
-        "names #order",
+        "unknown variable #order",
         "[id, p0, a0, root, this]",
         "-parameters");
-    fails(BadExpression.class, "work()", "cannot be understood");
-    fails(NoExpression.class, "work()", "either key, a text, or keys, expressions, but has none");
-    fails(EmptyExpression.class, "work()", "cannot be understood");
+    fails(BadExpression.class, "work()", "cannot be parsed");
+    fails(NoExpression.class, "work()", "(SpEL expressions); found neither");
+    fails(EmptyExpression.class, "work()", "cannot be parsed");
   }
 
   static class TextAsExpression {
@@ -286,14 +309,14 @@ class BadlyLockedTest {
     fails(
         TextAsExpression.class,
         "work()",
-        "names nightly,",
+        "refers to nightly,",
         "key = \"nightly\"",
         "keys = \"'nightly'\"");
-    fails(TextAsSubtraction.class, "work()", "names nightly,", "key = \"nightly-job\"");
-    fails(TextAsPath.class, "work()", "names reports,");
-    fails(TextAsCall.class, "work(String)", "names nightly,");
-    fails(TextWithColon.class, "work()", "cannot be understood", "key = \"nightly:job\"");
-    fails(ParameterWithoutSign.class, "work(long)", "names id,", "the parameter is #id");
+    fails(TextAsSubtraction.class, "work()", "refers to nightly,", "key = \"nightly-job\"");
+    fails(TextAsPath.class, "work()", "refers to reports,");
+    fails(TextAsCall.class, "work(String)", "refers to nightly,");
+    fails(TextWithColon.class, "work()", "cannot be parsed", "key = \"nightly:job\"");
+    fails(ParameterWithoutSign.class, "work(long)", "refers to id,", "the parameter is #id");
   }
 
   static class BothKinds {
@@ -319,9 +342,9 @@ class BadlyLockedTest {
 
   @Test
   void aTextThatIsNoText() {
-    fails(BothKinds.class, "work()", "either key, a text, or keys, expressions, but has both");
-    fails(ExpressionAsText.class, "work(long)", "names the parameter #id", "write", "as keys");
-    fails(TemplateAsText.class, "work(long)", "names the parameter #id", "write", "as keys");
+    fails(BothKinds.class, "work()", "(SpEL expressions); found both");
+    fails(ExpressionAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
+    fails(TemplateAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
   }
 
   @Locked(keys = "'account:' + #account")
@@ -416,13 +439,14 @@ class BadlyLockedTest {
   @Test
   void aFencingTokenThatThereCannotBe() {
     fails(FencedPermits.class, "work()", "permits cannot be fenced", "permits = 5");
-    fails(FencedSharing.class, "work()", "a shared lock of several keys cannot be fenced");
+    fails(FencedSharing.class, "work()", "a shared lock on multiple keys cannot be fenced");
   }
 
   @Test
   void anOptionThatBreaksARule() {
-    fails(BadTime.class, "work()", "ttl must be a time with a unit, like 10s", "was soon");
-    fails(TimeWithoutUnit.class, "work()", "ttl must be a time with a unit, like 10s", "was 30");
+    fails(BadTime.class, "work()", "ttl must be a duration with a unit, like 10s", "was soon");
+    fails(
+        TimeWithoutUnit.class, "work()", "ttl must be a duration with a unit, like 10s", "was 30");
     fails(TimeOutOfRange.class, "work()", "ttl must be between 10 ms and 365 days");
     fails(BadFlag.class, "work()", "fenced must be true or false, was 2 values");
   }

@@ -51,7 +51,7 @@ class KeyTextsTest {
       assertThatThrownBy(() -> keys(expression, value))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("@Locked on work: the expression \"" + expression + "\"")
-          .hasMessageContaining("gave a " + value.getClass().getTypeName());
+          .hasMessageContaining("got " + value.getClass().getTypeName());
     }
   }
 

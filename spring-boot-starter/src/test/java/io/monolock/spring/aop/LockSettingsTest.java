@@ -124,7 +124,7 @@ class LockSettingsTest {
         Arrays.stream(Locked.class.getDeclaredMethods())
             .map(Method::getName)
             .collect(Collectors.toSet());
-    attributes.removeAll(Set.of("key", "keys", "locker", "onBusy"));
+    attributes.removeAll(Set.of("key", "keys", "locker", "onBusy", "interruptOnLoss"));
     assertThat(attributes).isEqualTo(options);
   }
 }

@@ -113,7 +113,7 @@ class LockedFutureTest {
     orders(
         (orders, work, locker) -> {
           CompletableFuture<String> payment = orders.pay(42);
-          await().until(() -> isHeld(locker));
+          await().until(() -> work.outcome.getNumberOfDependents() > 0 && isHeld(locker));
           failsWith(orders.pay(42), LockNotAcquiredException.class, "order:42");
           work.outcome.complete("paid");
           assertThat(payment.get(20, TimeUnit.SECONDS)).isEqualTo("paid");
@@ -126,7 +126,7 @@ class LockedFutureTest {
     orders(
         (orders, work, locker) -> {
           CompletableFuture<String> payment = orders.pay(42);
-          await().until(() -> isHeld(locker));
+          await().until(() -> work.outcome.getNumberOfDependents() > 0 && isHeld(locker));
           assertThat(payment.cancel(true)).isTrue();
           await().until(() -> work.outcome.isCancelled() && !isHeld(locker));
         });
@@ -138,7 +138,7 @@ class LockedFutureTest {
         (orders, work, locker) -> {
           failsWith(orders.throwing(42), IOException.class, "no payment");
           failsWith(orders.missing(42), IllegalStateException.class, "must not return null");
-          failsWith(orders.of(""), IllegalArgumentException.class, "gave an empty one");
+          failsWith(orders.of(""), IllegalArgumentException.class, "got an empty string");
           assertThat(isHeld(locker)).isFalse();
         });
   }

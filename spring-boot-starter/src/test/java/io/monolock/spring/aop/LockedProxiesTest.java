@@ -148,7 +148,7 @@ class LockedProxiesTest {
                     .getFailure()
                     .hasStackTraceContaining(
                         "@Locked on " + Unknown.class.getName() + ".sell(int): the expression")
-                    .hasStackTraceContaining("names #place, but there are only [seat, "));
+                    .hasStackTraceContaining("#place; available variables are [seat, "));
   }
 
   static class RenamingOffice implements Office {

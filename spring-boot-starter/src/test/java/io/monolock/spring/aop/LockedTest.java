@@ -228,7 +228,7 @@ class LockedTest {
                     "@Locked on "
                         + OrderService.class.getName()
                         + ".missing(long): the method must not"
-                        + " return null, but did")
+                        + " return null")
                 .verify(LIMIT));
   }
 
@@ -378,7 +378,7 @@ class LockedTest {
                 assertThat(context)
                     .getFailure()
                     .hasMessageContainingAll(
-                        ".sell(int) does not say which ReactiveLocker it means",
+                        ".sell(int) matches several ReactiveLocker beans",
                         "reports",
                         "monolockLocker",
                         "@Primary",
@@ -613,12 +613,12 @@ class LockedTest {
   void whatIsNoKeyIsAnErrorThatNamesMethodAndExpression() {
     several(
         all -> {
-          isRefused(all.by(null), "#value", "gave null");
-          isRefused(all.by(""), "#value", "gave an empty one");
-          isRefused(all.by(List.of()), "#value", "gave none");
-          isRefused(all.by(new String[0]), "#value", "gave none");
-          isRefused(all.by(List.of("a", "")), "#value", "gave an empty one");
-          isRefused(all.by(new Object()), "#value", "gave a java.lang.Object: name a property");
+          isRefused(all.by(null), "#value", "got null");
+          isRefused(all.by(""), "#value", "got an empty string");
+          isRefused(all.by(List.of()), "#value", "got none");
+          isRefused(all.by(new String[0]), "#value", "got none");
+          isRefused(all.by(List.of("a", "")), "#value", "got an empty string");
+          isRefused(all.by(new Object()), "#value", "got java.lang.Object. Use a property");
           isRefused(all.byField("text"), "#value.id", "failed");
           Several work = AopTestUtils.getTargetObject(all);
           assertThat(work.calls).hasValue(0);

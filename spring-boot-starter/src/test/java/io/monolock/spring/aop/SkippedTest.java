@@ -256,7 +256,7 @@ class SkippedTest {
                                   .count()
                               >= 3);
               Job job = AopTestUtils.getTargetObject(context.getBean(Job.class));
-              assertThat(job.runs).hasValue(1);
+              await().atMost(LIMIT).untilAsserted(() -> assertThat(job.runs).hasValue(1));
             });
   }
 }

@@ -140,7 +140,7 @@ class LockedAmongOthersTest {
     for (type in listOf(GivesPrice::class.java, GivesName::class.java, GivesResult::class.java)) {
       runner.withBean(type).run { context: AssertableApplicationContext ->
         val failure = generateSequence(context.startupFailure) { it.cause }.last()
-        assertThat(failure).hasMessageContainingAll("a value class", "return what")
+        assertThat(failure).hasMessageContainingAll("a value class", "underlying value")
       }
     }
   }
