@@ -8,7 +8,7 @@
   </parent>
   <artifactId>monolock-quorum</artifactId>
   <name>Monolock quorum</name>
-  <description>Locks that a majority of independent stores has to grant.</description>
+  <description>A lock store that holds each lock on a majority of independent Redis servers (Redlock).</description>
 
   <properties>
     <module.name>io.monolock.quorum</module.name>

@@ -130,6 +130,19 @@ final class Broadcast<A> {
         });
   }
 
+  /** Waits for every member, and fails unless a majority has answered. */
+  Mono<Map<Member, A>> all(Reason inDoubt) {
+    return ask(
+        any -> {
+          if (!pending.isEmpty()) {
+            return null;
+          }
+          return answers.size() >= quorum.majority()
+              ? Mono.just(answers())
+              : Mono.error(failure(inDoubt));
+        });
+  }
+
   /** Whether a majority answers true. */
   Mono<Boolean> isTrue() {
     return majority(Boolean.TRUE::equals, UNKNOWN_OUTCOME).map(yes -> !yes.isEmpty());
@@ -158,7 +171,8 @@ final class Broadcast<A> {
   StoreFailure failure(List<StoreFailure> failures, String available, Reason inDoubt) {
     List<StoreFailure> lasting = failures.stream().filter(one -> !one.isTransient()).toList();
     if (lasting.size() >= quorum.majority()) {
-      String why = "%d of %d members refuse it".formatted(lasting.size(), quorum.members.size());
+      String why =
+          "%d of %d members rejected the call".formatted(lasting.size(), quorum.members.size());
       return failure(lasting.get(0).reason(), false, why, lasting);
     }
     Set<Reason> reasons = failures.stream().map(StoreFailure::reason).collect(toSet());

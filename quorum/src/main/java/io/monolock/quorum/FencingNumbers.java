@@ -24,7 +24,7 @@ import reactor.core.publisher.Mono;
 final class FencingNumbers {
 
   private static final String NOT_KEPT =
-      "no majority of the members keeps the fencing number, as the keys have ended there";
+      "could not store the fencing token on a majority because the keys expired; use a longer TTL";
 
   private FencingNumbers() {}
 

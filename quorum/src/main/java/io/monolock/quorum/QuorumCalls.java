@@ -5,42 +5,39 @@ import static io.monolock.store.StoreProblem.Reason.MISUSE;
 import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
 import static io.monolock.store.StoreProblem.Reason.UNKNOWN_OUTCOME;
-import static java.util.stream.Collectors.counting;
-import static java.util.stream.Collectors.groupingBy;
 
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.Collections;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What a quorum answers to its calls, in one mode. */
+/** The store operations of a quorum in one lock mode. */
 abstract class QuorumCalls implements LockStore {
-
-  private static final StoreHealth UNKNOWN = new StoreHealth("member", Optional.empty());
 
   final Quorum quorum;
   final QuorumLeases leases;
+  private final QuorumInspection inspection;
 
   QuorumCalls(QuorumLeases leases) {
     this.quorum = leases.quorum;
     this.leases = leases;
+    this.inspection = new QuorumInspection(quorum);
   }
 
   @Override
   public void check(LockKeys keys, Duration longest, boolean fenced) {
     if (fenced && leases.isShared) {
-      throw new IllegalArgumentException("a shared lock cannot be fenced on a quorum");
+      throw new IllegalArgumentException(
+          "a shared lock cannot be fenced on a quorum; remove fenced(true) or shared(true)");
     }
     if (longest.compareTo(quorum.settings.largestTtl()) > 0) {
       throw new IllegalArgumentException(tooLong("ttl and holdAtLeast", longest));
@@ -71,8 +68,8 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Granted when a majority granted, and something of the ttl is left. Busy when a majority
-   * answered and one of them was busy; the remaining time is that until a majority can be free.
+   * <p>Grants the lock if a majority grants it before the TTL runs out. Reports busy if another
+   * owner prevents a majority, with the time until enough members can be free.
    */
   @Override
   public Mono<Grant> acquire(
@@ -86,8 +83,8 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>True when a majority extended the keys. False when no majority has them any more; a minority
-   * that still had them has extended them.
+   * <p>Emits {@code true} if a majority extended the keys, or {@code false} if a majority no longer
+   * holds them. A minority that holds them extends them in either case.
    */
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
@@ -97,8 +94,8 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>True when a majority released the keys. Members that do not answer are asked again in the
-   * background.
+   * <p>Emits {@code true} if a majority released the keys. The release is retried in the background
+   * on members that do not respond.
    */
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
@@ -109,7 +106,7 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>It is the time for which a majority still has the keys.
+   * <p>Emits the time for which a majority still holds the keys.
    */
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
@@ -123,7 +120,7 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>True when a majority stores the number.
+   * <p>Emits {@code true} if a majority stores the fencing token.
    */
   @Override
   public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
@@ -135,58 +132,46 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Empty unless the key is held at a majority of the members. If different attempts have it
-   * there for the moment, it is one of them.
+   * <p>Completes empty unless the key is held on a majority. During a split vote, it reports one of
+   * the contenders.
    */
   @Override
   public Mono<Holder> inspect(String key) {
-    return open(
-        () ->
-            Broadcast.of(quorum, member -> member.store.inspect(key).singleOptional())
-                .majority(Optional::isPresent, TIMEOUT)
-                .filter(holders -> !holders.isEmpty())
-                .map(holders -> common(holders.stream().flatMap(Optional::stream).toList())));
-  }
-
-  /** The holder with the most frequent metadata, for the time for which all of these have it. */
-  private static Holder common(List<Holder> holders) {
-    Optional<String> metadata =
-        holders.stream().collect(groupingBy(Holder::metadata, counting())).entrySet().stream()
-            .max(Map.Entry.comparingByValue())
-            .orElseThrow()
-            .getKey();
-    Optional<Duration> remaining =
-        holders.stream().map(Holder::remaining).min(MemberGrant.NEVER_LAST).orElseThrow();
-    boolean isLock = holders.stream().allMatch(Holder::isLock);
-    return new Holder(holders.get(0).key(), metadata, remaining, isLock);
+    return open(() -> inspection.inspect(key));
   }
 
   /**
    * {@inheritDoc}
    *
-   * <p>Waits for all members. True when a majority has answered and any of them had the key.
+   * <p>Scans a majority of the members and emits each key once, unless a majority reports it as
+   * free. The scanned key names stay in memory until the listing ends. The readers of a shared lock
+   * are those that one member knows.
+   */
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    return open(Mono::empty).thenMany(inspection.list(prefix));
+  }
+
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Waits for all members and requires a response from a majority. Emits {@code true} if any
+   * member held the key.
    */
   @Override
   public Mono<Boolean> forceRelease(String key) {
     return open(
         () ->
             Broadcast.of(quorum, member -> member.store.forceRelease(key))
-                .ask(
-                    all -> {
-                      if (all.pending() > 0) {
-                        return null;
-                      }
-                      return all.answers().size() >= quorum.majority()
-                          ? Mono.just(all.answers().containsValue(true))
-                          : Mono.error(all.failure(UNKNOWN_OUTCOME));
-                    }));
+                .all(UNKNOWN_OUTCOME)
+                .map(answers -> answers.containsValue(true)));
   }
 
   /**
-   * Makes a new quorum usable at once, by all processes. To be called once, by the one who sets it
-   * up, while no process holds a lock in it, or the lock may be granted a second time. It fails
-   * with {@link StoreFailure} unless all members confirm it within 10 seconds; those that did vote
-   * all the same.
+   * Lets the members of a new quorum vote immediately, for all processes. Call it once during
+   * provisioning, never at application startup: if a lock is held, it could be granted a second
+   * time. Fails with a {@link StoreFailure} unless all members confirm within 10 seconds; members
+   * that did confirm can vote regardless.
    *
    * @return completes when all members have confirmed it
    */
@@ -204,8 +189,8 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Emits some milliseconds after a member has; when the wake-ups of a member fail, those of the
-   * others go on.
+   * <p>Merges the wake-ups of all members, with a few milliseconds of jitter. A failure on one
+   * member does not affect the others.
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
@@ -215,19 +200,34 @@ abstract class QuorumCalls implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Healthy when a majority is. Waiters are woken if any member wakes them.
+   * <p>The quorum is healthy if a majority is. Wake-ups are reported as working if they work on any
+   * member of that majority.
    */
   @Override
   public Mono<StoreHealth> health() {
-    return open(
-        () ->
-            Broadcast.of(quorum, member -> member.store.health().defaultIfEmpty(UNKNOWN))
-                .majority(any -> true, UNAVAILABLE)
-                .flatMapIterable(members -> members)
-                .flatMap(member -> Mono.justOrEmpty(member.wakeUps()))
-                .reduce(Boolean::logicalOr)
-                .singleOptional()
-                .map(anyWakes -> new StoreHealth("quorum", anyWakes)));
+    return open(inspection::health);
+  }
+
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Emits the warnings of all members that respond, each with the member's number. Fails unless
+   * a majority responds.
+   */
+  @Override
+  public Flux<String> warnings() {
+    return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
+  }
+
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Emits when any member fails over.
+   */
+  @Override
+  public Flux<String> primaryChanges() {
+    return Flux.merge(
+        quorum.members.stream().map(member -> member.store.primaryChanges()).toList());
   }
 
   @Override

@@ -56,7 +56,7 @@ final class QuorumExtend {
   /** What is left when it is the turn of a call; fails if the lock has ended while it waited. */
   private Mono<Duration> left(MemberLease at) {
     Duration left = lease.left(keys);
-    String ended = "was not asked before the lock had ended";
+    String ended = "was skipped because the lock had already expired or been released";
     return left.isZero()
         ? Mono.error(at.member.failure(UNAVAILABLE, ended, null))
         : Mono.just(left);

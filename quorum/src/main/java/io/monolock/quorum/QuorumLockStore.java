@@ -11,13 +11,14 @@ import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Keeps locks in several independent stores, as Redlock does: a lock is held when a majority of
- * them holds it. So it survives the loss of a minority and of their data.
+ * A store that holds each lock on a majority of independent servers, as in the Redlock algorithm.
+ * Locks survive the loss of any minority of these members, including their data.
  *
  * <pre>{@code
  * List<RedisLockStore> members =
@@ -26,65 +27,53 @@ import reactor.core.scheduler.Schedulers;
  * ReactiveLocker locker = ReactiveLocker.create(store);
  * }</pre>
  *
- * <p>The members must not be replicas of each other, nor share anything that could fail for several
- * of them at once. A member may have replicas that take over, as behind Sentinels; a cluster is
- * refused, and so is one that waits for replicas itself. Two members on the same server fail each
- * acquisition with reason {@code MISUSE}, once both have granted. Creating a store sends nothing
- * and never blocks.
+ * <p>Members must fail independently and must not replicate each other. A member may have its own
+ * replicas, for example behind Sentinel, but it cannot be a cluster or wait for replica
+ * acknowledgements. If two members turn out to be the same server, acquisitions fail with reason
+ * {@code MISUSE}. Fair locks, permits and fenced shared locks are not supported.
  *
- * <h2>What holds</h2>
+ * <h2>New and restarted members</h2>
  *
- * <p>Two handles of a key are both valid only if a majority of the members has forgotten locks
- * within one {@code largestTtl}: was restarted, emptied, or replaced by a replica. Or if members
- * have forgotten without noticing it: as the clock of a member jumped ahead, which ends its keys
- * early and makes it look older than it is, or as it evicted keys ({@code maxmemory-policy} must be
- * {@code noeviction}). Or if a member with replicas has two primaries for longer than that: a new
- * one, and a former one that was cut off and that some processes still reach; {@code
- * min-replicas-to-write 1} stops it. Or after {@link #forceRelease}. Clocks may run 1 % too fast or
- * too slow.
+ * <p>{@code largestTtl} is the longest TTL, extension or {@code holdAtLeast} that any process uses
+ * on these members. A member that may have lost data does not vote until {@code largestTtl} plus 2%
+ * has passed since its first grant after the loss. This includes new members, so <b>a new quorum
+ * grants no lock during that time unless you call {@link #declareNew}</b>.
  *
- * <p>{@code largestTtl} is the longest time for which any process keeps a lock in these members
- * without prolonging it. It has no default, as no process knows the others. A longer ttl, {@code
- * holdAtLeast} or extension fails as {@code MISUSE}.
+ * <p>On Redis, a flush or any change of the replication ID counts as data loss: a restart, a
+ * failover, the first replica or {@code redis-cli --rdb} backup, and the expiry of {@code
+ * repl-backlog-ttl} afterwards. {@code BGSAVE} does not count.
  *
- * <h2>Each call</h2>
+ * <h2>Mutual exclusion</h2>
  *
- * <p>All members are asked at once, each with a time limit of its own ({@link
- * Builder#memberTimeout}), and the call ends as soon as the answer is certain. If too few members
- * answer, it fails with a {@link StoreFailure} that says how many did, with the causes; transient
- * unless too many members fail for good.
+ * <p>Clocks may drift by up to 1%. Conflicting locks can be valid at the same time only if
  *
- * <p>An attempt that gets no majority is undone at all members, silent ones included. Its answer is
- * busy, until enough members become free. Of several attempts that get some members each at the
- * same time, one goes on for some milliseconds.
+ * <ul>
+ *   <li>a majority of the members loses data within one {@code largestTtl};
+ *   <li>a member loses keys undetectably, because its clock jumps forward or its {@code
+ *       maxmemory-policy} is not {@code noeviction};
+ *   <li>a member has two writable primaries for longer than {@code largestTtl}, which {@code
+ *       min-replicas-to-write 1} prevents; or
+ *   <li>{@link #forceRelease} or {@link #declareNew} is called while the lock is held.
+ * </ul>
  *
- * <p>A lock is extended when a majority still holds it; it is then written again at members that
- * restarted empty. A release frees a lock if a majority still held it. Members that do not confirm
- * a release are asked again in the background until the keys have expired there. A transfer is a
- * release and an acquisition.
+ * <h2>Calls and failures</h2>
  *
- * <h2>Members that forget</h2>
+ * <p>Calls go to the members in parallel, each with its own {@linkplain Builder#memberTimeout
+ * timeout}, and complete as soon as the result is certain. Without a majority they fail with a
+ * {@link StoreFailure} that carries the members' errors. It is transient unless a majority failed
+ * permanently. Waiters that are woken together compete at one member first, to avoid split votes.
  *
- * <p>A member that was restarted, with or without its data, or emptied is given locks, but does not
- * help to grant them until it has forgotten nothing for one {@code largestTtl} and 2 % more,
- * counted from its first grant since then. So a quorum of new members grants nothing for one {@code
- * largestTtl} after it was first asked; {@link #declareNew} spares that wait.
+ * <p>An unsuccessful acquisition is rolled back, also on unresponsive members. An extension
+ * restores the lock on members that lost it. Unconfirmed releases are retried in the background
+ * until the keys expire. Each member receives the calls of one owner token in sequence, so an
+ * unanswered acquisition can delay an extension there beyond a short TTL.
  *
- * <p>Not only losses count on Redis, but all that changes the replication id of a server, as
- * nothing tells for sure that it has lost no data: its first replica, a backup by {@code redis-cli
- * --rdb}, and {@code repl-backlog-ttl} without replicas after either. So a backup of a majority can
- * stop all grants for one {@code largestTtl}. One by {@code BGSAVE} does not count, nor does any
- * but the first while {@code repl-backlog-ttl} is 0.
+ * <h2>Fencing tokens</h2>
  *
- * <h2>Fencing numbers</h2>
- *
- * <p>The number of a lock is the highest that its majority gave, and a majority stores it before
- * the lock is granted. So numbers strictly increase whatever minority is down. A member that was
- * emptied goes on from its clock; from then on they increase as long as the clocks of the members
+ * <p>A lock gets the highest fencing token that its majority issued, and a majority stores that
+ * token before the lock is granted. Tokens therefore increase strictly while any minority is down.
+ * A member that lost its counter restarts it from its clock, which is safe if the members' clocks
  * differ by less than {@code largestTtl}.
- *
- * <p>A member is asked for one thing at a time for a token: an extension behind an acquisition that
- * it leaves unanswered can come too late there for a short ttl.
  */
 public final class QuorumLockStore extends QuorumCalls {
 
@@ -93,23 +82,22 @@ public final class QuorumLockStore extends QuorumCalls {
   }
 
   /**
-   * A store over these members.
+   * Creates a store with default settings. Does not block or contact the members.
    *
-   * @param members an odd number of stores, at least three, each of another server; the new store
-   *     closes them
-   * @param largestTtl the longest time for which any process keeps a lock in these members without
-   *     prolonging it, by its ttl or {@code holdAtLeast}: 1 ms to 365 days, the same in all
-   *     processes
+   * @param members an odd number of stores, at least three, each on a different server; closing the
+   *     quorum closes them
+   * @param largestTtl the longest TTL, extension or {@code holdAtLeast} that any process uses on
+   *     these members: 1 ms to 365 days, and the same value in all processes
    * @return a new store
-   * @throws IllegalArgumentException when there are fewer than three members or an even number,
-   *     when one is given twice or cannot be a member, or when the time is out of range
+   * @throws IllegalArgumentException if the number of members is invalid, a store appears twice or
+   *     cannot be a member, or {@code largestTtl} is out of range
    */
   public static QuorumLockStore create(List<? extends LockStore> members, Duration largestTtl) {
     return builder(members, largestTtl).build();
   }
 
   /**
-   * Begins a store that differs from the default.
+   * Creates a builder for a store with custom settings.
    *
    * @param members as for {@link #create}
    * @param largestTtl as for {@link #create}
@@ -117,17 +105,30 @@ public final class QuorumLockStore extends QuorumCalls {
    * @throws IllegalArgumentException as {@link #create} does
    */
   public static Builder builder(List<? extends LockStore> members, Duration largestTtl) {
-    return new Builder(members, largestTtl);
+    return new Builder(members).largestTtl(largestTtl);
+  }
+
+  /**
+   * Creates a builder on which {@link Builder#largestTtl} must be called before {@link
+   * Builder#build}.
+   *
+   * @param members as for {@link #create}
+   * @return a builder
+   * @throws IllegalArgumentException if the number of members is invalid or a store appears twice
+   * @deprecated Use {@link #builder(List, Duration)}. The largest TTL has no safe default, because
+   *     a process does not know the TTLs of the others.
+   */
+  @Deprecated
+  public static Builder builder(List<? extends LockStore> members) {
+    return new Builder(members);
   }
 
   /**
    * {@inheritDoc}
    *
-   * <p>Keys can be shared: each member is asked in that mode, and as two majorities have a member
-   * in common, a shared and an exclusive lock are never both granted. Members keep no common order,
-   * so an exclusive lock may wait as long as shared ones overlap. Refused are permits, as
-   * majorities that count to {@code p} let in more than {@code p}, and fencing numbers of shared
-   * locks.
+   * <p>Supports exclusive and shared locks. Members have no common queue, so fair locks are
+   * rejected and overlapping readers can starve a writer. Permits are rejected because different
+   * majorities could together admit more holders than the limit.
    */
   @Override
   public LockStore in(Mode mode) {
@@ -136,8 +137,8 @@ public final class QuorumLockStore extends QuorumCalls {
     }
     if (mode.permits() != Mode.UNLIMITED || mode.fair()) {
       throw new IllegalArgumentException(
-          "a quorum has neither permits(n) nor fair(true), as majorities cannot count permits nor"
-              + " agree on an order");
+          "a quorum supports neither permits(n) nor fair(true), because majorities cannot count permits"
+              + " or agree on an order; use a single server, Sentinel or Cluster for these locks");
     }
     return new QuorumLockStore(quorum.shared);
   }
@@ -145,48 +146,60 @@ public final class QuorumLockStore extends QuorumCalls {
   /**
    * {@inheritDoc}
    *
-   * <p>Closes all members, once they have answered the releases that they were asked for, or not in
-   * time. Those that a member has not confirmed are not repeated any more.
+   * <p>Waits up to the member timeout for releases in flight, then closes all members. Unconfirmed
+   * releases are no longer retried.
    */
   @Override
   public Mono<Void> close() {
     return Mono.defer(quorum::close);
   }
 
-  /** Settings of a quorum. */
+  /** Configures a {@link QuorumLockStore}. */
   public static final class Builder {
 
     private final List<LockStore> stores = new ArrayList<>();
     private Duration memberTimeout = Duration.ofMillis(500);
-    private final Duration largestTtl;
+    private @Nullable Duration largestTtl;
     private Scheduler timer = Schedulers.parallel();
     private boolean restartedMembersVoteAtOnce;
     private Supplier<? extends RandomGenerator> random = ThreadLocalRandom::current;
 
-    private Builder(List<? extends LockStore> members, Duration largestTtl) {
-      this.largestTtl = upTo(Duration.ofDays(365), "largestTtl", largestTtl);
+    private Builder(List<? extends LockStore> members) {
       for (LockStore member : members) {
-        Objects.requireNonNull(member, "a member of a quorum must not be null");
+        Objects.requireNonNull(member, "a quorum member must not be null");
         if (stores.contains(member)) {
           throw new IllegalArgumentException(
-              "the members of a quorum must be different, but number %d is there twice"
+              "quorum members must be distinct stores, but member %d is a duplicate"
                   .formatted(stores.size() + 1));
         }
         stores.add(member);
       }
       if (stores.size() < 3 || stores.size() % 2 == 0) {
         throw new IllegalArgumentException(
-            "a quorum needs an odd number of members, at least 3, was given " + stores.size());
+            "a quorum needs an odd number of members, at least 3, but got " + stores.size());
       }
     }
 
     /**
-     * How long a member may take to answer a call, after which it counts as down for this call.
-     * Calls on which a majority agrees do not wait that long. The first call to a member may take
-     * three times as long, as it also opens the connection.
+     * Sets the longest TTL, extension or {@code holdAtLeast} that any process uses on the members.
      *
-     * @param timeout 1 ms to 1 minute, by default 500 ms; small against the ttl's, long against the
-     *     way to a member and back, and less than a third of the locker's time for a command
+     * @param ttl 1 ms to 365 days, and the same value in all processes
+     * @return this builder
+     * @deprecated Pass the value to {@link QuorumLockStore#builder(List, Duration)}.
+     */
+    @Deprecated
+    public Builder largestTtl(Duration ttl) {
+      this.largestTtl = upTo(Duration.ofDays(365), "largestTtl", ttl);
+      return this;
+    }
+
+    /**
+     * Sets how long a call waits for each member. A call on which a majority agrees completes
+     * earlier. The first call to a member may take three times as long, because it opens the
+     * connection.
+     *
+     * @param timeout 1 ms to 1 minute, 500 ms by default; choose it well above the round-trip time,
+     *     well below your TTLs, and below a third of the locker's {@code commandTimeout}
      * @return this builder
      */
     public Builder memberTimeout(Duration timeout) {
@@ -195,7 +208,7 @@ public final class QuorumLockStore extends QuorumCalls {
     }
 
     /**
-     * Clock and timer of all time limits.
+     * Sets the scheduler that provides the clock and runs all timeouts.
      *
      * @param timer by default {@link Schedulers#parallel()}
      * @return this builder
@@ -206,9 +219,8 @@ public final class QuorumLockStore extends QuorumCalls {
     }
 
     /**
-     * Whether members that are new, or were restarted or emptied, help to grant locks at once. It
-     * is safe only for servers that lose nothing: those that store each write before they confirm
-     * it ({@code appendfsync always}), and are never emptied.
+     * Lets new, restarted and flushed members vote immediately. This is safe only if every member
+     * persists each write before replying ({@code appendfsync always}) and is never flushed.
      *
      * @param atOnce false by default
      * @return this builder
@@ -218,20 +230,26 @@ public final class QuorumLockStore extends QuorumCalls {
       return this;
     }
 
-    /** Where delays are drawn from, so that every step of a quorum can be repeated. */
+    /** Sets the source of jitter, for reproducible tests. */
     Builder random(RandomGenerator generator) {
       this.random = () -> generator;
       return this;
     }
 
     /**
-     * A new store with these settings. Sends nothing.
+     * Creates the store without contacting the members.
      *
      * @return the store
-     * @throws IllegalArgumentException if a store cannot be a member, as it is a cluster or does
-     *     not tell since when it has forgotten nothing
+     * @throws IllegalArgumentException if a store cannot be a member, because it is a cluster,
+     *     waits for replicas or cannot detect data loss
+     * @throws IllegalStateException if the largest TTL has not been set
      */
     public QuorumLockStore build() {
+      if (largestTtl == null) {
+        throw new IllegalStateException(
+            "largestTtl is not set; pass the longest TTL that any process uses on these members"
+                + " to QuorumLockStore.builder(members, largestTtl)");
+      }
       stores.forEach(LockStore::becomeMember);
       QuorumSettings settings =
           new QuorumSettings(timer, memberTimeout, largestTtl, restartedMembersVoteAtOnce, random);
@@ -239,6 +257,7 @@ public final class QuorumLockStore extends QuorumCalls {
     }
 
     private static Duration upTo(Duration most, String name, Duration value) {
+      Objects.requireNonNull(value, name + " must not be null");
       if (value.compareTo(most) > 0 || value.toMillis() < 1) {
         throw new IllegalArgumentException(
             name + " must be between PT0.001S and " + most + ", was " + value);

@@ -27,7 +27,7 @@ final class Steps implements Executor {
         try {
           steps.remove().run();
         } catch (Throwable e) {
-          LOG.error("a call to a member of the quorum has thrown", e);
+          LOG.error("Unexpected exception while calling a quorum member", e);
         }
       } while (left.decrementAndGet() > 0);
     }

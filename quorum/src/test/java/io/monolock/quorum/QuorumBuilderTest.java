@@ -3,6 +3,7 @@ package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lettuce.core.cluster.RedisClusterClient;
@@ -36,7 +37,7 @@ class QuorumBuilderTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> QuorumLockStore.create(stores(count), TTL))
         .withMessageContaining("odd number")
-        .withMessageContaining("was given " + count);
+        .withMessageContaining("but got " + count);
   }
 
   @ParameterizedTest
@@ -53,7 +54,7 @@ class QuorumBuilderTest {
     assertThatIllegalArgumentException()
         .isThrownBy(
             () -> QuorumLockStore.create(List.of(stores.get(0), stores.get(1), stores.get(0)), TTL))
-        .withMessageContaining("number 3 is there twice");
+        .withMessageContaining("member 3 is a duplicate");
   }
 
   @Test
@@ -113,7 +114,7 @@ class QuorumBuilderTest {
             () ->
                 QuorumLockStore.create(
                     List.of(InMemoryLockStore.create(), InMemoryLockStore.create(), quorum), TTL))
-        .withMessageContaining("must tell since when it has forgotten nothing");
+        .withMessageContaining("cannot be a quorum member");
   }
 
   @Test
@@ -128,6 +129,20 @@ class QuorumBuilderTest {
         .isThrownBy(() -> locker.acquire("a", LockOptions.of(TTL).holdAtLeast(longer)))
         .withMessageContaining("PT1M0.001S");
     locker.close().block(TTL);
+  }
+
+  @Test
+  @SuppressWarnings("deprecation")
+  void deprecatedBuilderRequiresAndEnforcesTheLargestTtl() {
+    QuorumLockStore.Builder builder = QuorumLockStore.builder(stores(3));
+    assertThatIllegalStateException()
+        .isThrownBy(builder::build)
+        .withMessageContaining("builder(members, largestTtl)");
+
+    QuorumLockStore store = builder.largestTtl(TTL).build();
+    store.check(VirtualQuorum.A, TTL, false);
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> store.check(VirtualQuorum.A, TTL.plusMillis(1), false));
   }
 
   @Test

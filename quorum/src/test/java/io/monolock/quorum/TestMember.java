@@ -6,14 +6,17 @@ import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.Incarnation;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreHealth;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -29,7 +32,7 @@ final class TestMember implements LockStore {
   }
 
   private final Scheduler clock;
-  private final List<String> calls = new CopyOnWriteArrayList<>();
+  private final List<String> calls = Collections.synchronizedList(new ArrayList<>());
   private final Sinks.Many<LockKeys> wakeUps = Sinks.many().multicast().directBestEffort();
   private volatile InMemoryLockStore memory;
   private volatile Behavior behavior = works();
@@ -226,6 +229,16 @@ final class TestMember implements LockStore {
   @Override
   public Mono<Holder> inspect(String key) {
     return call("inspect", () -> memory.inspect(key));
+  }
+
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    return call("list", () -> Mono.just(memory)).flatMapMany(store -> store.list(prefix));
+  }
+
+  @Override
+  public Mono<StoreHealth> health() {
+    return call("health", () -> memory.health());
   }
 
   @Override

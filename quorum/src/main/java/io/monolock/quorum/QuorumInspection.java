@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.quorum;
+
+import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
+import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
+import static java.util.stream.Collectors.groupingBy;
+
+import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreHealth;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** The read-only views of a quorum for monitoring: holders, listings, health and warnings. */
+final class QuorumInspection {
+
+  private static final StoreHealth UNKNOWN = new StoreHealth("member", Optional.empty());
+  private static final int CONCURRENT_CHECKS = 16;
+
+  private final Quorum quorum;
+
+  QuorumInspection(Quorum quorum) {
+    this.quorum = quorum;
+  }
+
+  /** Waits for more than a majority if it disagrees, because a member can have a stale holder. */
+  Mono<Holder> inspect(String key) {
+    return Broadcast.of(quorum, member -> member.store.inspect(key).singleOptional())
+        .ask(this::majorityHolder);
+  }
+
+  private @Nullable Mono<Holder> majorityHolder(Broadcast<Optional<Holder>> broadcast) {
+    if (broadcast.count(Optional::isEmpty) >= quorum.majority()) {
+      return Mono.empty();
+    }
+    List<Holder> holders = broadcast.answers().values().stream().flatMap(Optional::stream).toList();
+    if (holders.size() < quorum.majority()) {
+      return broadcast.pending() > 0 ? null : Mono.error(broadcast.failure(TIMEOUT));
+    }
+    List<Holder> agreeing =
+        Collections.max(
+            holders.stream().collect(groupingBy(Holder::metadata)).values(),
+            Comparator.comparingInt(List::size));
+    if (agreeing.size() < quorum.majority() && broadcast.expected(Long.MAX_VALUE) > 0) {
+      return null;
+    }
+    return Mono.just(
+        Collections.min(agreeing, Comparator.comparing(Holder::remaining, MemberGrant.NEVER_LAST)));
+  }
+
+  /** Any two majorities overlap, so the scans of one majority find every held lock. */
+  Flux<LockInfo> list(String prefix) {
+    // Assembled now, so that the members reject an invalid prefix at the call.
+    List<Flux<LockInfo>> scans =
+        quorum.members.stream().map(member -> member.store.list(prefix)).toList();
+    return Mono.defer(this::responsiveMembersFirst)
+        .flatMapMany(
+            members ->
+                scan(
+                    members.stream().map(member -> scans.get(member.number - 1)).toList(),
+                    quorum.majority()))
+        .distinct(LockInfo::key)
+        .flatMapSequential(this::confirm, CONCURRENT_CHECKS);
+  }
+
+  private Mono<List<Member>> responsiveMembersFirst() {
+    return Broadcast.of(quorum, member -> member.store.health().thenReturn(member))
+        .majority(any -> true, UNAVAILABLE)
+        .map(
+            responsive ->
+                Stream.concat(responsive.stream(), quorum.members.stream()).distinct().toList());
+  }
+
+  /** Runs scans in sequence until the needed number has completed, or no longer can. */
+  private static Flux<LockInfo> scan(List<Flux<LockInfo>> scans, int needed) {
+    if (needed == 0) {
+      return Flux.empty();
+    }
+    List<Flux<LockInfo>> rest = scans.subList(1, scans.size());
+    AtomicBoolean completed = new AtomicBoolean();
+    return scans
+        .get(0)
+        .doOnComplete(() -> completed.set(true))
+        .onErrorComplete(e -> rest.size() >= needed)
+        .concatWith(Flux.defer(() -> scan(rest, completed.get() ? needed - 1 : needed)));
+  }
+
+  /**
+   * Drops a key that is free on a majority. If that cannot be decided, the key may be held and is
+   * kept.
+   */
+  private Mono<LockInfo> confirm(LockInfo scanned) {
+    boolean isShared = scanned.mode() == LockInfo.HoldMode.SHARED;
+    return inspect(scanned.key())
+        .map(
+            holder ->
+                copy(scanned, holder.remaining(), isShared ? scanned.holders() : List.of(holder)))
+        .onErrorReturn(StoreFailure.class, copy(scanned, scanned.remaining(), scanned.holders()));
+  }
+
+  /** Omits the queue length, because waiters of a quorum are not queued on its members. */
+  private static LockInfo copy(LockInfo lock, Optional<Duration> remaining, List<Holder> holders) {
+    return new LockInfo(lock.key(), lock.mode(), remaining, holders, OptionalInt.empty());
+  }
+
+  Mono<StoreHealth> health() {
+    return Broadcast.of(quorum, member -> member.store.health().defaultIfEmpty(UNKNOWN))
+        .majority(any -> true, UNAVAILABLE)
+        .flatMapIterable(members -> members)
+        .flatMap(member -> Mono.justOrEmpty(member.wakeUps()))
+        .reduce(Boolean::logicalOr)
+        .singleOptional()
+        .map(anyWakes -> new StoreHealth("quorum", anyWakes));
+  }
+
+  Flux<String> warnings() {
+    return Broadcast.of(
+            quorum,
+            member ->
+                member
+                    .store
+                    .warnings()
+                    .map(warning -> "Quorum " + member + ": " + warning)
+                    .collectList())
+        .all(UNAVAILABLE)
+        .flatMapIterable(Map::values)
+        .flatMapIterable(warnings -> warnings);
+  }
+}
