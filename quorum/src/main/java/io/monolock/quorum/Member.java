@@ -7,6 +7,7 @@ import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +25,7 @@ final class Member {
   /** What its server is called; as the member, until that is known. */
   volatile String server;
 
+  private final AtomicBoolean mayReconnect = new AtomicBoolean(true);
   private volatile boolean wasAsked;
   private volatile long openBy; // when the first call must have its connection
   private volatile @Nullable Long downSince; // of the calls that it failed since the last answer
@@ -81,12 +83,14 @@ final class Member {
       usual = usual == 0 ? took : Math.min(took, usual + usual / 8); // the shortest one lately
       downSince = null;
       isReported = false;
+      mayReconnect.set(true);
     } else if (since == null) {
       downSince = now;
     } else if (now - since >= QuorumSettings.UNTIL_REPORTED.toNanos() && !isReported) {
       isReported = true;
       LOG.warn(
-          "{} of the quorum has answered nothing for {} s, so fewer of the others may fail: {}",
+          "Quorum {} has failed every call for {} s, which reduces fault tolerance."
+              + " Check that server and the network. Last error: {}",
           this,
           Duration.ofNanos(now - since).toSeconds(),
           failure.getMessage());
@@ -96,6 +100,22 @@ final class Member {
   /** Whether it answered its last call in time, and mostly does so within this time. */
   boolean answersWithin(long patience) {
     return downSince == null && usual <= patience;
+  }
+
+  /** The recent round-trip time in nanoseconds, or the maximum value if its last call failed. */
+  long roundTrip() {
+    return downSince == null ? usual : Long.MAX_VALUE;
+  }
+
+  /**
+   * Drops a connection that has stopped answering, and gives the next call time to open a new one.
+   * Does so once per outage, so that a slow member is not disconnected repeatedly.
+   */
+  void reconnect() {
+    if (mayReconnect.getAndSet(false)) {
+      var unused = store.overdue(settings.memberTimeout());
+      mayTake(settings.memberTimeout().multipliedBy(QuorumSettings.FIRST_CALL));
+    }
   }
 
   /** A transient failure of this member. */

@@ -23,7 +23,8 @@ import reactor.util.context.ContextView;
  */
 final class MemberCall<A> {
 
-  private static final String BLOCKED = "has not answered earlier calls in time";
+  private static final String BLOCKED =
+      "timed out behind an earlier call with the same owner token";
 
   final Member member;
   final Context context;
@@ -133,9 +134,15 @@ final class MemberCall<A> {
     next.dispose();
   }
 
-  private void timeOut() {
+  /** Whether its timeout includes extra time to open a connection. */
+  boolean isConnecting() {
+    return timeout.compareTo(member.settings.memberTimeout()) > 0;
+  }
+
+  /** Reports a timeout now, unless there is an outcome. A late answer is still received. */
+  void stopWaiting() {
     synchronized (this) {
-      if (isOver) {
+      if (isOver || isLate) {
         return;
       }
       isLate = true;
@@ -143,11 +150,17 @@ final class MemberCall<A> {
     member.met(late(), begunAt);
     drop(BLOCKED);
     outcome.tryEmitEmpty();
+  }
+
+  private void timeOut() {
+    stopWaiting();
     arm(QuorumSettings.TIMEOUT.minus(timeout), this::overdue);
   }
 
   private void overdue() {
-    arm(QuorumSettings.TIMEOUT, () -> end(null, unexpected("has never answered", null), true));
+    arm(
+        QuorumSettings.TIMEOUT,
+        () -> end(null, unexpected("did not answer, and the call was abandoned", null), true));
     var unused = member.store.overdue(QuorumSettings.TIMEOUT);
   }
 

@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +16,10 @@ import reactor.core.publisher.Mono;
 final class Quorum {
 
   private static final String SAME =
-      "the members of a quorum must be independent, but members %d and %d are the same server";
+      "quorum members %d and %d are the same server; give each member an independent server";
+
+  /** Allowance for scheduling delays, which do not shrink with the round trip. */
+  private static final long JITTER_NANOS = 5_000_000;
 
   final List<Member> members;
   final QuorumSettings settings;
@@ -39,6 +43,14 @@ final class Quorum {
   /** How many members are more than half. */
   int majority() {
     return members.size() / 2 + 1;
+  }
+
+  /** How long a nearby, healthy member may take: a few of the round trips that a majority needs. */
+  Duration promptResponse() {
+    long roundTrip =
+        members.stream().mapToLong(Member::roundTrip).sorted().toArray()[majority() - 1];
+    long limit = settings.memberTimeout().toNanos() / 2;
+    return Duration.ofNanos(Math.min(4 * Math.min(roundTrip, limit) + JITTER_NANOS, limit));
   }
 
   /** Closes the members once they have answered their releases, or not in time. */

@@ -16,8 +16,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
 
 /**
  * One attempt to take keys at a majority of the members.
@@ -35,24 +37,25 @@ import reactor.core.publisher.Mono;
  *
  * <h2>Several attempts at the same time</h2>
  *
- * <p>Several attempts may each get some members, and none a majority. If all gave up, that might
- * happen again and again. So the attempt that got the first of the members that answered keeps what
- * it has for some milliseconds, and asks all members again; the others give up. After waiting for a
- * silent member it does so once at most, as each time takes that long. A member that has not
- * answered its last call in time is not waited for once a majority has answered and one of them is
- * busy: with what they have meanwhile, attempts would keep each other from a majority for ever. Nor
- * is one that is far away, compared with the others, if the busy one was taken just now.
+ * <p>{@link Arbitration} prevents most split votes among waiters. Other attempts may still each get
+ * some members, and none a majority. If all gave up, that might happen again and again. So the
+ * attempt that got the arbiter or the first of the members that answered keeps what it has for some
+ * milliseconds, and asks all members again; the others give up. After waiting for a silent member
+ * it does so once at most, as each time takes that long. A member that has not answered its last
+ * call in time is not waited for once a majority has answered and one of them is busy: with what
+ * they have meanwhile, attempts would keep each other from a majority for ever. Nor is one that is
+ * far away, compared with the others, if the busy one was taken just now.
  */
 final class QuorumAcquire {
 
   private static final int MOST_REPETITIONS = 6;
   private static final String MAY_HAVE_FORGOTTEN =
-      "may have forgotten locks, as it is new, was restarted or emptied, or got its first replica;"
-          + " it votes in %d ms, which declareNew() spares a new quorum";
+      "is new or may have lost data (restart, flush, failover or first replica) and can vote"
+          + " in %d ms; for a new quorum, call declareNew() once";
   private static final String NOT_MADE =
-      "earlier attempts with the same token took so long that this one was not made any more";
+      "the TTL elapsed while this attempt waited for earlier ones with the same owner token";
   private static final String TOO_LATE =
-      "a majority of the members has granted the keys, but not before their ttl was over";
+      "the TTL elapsed before a majority granted the lock; use a longer ttl";
   private static final Duration SHORTEST_LEASE = Duration.ofMillis(10);
 
   private final Quorum quorum;
@@ -63,6 +66,8 @@ final class QuorumAcquire {
   private final boolean fenced;
   private final long begunAt;
   private final List<Broadcast<MemberGrant>> broadcasts = new ArrayList<>();
+  private volatile boolean hasWonArbitration;
+  private volatile long votingSince; // when the latest broadcast began
 
   QuorumAcquire(QuorumLease lease, LockKeys keys, String metadata, Duration ttl, boolean fenced) {
     this.quorum = lease.quorum;
@@ -76,18 +81,59 @@ final class QuorumAcquire {
 
   /** Makes the attempt, as its turn has come. */
   Mono<Grant> begin() {
-    return quorum.settings.now() - begunAt < ttl.toNanos()
+    if (quorum.settings.now() - begunAt >= ttl.toNanos()) {
+      return Mono.error(new StoreFailure(UNAVAILABLE, true, NOT_MADE, null));
+    }
+    Arbitration arbitration = quorum.wakeUps.arbitration(keys);
+    return arbitration == null || lease.isHolding(keys)
         ? askAll()
-        : Mono.error(new StoreFailure(UNAVAILABLE, true, NOT_MADE, null));
+        : Mono.deferContextual(context -> askArbiterFirst(arbitration, context));
+  }
+
+  /** Goes on to the other members unless the arbiter promptly rejects the attempt. */
+  private Mono<Grant> askArbiterFirst(Arbitration arbitration, ContextView context) {
+    Member arbiter = arbitration.arbiter();
+    Duration patience = quorum.promptResponse();
+    if (arbiter == null || patience.compareTo(ttl.dividedBy(4)) > 0) {
+      return askAll();
+    }
+    MemberCall<MemberGrant> first = ask(arbiter, context);
+    return first
+        .outcome()
+        .or(quorum.settings.delay(patience))
+        .then(
+            Mono.defer(
+                () -> {
+                  MemberGrant answer = first.answer();
+                  if (answer == null || answer.isGranted()) {
+                    hasWonArbitration = answer != null;
+                    return vote(
+                        (member, same) -> member.equals(arbiter) ? first : ask(member, same));
+                  }
+                  quorum.wakeUps.ignoreFrom(keys, Set.of());
+                  arbitration.onRejection(arbiter);
+                  return Mono.just(MemberGrant.refusal(List.of(answer), 1));
+                }));
+  }
+
+  private MemberCall<MemberGrant> ask(Member member, ContextView context) {
+    return lease
+        .at(member)
+        .ask(
+            keys,
+            ttl,
+            at -> at.store.acquire(keys, lease.token, metadata, ttl, fenced).map(member::judge),
+            context);
   }
 
   private Mono<Grant> askAll() {
-    Broadcast<MemberGrant> broadcast =
-        lease.ask(
-            keys,
-            ttl,
-            at -> at.store.acquire(keys, lease.token, metadata, ttl, fenced).map(at.member::judge));
+    return vote(this::ask);
+  }
+
+  private Mono<Grant> vote(BiFunction<Member, ContextView, MemberCall<MemberGrant>> request) {
+    Broadcast<MemberGrant> broadcast = new Broadcast<>(quorum, request);
     broadcasts.add(broadcast);
+    votingSince = quorum.settings.now();
     return broadcast
         .<Boolean>ask(this::hasMajority)
         .flatMap(
@@ -106,12 +152,28 @@ final class QuorumAcquire {
     boolean isBusy = isBusy(broadcast);
     if (votes >= quorum.majority()) {
       // a repeated acquisition has the number that a majority stores
-      boolean needsAll = (fenced && isReentered()) || isToAcquaint();
-      return pending == 0 || !needsAll ? Mono.just(true) : null;
+      if (fenced && isReentered() && pending > 0) {
+        return null;
+      }
+      return pending > 0 && isToAcquaint()
+          ? lateAnswers(broadcast).thenReturn(true)
+          : Mono.just(true);
     }
     int expected = isBusy ? broadcast.expected(patience(broadcast)) : pending;
     boolean isUnlikely = votes + expected < quorum.majority();
-    return isUnlikely && (pending == 0 || isBusy) ? Mono.just(false) : null;
+    if (isUnlikely && (pending == 0 || isBusy)) {
+      return Mono.just(false);
+    }
+    if (isBusy) {
+      broadcast.calls.stream().filter(MemberCall::isConnecting).forEach(this::limitTieBreaker);
+    }
+    return null;
+  }
+
+  /** A split vote blocks the keys for all contenders, so it allows no extra time for connecting. */
+  private void limitTieBreaker(MemberCall<MemberGrant> call) {
+    call.whenOver(
+        quorum.settings.after(quorum.settings.memberTimeout(), call::stopWaiting)::dispose);
   }
 
   /** How long a member may take that is waited for though another one is busy. */
@@ -119,10 +181,20 @@ final class QuorumAcquire {
     Duration attempt = quorum.settings.memberTimeout();
     return broadcast.count(grant -> grant.isTakenWithin(attempt, ttl)) == 0
         ? Long.MAX_VALUE
-        : 4 * (quorum.settings.now() - begunAt);
+        : 4 * (quorum.settings.now() - votingSince);
   }
 
-  /** The first lock waits for all members, unless that could take half of its ttl. */
+  /**
+   * Waits briefly for the remaining members, to detect early if two of them are the same server.
+   * Safety does not need them, as the voters are checked anyway, and the keys are unusable
+   * meanwhile.
+   */
+  private Mono<Void> lateAnswers(Broadcast<MemberGrant> broadcast) {
+    return Mono.when(broadcast.calls.stream().map(MemberCall::outcome).toList())
+        .or(quorum.settings.delay(quorum.settings.memberTimeout().dividedBy(2)));
+  }
+
+  /** Whether this is the first lock of the store, with a TTL that leaves time to wait. */
   private boolean isToAcquaint() {
     Duration longest = quorum.settings.memberTimeout().multipliedBy(QuorumSettings.FIRST_CALL);
     return !quorum.isAcquainted && ttl.compareTo(longest.multipliedBy(2)) >= 0;
@@ -161,6 +233,12 @@ final class QuorumAcquire {
       Duration pause = Duration.ofMillis(1L << (broadcasts.size() - 1));
       return Mono.delay(pause, quorum.settings.timer()).then(Mono.defer(this::askAll));
     }
+    if (!isBusy(broadcast)) {
+      // Idle connections tend to die together. The locker's retry must not queue behind them.
+      broadcast.calls.stream()
+          .filter(MemberCall::isInDoubt)
+          .forEach(call -> call.member.reconnect());
+    }
     return undo().then(Mono.defer(() -> answer(broadcast)));
   }
 
@@ -168,7 +246,7 @@ final class QuorumAcquire {
     boolean inTime = quorum.settings.now() - begunAt < quorum.settings.memberTimeout().toNanos();
     return broadcasts.size() <= (inTime ? MOST_REPETITIONS : 1)
         && isBusy(broadcast)
-        && broadcast.answers().values().iterator().next().isGranted();
+        && (hasWonArbitration || broadcast.answers().values().iterator().next().isGranted());
   }
 
   private Mono<Grant> answer(Broadcast<MemberGrant> broadcast) {
@@ -241,10 +319,29 @@ final class QuorumAcquire {
       if (hasGranted || (!isReentered && doubtful.contains(call.member))) {
         MemberCall<Boolean> release =
             lease.at(call.member).release(keys, Duration.ZERO, call.context);
-        answers.add(hasGranted ? release.outcome() : Mono.empty());
+        answers.add(
+            hasGranted
+                ? release.outcome().then(Mono.defer(() -> releaseRemainder(release)))
+                : Mono.empty());
       }
     }
     quorum.wakeUps.ignoreFrom(keys, grants.keySet());
     return Mono.when(answers);
+  }
+
+  /**
+   * A release frees all keys or none. If one was force-released after the member granted them, the
+   * others would take that member's vote from every contender until they expire, so they are
+   * released one by one.
+   */
+  private Mono<Void> releaseRemainder(MemberCall<Boolean> release) {
+    if (keys.size() == 1 || !Boolean.FALSE.equals(release.answer()) || lease.isHolding(keys)) {
+      return Mono.empty();
+    }
+    MemberLease at = lease.at(release.member);
+    return Mono.when(
+        keys.asList().stream()
+            .map(key -> at.release(LockKeys.of(key), Duration.ZERO, release.context).outcome())
+            .toList());
   }
 }

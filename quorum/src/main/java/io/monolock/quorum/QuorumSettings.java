@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
+import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
 /**
@@ -45,6 +46,11 @@ record QuorumSettings(
 
   long now() {
     return timer.now(TimeUnit.NANOSECONDS);
+  }
+
+  /** Completes after the delay; never if the timer is disposed. */
+  Mono<Void> delay(Duration delay) {
+    return Mono.create(sink -> sink.onCancel(after(delay, sink::success)));
   }
 
   /** Runs the action after the delay; never if the timer is disposed. */

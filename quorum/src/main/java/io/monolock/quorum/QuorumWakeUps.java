@@ -47,14 +47,13 @@ final class QuorumWakeUps {
    *
    * @param waiters the number of waiters
    * @param echoing the members whose wake-ups are ignored
+   * @param arbitration decides whether attempts ask one member first
    */
-  record Awaited(int waiters, Set<Member> echoing) {
-
-    static final Awaited ONCE = new Awaited(1, Set.of());
+  record Awaited(int waiters, Set<Member> echoing, Arbitration arbitration) {
 
     /** Null when no waiter is left. */
     @Nullable Awaited and(int more) {
-      return waiters + more == 0 ? null : new Awaited(waiters + more, echoing);
+      return waiters + more == 0 ? null : new Awaited(waiters + more, echoing, arbitration);
     }
   }
 
@@ -71,11 +70,23 @@ final class QuorumWakeUps {
    * released them.
    */
   void ignoreFrom(LockKeys keys, Set<Member> echoing) {
-    awaited.computeIfPresent(keys, (any, known) -> new Awaited(known.waiters, Set.copyOf(echoing)));
+    awaited.computeIfPresent(
+        keys, (any, known) -> new Awaited(known.waiters, Set.copyOf(echoing), known.arbitration));
+  }
+
+  /** Returns the arbitration of these keys, or null if they have no waiters. */
+  @Nullable Arbitration arbitration(LockKeys keys) {
+    Awaited known = awaited.get(keys);
+    return known == null ? null : known.arbitration;
   }
 
   private void subscribe(LockKeys keys, FluxSink<LockKeys> sink) {
-    awaited.merge(keys, Awaited.ONCE, (known, one) -> known.and(1));
+    Awaited first = new Awaited(1, Set.of(), new Arbitration(quorum));
+    Disposable fallback =
+        awaited
+            .merge(keys, first, (known, one) -> known.and(1))
+            .arbitration
+            .register(() -> sink.next(keys));
     Sleeper waiter = new Sleeper(keys, sink);
     Disposable all =
         Flux.fromIterable(quorum.members)
@@ -84,6 +95,7 @@ final class QuorumWakeUps {
     sink.onDispose(
         () -> {
           all.dispose();
+          fallback.dispose();
           awaited.computeIfPresent(keys, (any, known) -> known.and(-1));
         });
   }
@@ -91,7 +103,13 @@ final class QuorumWakeUps {
   /** The member, each time it wakes. */
   private static Flux<Member> wakeUps(Member member, LockKeys keys) {
     return Flux.defer(() -> member.store.wakeUps(keys))
-        .doOnError(e -> LOG.warn("{} gives no more wake-ups for {}", member, keys, e))
+        .doOnError(
+            e ->
+                LOG.warn(
+                    "Wake-ups from quorum {} failed for {}; relying on other members and retries",
+                    member,
+                    keys,
+                    e))
         .onErrorComplete()
         .map(any -> member);
   }
@@ -110,17 +128,18 @@ final class QuorumWakeUps {
     }
 
     void wake(Member member) {
-      Set<Member> echoing = awaited.getOrDefault(keys, Awaited.ONCE).echoing;
-      if (echoing.contains(member)) {
+      Awaited known = awaited.get(keys);
+      if (known == null || known.echoing.contains(member)) {
         return;
       }
+      known.arbitration.onWakeUp(member);
       RandomGenerator random = quorum.settings.random().get();
       boolean isFirst;
       boolean isEarly;
       synchronized (this) {
         isFirst = free.isEmpty();
         if (isFirst) {
-          free.addAll(echoing);
+          free.addAll(known.echoing);
         }
         boolean isAgain = !free.add(member);
         isEarly = !isAgain && free.size() == quorum.majority() && random.nextInt(EARLY) == 0;

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.util.retry.Retry;
 
@@ -47,6 +48,7 @@ class ForgetfulMemberTest extends OnQuorum {
   }
 
   @Test
+  @Tag("thorough")
   void aVoteForShortLocksDoesNotCountForALongOneThatTheMemberForgot() {
     Process one = process();
     Process two = process();
@@ -62,6 +64,7 @@ class ForgetfulMemberTest extends OnQuorum {
   }
 
   @Test
+  @Tag("thorough")
   void aMemberThatForgotAKeptLockDoesNotVoteWhileTheOthersKeepIt() {
     LockOptions daily = SHORT.holdAtLeast(Duration.ofHours(20)).waitAtMost(Duration.ZERO);
     ReactiveLocker locker = process().locker();
@@ -93,6 +96,7 @@ class ForgetfulMemberTest extends OnQuorum {
   }
 
   @Test
+  @Tag("thorough")
   void aMemberThatForgetsWhileAnAttemptIsOnItsWayDoesNotVoteForIt() throws Exception {
     LockOptions nightly =
         LockOptions.of(Duration.ofMinutes(10))

@@ -13,6 +13,7 @@ import io.monolock.test.RedisServer;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -102,6 +103,7 @@ class ForgottenOrNotTest {
 
   /** The reason why a new replication id always counts: Redis forgets where it is from. */
   @Test
+  @Tag("thorough")
   void havingBeenAReplicaCountsEvenWhenRedisNoLongerTells() {
     server.configure("repl-backlog-ttl", "1");
     declareNew();
@@ -126,6 +128,7 @@ class ForgottenOrNotTest {
   }
 
   @Test
+  @Tag("thorough")
   void aLaterReplicaDoesNotWhileRedisKeepsItsBacklog() {
     server.configure("repl-backlog-ttl", "0");
     copyToReplica();

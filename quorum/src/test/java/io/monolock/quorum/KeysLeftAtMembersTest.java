@@ -37,7 +37,7 @@ class KeysLeftAtMembersTest extends OnQuorum {
 
   private void assertAllIsFreeSoon() {
     await()
-        .atMost(Duration.ofSeconds(5))
+        .atMost(LIMIT)
         .untilAsserted(
             () ->
                 assertThat(Stream.of(1, 2, 3).map(member -> locksAt(member).size()))

@@ -47,11 +47,11 @@ class MemberEligibilityTest {
 
     assertThat(quorum.acquire(store, ALICE).failure())
         .hasMessage(
-            "only 0 of 3 members may vote within the next 10200 ms, 2 are needed: member 1 may have"
-                + " forgotten locks, as it is new, was restarted or emptied, or got its first"
-                + " replica; it votes in 10200 ms, which declareNew() spares a new quorum");
+            "only 0 of 3 members may vote within the next 10200 ms, 2 are needed: member 1 is new"
+                + " or may have lost data (restart, flush, failover or first replica) and can vote"
+                + " in 10200 ms; for a new quorum, call declareNew() once");
     quorum.pass(UNTIL_IT_VOTES.minusMillis(1));
-    assertThat(quorum.acquire(store, ALICE).failure()).hasMessageContaining("it votes in 1 ms");
+    assertThat(quorum.acquire(store, ALICE).failure()).hasMessageContaining("can vote in 1 ms");
     quorum.pass(Duration.ofMillis(1));
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();

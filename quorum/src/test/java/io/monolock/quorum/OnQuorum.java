@@ -69,11 +69,15 @@ abstract class OnQuorum {
 
   /** A locker that reaches the members over proxies of its own. */
   Process process() {
+    return process(MEMBER);
+  }
+
+  Process process(Duration memberTimeout) {
     List<FaultProxy> ways =
         Stream.of(1, 2, 3).map(number -> FaultProxy.before(server(number))).toList();
     proxies.addAll(ways);
     List<String> uris = ways.stream().map(FaultProxy::uri).toList();
-    return new Process(locker(store(uris)), ways);
+    return new Process(locker(store(uris, memberTimeout)), ways);
   }
 
   /** A locker that reaches the members without proxies. */
@@ -82,9 +86,13 @@ abstract class OnQuorum {
   }
 
   QuorumLockStore store(List<String> uris) {
+    return store(uris, MEMBER);
+  }
+
+  private QuorumLockStore store(List<String> uris, Duration memberTimeout) {
     List<RedisLockStore> members =
         uris.stream().map(uri -> RedisLockStore.create(client, RedisURI.create(uri))).toList();
-    return QuorumLockStore.builder(members, LARGEST_TTL).memberTimeout(MEMBER).build();
+    return QuorumLockStore.builder(members, LARGEST_TTL).memberTimeout(memberTimeout).build();
   }
 
   ReactiveLocker locker(QuorumLockStore store) {

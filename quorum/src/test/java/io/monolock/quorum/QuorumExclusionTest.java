@@ -172,6 +172,7 @@ class QuorumExclusionTest {
                 builder ->
                     builder
                         .memberTimeout(Duration.ofMillis(100))
+                        .random(random)
                         .restartedMembersVoteAtOnce(restartedVote));
         this.locker =
             ReactiveLocker.builder(store).timer(quorum.time).publishOn(quorum.time).build();

@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -75,6 +77,10 @@ class QuorumFaultsTest {
     return result(store.acquire(A, token, "", ttl, false));
   }
 
+  private static QuorumLockStore.Builder shortTimeout(QuorumLockStore.Builder builder) {
+    return builder.memberTimeout(Duration.ofMillis(500));
+  }
+
   private void hold() {
     assertThat(acquire(store, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
     await().until(() -> redis.having("a").size() == 3);
@@ -87,10 +93,11 @@ class QuorumFaultsTest {
   }
 
   @Test
+  @Tag("thorough")
   void aNewQuorumIsDeclaredByTheFirstCallThoughOpeningTheConnectionsTakesLong() {
     redis.proxies.forEach(proxy -> proxy.delayReplies(Duration.ofMillis(600)));
 
-    result(redis.store().declareNew());
+    result(redis.store(LONG, QuorumFaultsTest::shortTimeout).declareNew());
   }
 
   @Test
@@ -124,12 +131,14 @@ class QuorumFaultsTest {
   void whatWasTakenInSilenceIsFreed() {
     hold();
     assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    await().atMost(LIMIT).until(() -> VirtualQuorum.unconfirmed(store) == 0);
     redis.server(1).kill();
     redis.proxy(3).dropReplies(true);
+    CompletableFuture<Grant> attempt = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    await().atMost(LIMIT).until(() -> redis.having("a").contains(3));
 
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)).isTransient()).isTrue();
-    assertThat(redis.having("a")).containsExactly(3);
-    redis.proxy(3).dropReplies(false);
+    redis.proxy(3).dropReplies(false); // cuts the connection
+    assertThat(failure(Mono.fromFuture(attempt)).isTransient()).isTrue();
 
     await().atMost(LIMIT).until(() -> redis.having("a").isEmpty());
   }
@@ -168,10 +177,11 @@ class QuorumFaultsTest {
   }
 
   @Test
+  @Tag("thorough")
   void aServerThatRestartedEmptyHasNoVoteUntilTheTtlHasPassed() {
     Duration ttl = Duration.ofSeconds(4);
-    QuorumLockStore store = redis.store(ttl, builder -> builder);
-    QuorumLockStore another = redis.store(ttl, builder -> builder);
+    QuorumLockStore store = redis.store(ttl, QuorumFaultsTest::shortTimeout);
+    QuorumLockStore another = redis.store(ttl, QuorumFaultsTest::shortTimeout);
     assertThat(acquire(another, BOB, ttl)).isInstanceOf(Grant.Granted.class);
     assertThat(result(another.release(A, BOB, Duration.ZERO))).isTrue();
     redis.proxy(3).blackHole(true);
@@ -180,7 +190,7 @@ class QuorumFaultsTest {
     redis.server(2).kill();
     redis.server(2).restartEmpty();
     redis.proxy(3).reset();
-    QuorumLockStore newcomer = redis.store(ttl, builder -> builder);
+    QuorumLockStore newcomer = redis.store(ttl, QuorumFaultsTest::shortTimeout);
 
     List<Grant> early = new ArrayList<>();
     await()
@@ -232,11 +242,13 @@ class QuorumFaultsTest {
   void theSameServerTwiceIsMisuse() {
     RedisClient client = RedisClient.create();
     QuorumLockStore twice =
-        QuorumLockStore.create(
-            Stream.of(redis.proxy(1).uri(), redis.server(2).uri(), redis.server(1).uri())
-                .map(uri -> RedisLockStore.create(client, RedisURI.create(uri)))
-                .toList(),
-            LONG);
+        QuorumLockStore.builder(
+                Stream.of(redis.proxy(1).uri(), redis.server(2).uri(), redis.server(1).uri())
+                    .map(uri -> RedisLockStore.create(client, RedisURI.create(uri)))
+                    .toList(),
+                LONG)
+            .memberTimeout(ThreeRedis.MEMBER_TIMEOUT)
+            .build();
 
     StoreFailure failure = failure(twice.acquire(A, ALICE, "", LONG, false));
 
@@ -251,7 +263,7 @@ class QuorumFaultsTest {
   void aLockerReportsThatThereIsNoMajority() {
     redis.server(2).kill();
     redis.server(3).kill();
-    ReactiveLocker locker = ReactiveLocker.create(store);
+    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
 
     assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> locker.tryAcquire("a", LONG).block(LIMIT))

@@ -103,6 +103,40 @@ class QuorumMajorityTest {
     assertThat(isGranted(quorum.run(store.acquire(A, ALICE, "", SECOND, false)))).isTrue();
   }
 
+  /** Other processes cannot use the key while this attempt holds a majority and waits. */
+  @Test
+  void firstLockWaitsOnlyBrieflyForAnUnresponsiveMember() {
+    quorum.member(3).is(silent());
+    Result<Grant> first = quorum.acquire(store, ALICE);
+    quorum.pass(Duration.ofMillis(250));
+    assertThat(isGranted(first)).isTrue();
+  }
+
+  @Test
+  void splitVoteWaitsOneMemberTimeoutForAMemberThatNeverConnected() {
+    hold(1, BOB, TTL);
+    quorum.member(3).is(silent());
+    Result<Grant> first = quorum.acquire(store, ALICE);
+    quorum.pass(Duration.ofMillis(500));
+
+    assertThat(busy(first)).isPresent();
+    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(busy(quorum.acquire(store, ALICE))).as("without waiting again").isPresent();
+  }
+
+  @Test
+  void unresponsiveMajorityIsReconnectedOncePerOutage() {
+    warmUp();
+    quorum.member(2).is(silent());
+    quorum.member(3).is(silent());
+    quorum.acquire(store, ALICE);
+    quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false));
+    quorum.pass(Duration.ofMillis(500));
+    assertThat(quorum.members)
+        .extracting(member -> member.count("overdue"))
+        .containsExactly(0L, 1L, 1L);
+  }
+
   @Test
   void aSilentMemberThatDecidesIsWaitedForWithinItsLimit() {
     warmUp();
@@ -308,7 +342,7 @@ class QuorumMajorityTest {
     StoreFailure failure = quorum.acquire(store, ALICE).failure();
 
     assertThat(failure.reason()).isEqualTo(Reason.PERMISSION);
-    assertThat(failure).hasMessageContaining("2 of 3 members refuse it");
+    assertThat(failure).hasMessageContaining("2 of 3 members rejected the call");
     assertThat(failure.isTransient()).isFalse();
   }
 
@@ -424,6 +458,20 @@ class QuorumMajorityTest {
     assertThat(isGranted(next)).isTrue();
     assertThat(quorum.having(ALICE)).containsExactly(1, 2);
     assertThat(VirtualQuorum.underWay(store)).isZero();
+  }
+
+  @Test
+  void rollbackFreesTheRemainingKeysAfterOneWasForceReleased() {
+    warmUp();
+    hold(1, BOB, TTL);
+    quorum.member(3).is(silent());
+    Result<Grant> attempt =
+        quorum.run(store.acquire(LockKeys.of(List.of("a", "b")), ALICE, "", TTL, false));
+    assertThat(quorum.member(2).memory().forceRelease("b").block()).isTrue();
+
+    quorum.pass(SECOND);
+    assertThat(busy(attempt)).isPresent();
+    assertThat(quorum.having(ALICE)).isEmpty();
   }
 
   @Test

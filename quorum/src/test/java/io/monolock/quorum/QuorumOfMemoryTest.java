@@ -12,10 +12,14 @@ import java.util.List;
 class QuorumOfMemoryTest implements LockStoreContract, SharingContract {
 
   private final QuorumLockStore store =
-      QuorumLockStore.create(
-          List.of(
-              InMemoryLockStore.create(), InMemoryLockStore.create(), InMemoryLockStore.create()),
-          Duration.ofDays(365));
+      QuorumLockStore.builder(
+              List.of(
+                  InMemoryLockStore.create(),
+                  InMemoryLockStore.create(),
+                  InMemoryLockStore.create()),
+              Duration.ofDays(365))
+          .memberTimeout(ThreeRedis.MEMBER_TIMEOUT)
+          .build();
 
   QuorumOfMemoryTest() {
     store.declareNew().block();

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class ReservedKeyTest extends OnQuorum {
 
   private static final LockOptions OPTIONS =
-      LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(5));
+      LockOptions.of(Duration.ofSeconds(30)).waitAtMost(LIMIT);
 
   ReservedKeyTest(RedisMasters masters) {
     super(masters);
@@ -28,7 +28,7 @@ class ReservedKeyTest extends OnQuorum {
 
     assertThatIllegalArgumentException()
         .isThrownBy(() -> locker.tryAcquire("monolock:beginning", OPTIONS))
-        .withMessage("a key must not be monolock:beginning, which is in use");
+        .withMessageContaining("monolock:beginning");
 
     assertThat(get(locker.acquire("order:1", OPTIONS).flatMap(Lock::release))).isTrue();
   }

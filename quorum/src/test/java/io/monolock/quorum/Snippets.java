@@ -55,7 +55,7 @@ class Snippets {
       QuorumLockStore store = QuorumLockStore.create(members, Duration.ofMinutes(10));
       ReactiveLocker locker = ReactiveLocker.create(store);
 
-      store.declareNew().block(LIMIT); // once, by who sets the quorum up
+      store.declareNew().block(); // once, during provisioning
 
       assertThat(locker.withLock("report", Duration.ofSeconds(30), work).block(LIMIT))
           .isEqualTo(new Report("done"));

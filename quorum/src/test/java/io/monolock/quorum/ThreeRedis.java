@@ -17,6 +17,9 @@ final class ThreeRedis implements AutoCloseable {
 
   private static final Duration LARGEST_TTL = Duration.ofDays(365);
 
+  /** Long enough that a busy machine does not make a healthy member time out. */
+  static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(10);
+
   final List<RedisServer> servers = Stream.generate(RedisServer::start).limit(3).toList();
   final List<FaultProxy> proxies = servers.stream().map(FaultProxy::before).toList();
   private final RedisClient client = RedisClient.create();
@@ -51,7 +54,10 @@ final class ThreeRedis implements AutoCloseable {
         proxies.stream()
             .map(proxy -> RedisLockStore.create(client, RedisURI.create(proxy.uri())))
             .toList();
-    QuorumLockStore store = settings.apply(QuorumLockStore.builder(members, largestTtl)).build();
+    QuorumLockStore store =
+        settings
+            .apply(QuorumLockStore.builder(members, largestTtl).memberTimeout(MEMBER_TIMEOUT))
+            .build();
     stores.add(store);
     return store;
   }

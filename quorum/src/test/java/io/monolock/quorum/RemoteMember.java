@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.quorum;
+
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.Set;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+import reactor.core.scheduler.Scheduler;
+
+/**
+ * A store behind a link with a fixed latency. As with Redis client tracking, each attempt of a
+ * waiter earns one wake-up, for the next change of the key.
+ */
+final class RemoteMember extends DelegatingLockStore {
+
+  private final Duration oneWay;
+  private final Scheduler timer;
+  private final Set<RemoteMember> tracked;
+  private final Sinks.Many<Boolean> pushes = Sinks.many().multicast().directBestEffort();
+
+  /** All links to one server share {@code tracked}, and use a single key. */
+  RemoteMember(LockStore server, Set<RemoteMember> tracked, Duration roundTrip, Scheduler timer) {
+    super(server);
+    this.tracked = tracked;
+    this.oneWay = roundTrip.dividedBy(2);
+    this.timer = timer;
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    boolean isWaiter = pushes.currentSubscriberCount() > 0;
+    return remote(
+        super.acquire(keys, token, metadata, ttl, fenced)
+            .doOnNext(
+                grant -> {
+                  pushIf(grant instanceof Grant.Granted);
+                  if (isWaiter) {
+                    tracked.add(this);
+                  }
+                }));
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    return remote(super.release(keys, token, keepFor).doOnNext(this::pushIf));
+  }
+
+  @Override
+  public Flux<LockKeys> wakeUps(LockKeys keys) {
+    return pushes
+        .asFlux()
+        .flatMap(any -> Mono.just(keys).delayElement(oneWay, timer))
+        .mergeWith(Mono.just(keys));
+  }
+
+  private void pushIf(boolean changed) {
+    if (changed) {
+      tracked.forEach(link -> link.pushes.tryEmitNext(true));
+      tracked.clear();
+    }
+  }
+
+  private <T> Mono<T> remote(Mono<T> call) {
+    return TestMember.slow(oneWay, oneWay, timer).apply(call);
+  }
+}
