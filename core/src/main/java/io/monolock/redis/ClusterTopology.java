@@ -5,13 +5,11 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.RedisClusterClient;
-import io.monolock.store.LockKeys;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -61,16 +59,6 @@ final class ClusterTopology implements Topology {
   public boolean openWait(String key) {
     ClusterView.Master master = view.owner(HashSlots.of(key));
     return master != null && master.node().openWait();
-  }
-
-  @Override
-  public void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {
-    HashSlots.check(keys, name, accompanied);
-  }
-
-  @Override
-  public String companion(String key, String ending) {
-    return HashSlots.companion(key, ending);
   }
 
   @Override

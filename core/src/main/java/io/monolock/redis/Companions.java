@@ -4,23 +4,16 @@ package io.monolock.redis;
 import io.monolock.store.LockKeys;
 import java.util.Arrays;
 
-/**
- * The names that keys have in Redis: those of locks, with the prefix of a store, and those that a
- * lock may have beside it, on the same server.
- */
+/** The Redis names of lock keys and of their auxiliary keys; see docs/redis-layout.md. */
 final class Companions {
 
-  /** Behind a lock key: where the last fencing number is. */
   static final String FENCE = ":fence";
-
-  /** Behind a lock key that is shared: where its holders are. */
   static final String HOLDERS = ":shared";
-
-  /** Behind a lock key that is shared: where the metadata of its holders are. */
   static final String ABOUT = ":about";
-
-  /** Behind a lock key: where its waiters have their places. */
   static final String QUEUE = ":queue";
+  static final String OVERFLOW = QUEUE + ":overflow";
+
+  private static final int TICKET_ID_LENGTH = 16;
 
   private final String prefix;
   private final boolean hashTagged;
@@ -30,46 +23,52 @@ final class Companions {
     this.hashTagged = hashTagged;
   }
 
+  /** Returns the suffix of a waiter's ticket. Key names appear in errors, so it hides the token. */
+  static String ticket(String token) {
+    return QUEUE + ":" + LuaScript.sha1(token).substring(0, TICKET_ID_LENGTH);
+  }
+
+  /** Whether all keys of a script must be in one hash slot. */
+  boolean hasSlots() {
+    return hashTagged;
+  }
+
   void checkSlots(LockKeys keys, boolean withAuxiliaryKeys) {
     if (hashTagged) {
       HashSlots.check(keys, this::name, withAuxiliaryKeys);
     }
   }
 
-  /** The key as it is in Redis. */
   String name(String key) {
     return prefix.isEmpty() ? key : prefix + key;
   }
 
-  /** Any key would do to find the server: all are on one. */
+  /** Returns the name by which a call is routed; all keys of a lock are on one server. */
   String first(LockKeys keys) {
     return name(keys.asList().get(0));
   }
 
-  /** The lock keys. */
-  String[] of(LockKeys keys) {
-    String[] names = keys.asList().toArray(new String[0]);
-    if (!prefix.isEmpty()) {
-      Arrays.setAll(names, i -> prefix + names[i]);
+  /** Returns the name of an auxiliary key, given the Redis name of its lock key. */
+  String auxiliary(String name, String suffix) {
+    return hashTagged ? HashSlots.companion(name, suffix) : name + suffix;
+  }
+
+  /** Returns the lock keys, followed by one group of auxiliary keys for each suffix. */
+  String[] of(LockKeys keys, String... suffixes) {
+    int count = keys.size();
+    String[] names = new String[(1 + suffixes.length) * count];
+    for (int i = 0; i < names.length; i++) {
+      names[i] =
+          i < count
+              ? name(keys.asList().get(i))
+              : auxiliary(names[i % count], suffixes[i / count - 1]);
     }
     return names;
   }
 
-  /** The queue of each lock key. */
-  String[] queues(LockKeys keys) {
-    String[] all = of(keys, QUEUE);
-    return Arrays.copyOfRange(all, all.length / 2, all.length);
-  }
-
-  /** The lock keys, then for each of these endings the companion of each of them. */
-  String[] of(LockKeys keys, String... endings) {
-    String[] locks = of(keys);
-    String[] all = Arrays.copyOf(locks, (1 + endings.length) * locks.length);
-    for (int i = locks.length; i < all.length; i++) {
-      int lock = i % locks.length;
-      String suffix = endings[i / locks.length - 1];
-      all[i] = hashTagged ? HashSlots.companion(locks[lock], suffix) : locks[lock] + suffix;
-    }
-    return all;
+  /** Like {@link #of}, without the lock keys. */
+  String[] auxiliaryOf(LockKeys keys, String... suffixes) {
+    String[] names = of(keys, suffixes);
+    return Arrays.copyOfRange(names, keys.size(), names.length);
   }
 }

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static io.lettuce.core.ScriptOutputType.MULTI;
+import static io.monolock.redis.Companions.ABOUT;
 import static io.monolock.redis.Companions.FENCE;
 import static io.monolock.redis.Companions.HOLDERS;
+import static io.monolock.redis.Companions.OVERFLOW;
 import static io.monolock.redis.Companions.QUEUE;
-import static io.monolock.redis.ScriptAnswers.flag;
-import static io.monolock.redis.ScriptAnswers.millis;
+import static io.monolock.redis.ScriptReplies.flag;
+import static io.monolock.redis.ScriptReplies.millis;
+import static io.monolock.redis.ScriptReplies.waited;
 
-import io.monolock.redis.ScriptSender.Acquisition;
+import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -16,102 +20,95 @@ import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.concurrent.TimeUnit;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
- * The view of a {@link RedisLockStore} whose waiters are served in the order of arrival. What lies
- * in a key, and how it is extended and released, is as for any exclusive lock; {@link SharedLocks}
- * differ in that.
+ * The view of a {@link RedisLockStore} that grants locks in FIFO order. A fair lock is stored,
+ * extended and released like any exclusive lock; {@link SharedLocks} replaces those parts.
  *
- * <p>Who waits is in a hash beside each key, with a place for each locker, not for each of its
- * waiters. A place says since when its waiter has waited, by the clock of the server, and is kept
- * for 3 s: a waiter that has died blocks no longer than that, and one that was only slow gets its
- * place back where it was. A free key is free: nothing reserves it for the first waiter, but the
- * scripts of all others in these modes refuse themselves.
+ * <p>A free key is not reserved for the first waiter. Instead, every script that respects the queue
+ * refuses a caller that has a conflicting waiter ahead of it; see attempt.lua and queue.lua.
  */
 class FairLocks extends DelegatingLockStore {
 
-  private static final Acquisition ACQUIRE = Acquisition.load("acquire_fair");
-  private static final LuaScript TRANSFER = LuaScript.load("transfer_fair");
+  private static final GrantScripts FAIR =
+      GrantScripts.load("acquire_fair", "transfer_fair", MULTI);
   private static final LuaScript LEAVE = LuaScript.load("leave");
 
-  private final RedisLockStore redis;
-  final ScriptSender scripts;
-  private final Acquisition acquire;
-  private final LuaScript transfer;
-  final String permits;
+  // Argument values, named as in attempt.lua.
+  private static final String UNLIMITED = "0";
+  private static final String NO_ENTRY = "0";
+  private static final String KEEP_ENTRY = "1";
+  private static final String NEW_ENTRY = "2";
 
-  FairLocks(RedisLockStore store) {
-    this(store, ACQUIRE, TRANSFER, "1");
-  }
-
-  FairLocks(RedisLockStore store, Acquisition acquire, LuaScript transfer, String permits) {
-    super(store);
-    this.redis = store;
-    this.scripts = store.scripts;
-    this.acquire = acquire;
-    this.transfer = transfer;
-    this.permits = permits;
-  }
-
-  /** The keys of an acquisition. */
-  String[] names(LockKeys keys, boolean fenced) {
-    return fenced
-        ? scripts.companions.of(keys, HOLDERS, QUEUE, FENCE)
-        : scripts.companions.of(keys, HOLDERS, QUEUE);
-  }
-
-  /** The keys of a transfer; null if it is a release and an acquisition. */
-  String @Nullable [] handedOn(LockKeys keys, boolean fenced) {
-    return fenced ? scripts.companions.of(keys, QUEUE, FENCE) : scripts.companions.of(keys, QUEUE);
-  }
-
-  @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return inOrder(keys, token, metadata, ttl, fenced, null);
-  }
-
-  @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return inOrder(keys, token, metadata, ttl, fenced, turn);
-  }
-
-  private Mono<Grant> inOrder(
+  /** The parameters of an acquisition; without a turn, a refusal does not queue the caller. */
+  record Request(
       LockKeys keys,
       String token,
       String metadata,
       Duration ttl,
       boolean fenced,
-      @Nullable Turn turn) {
-    return scripts.acquire(
-        keys,
-        scripts.isOfWaiter(keys),
-        acquire,
-        names(keys, fenced),
-        fenced,
-        with(turn, token, metadata, millis(ttl), flag(fenced), flag(false), permits));
+      @Nullable Turn turn) {}
+
+  private final RedisLockStore redis;
+  private final GrantScripts grants;
+  private final @Nullable QueueGate gate;
+  final ScriptSender scripts;
+  final int permits;
+
+  FairLocks(RedisLockStore store) {
+    this(store, FAIR, 1);
   }
 
-  /** With the microseconds it has waited, and 1 if it has a place, 2 if it needs one. */
-  private static String[] with(@Nullable Turn turn, String... args) {
-    if (turn == null) {
-      return args;
-    }
-    String[] all = Arrays.copyOf(args, args.length + 2);
-    all[args.length] = Long.toString(TimeUnit.NANOSECONDS.toMicros(turn.waited().toNanos()));
-    all[args.length + 1] = turn.hasPlace() ? "1" : "2";
-    return all;
+  FairLocks(RedisLockStore store, GrantScripts grants, int permits) {
+    super(store);
+    this.redis = store;
+    this.scripts = store.scripts;
+    this.grants = grants;
+    this.permits = permits;
+    this.gate = permits == 1 ? store.fairGate : isSemaphore() ? store.permitGate : null;
+  }
+
+  @Override
+  public final Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return acquire(new Request(keys, token, metadata, ttl, fenced, null));
+  }
+
+  @Override
+  public final Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
+    return acquire(new Request(keys, token, metadata, ttl, fenced, turn));
+  }
+
+  Mono<Grant> acquire(Request request) {
+    return Mono.defer(
+        () -> {
+          WakeUps.Attempt attempt = register(request);
+          if (!admit(request, attempt == null ? null : attempt::wake)) {
+            return Mono.just(QueueGate.REFUSAL);
+          }
+          return scripts
+              .acquire(
+                  request.keys,
+                  watch(request, attempt),
+                  grants,
+                  names(request),
+                  request.fenced,
+                  args(request, ""))
+              .doOnNext(grant -> onAnswer(request, grant));
+        });
   }
 
   @Override
   public final Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return inOrder(keys, from, to, metadata, ttl, fenced, null);
+    return transfersAtomically(fenced)
+        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, null))
+        : super.transfer(keys, from, to, metadata, ttl, fenced);
   }
 
   @Override
@@ -123,35 +120,104 @@ class FairLocks extends DelegatingLockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return inOrder(keys, from, to, metadata, ttl, fenced, next);
+    return transfersAtomically(fenced)
+        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, next))
+        : super.transfer(keys, from, to, metadata, ttl, fenced, next);
   }
 
-  private Mono<Transfer> inOrder(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      @Nullable Turn next) {
-    String[] names = handedOn(keys, fenced);
-    if (names == null) {
-      return next == null
-          ? super.transfer(keys, from, to, metadata, ttl, fenced)
-          : super.transfer(keys, from, to, metadata, ttl, fenced, next);
+  private Mono<Transfer> transfer(String from, Request next) {
+    return Mono.defer(
+        () -> {
+          boolean unused = admit(next, null);
+          return scripts
+              .transfer(
+                  next.keys,
+                  watch(next, register(next)),
+                  grants,
+                  names(next),
+                  next.fenced,
+                  () -> acquire(next),
+                  args(next, from))
+              .doOnNext(transfer -> onAnswer(next, transfer.grant()));
+        });
+  }
+
+  /** Readers do not wait for each other, so there is no script that transfers a read lock. */
+  private boolean transfersAtomically(boolean fenced) {
+    return permits == 1 || (isSemaphore() && !fenced);
+  }
+
+  private boolean isSemaphore() {
+    return permits > 1 && permits != Mode.UNLIMITED;
+  }
+
+  private WakeUps.@Nullable Attempt register(Request request) {
+    WakeUps.Attempt attempt = scripts.wakeUps.attempt(request.keys, request.token);
+    if (attempt != null && request.turn != null) {
+      attempt.joinsQueue();
     }
-    return scripts.transfer(
-        keys,
-        transfer,
-        names,
-        fenced,
-        () -> inOrder(keys, to, metadata, ttl, fenced, next),
-        with(next, from, to, metadata, millis(ttl), flag(fenced), permits));
+    return attempt;
+  }
+
+  private boolean admit(Request request, @Nullable Runnable wake) {
+    return gate == null
+        || request.turn == null
+        || gate.admit(request.keys, request.token, request.turn, wake);
+  }
+
+  private void onAnswer(Request request, Grant grant) {
+    if (gate != null && request.turn != null && grant instanceof Grant.Granted) {
+      gate.granted(request.keys, request.token);
+    }
+  }
+
+  private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
+    return attempt != null && scripts.openTracked(request.keys)
+        ? new QueueWatch(scripts, request.keys, attempt, request.turn != null, isSemaphore())
+        : null;
+  }
+
+  private String[] names(Request request) {
+    List<String> suffixes = new ArrayList<>(List.of(HOLDERS, ABOUT, QUEUE, OVERFLOW));
+    if (request.turn != null) {
+      suffixes.add(Companions.ticket(request.token));
+    }
+    if (request.fenced) {
+      suffixes.add(FENCE);
+    }
+    return scripts.companions.of(request.keys, suffixes.toArray(String[]::new));
+  }
+
+  private String[] args(Request request, String from) {
+    Turn turn = request.turn;
+    String limit = permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits);
+    String entry = turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY;
+    String dryRun = flag(false);
+    return new String[] {
+      request.token,
+      request.metadata,
+      millis(request.ttl),
+      flag(request.fenced),
+      dryRun,
+      limit,
+      waited(turn),
+      entry,
+      from
+    };
   }
 
   @Override
   public final Mono<Void> leave(LockKeys keys, String token) {
-    return scripts.isDone(keys, LEAVE, scripts.companions.queues(keys), token).then();
+    String[] names =
+        scripts.companions.auxiliaryOf(keys, QUEUE, OVERFLOW, Companions.ticket(token));
+    return scripts
+        .isDone(keys, LEAVE, names, token)
+        .doFirst(
+            () -> {
+              redis.fairGate.leave(keys, token);
+              redis.permitGate.leave(keys, token);
+            })
+        .then();
   }
 
   @Override

@@ -30,39 +30,39 @@ final class HashSlots {
   static void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {
     if (keys.asList().stream().map(name).mapToInt(HashSlots::of).distinct().count() > 1) {
       throw new IllegalArgumentException(
-          "In a cluster all keys of a lock must have one hash slot, was "
+          "In a cluster, all keys of a lock must be in one hash slot, but found "
               + keys.asList().stream()
                   .map(key -> LockKeys.escaped(key) + " in slot " + of(name.apply(key)))
                   .collect(Collectors.joining(", "))
-              + "; give them one hash tag, as in {order}:1 and {order}:2");
+              + "; give them the same hash tag, as in {order}:1 and {order}:2");
     }
     if (accompanied) {
-      keys.asList().forEach(key -> checkCompanions(key, name.apply(key)));
+      keys.asList().forEach(HashSlots::checkBraces);
     }
   }
 
-  private static void checkCompanions(String key, String name) {
-    if (name.startsWith("{") && hasTag(name) && name.indexOf('}') == name.length() - 1) {
-      throw new IllegalArgumentException(
-          "In a cluster a key that is nothing but a hash tag cannot be fenced or shared, as the same"
-              + " key without braces has its companions, was "
-              + LockKeys.escaped(key)
-              + "; leave the braces out");
-    }
+  private static void checkBraces(String key) {
     if (!hasTag(key) && (key.contains("{") || key.contains("}"))) {
       throw new IllegalArgumentException(
-          "In a cluster a key with a brace but without a hash tag cannot be fenced or shared, was "
+          "In a cluster, fenced, fair and shared locks and permits cannot use a key that has a"
+              + " brace but no hash tag: "
               + LockKeys.escaped(key)
-              + "; leave the braces out, or put what decides on the server into one pair of them");
+              + "; remove the braces or add a hash tag, as in {order}:1");
     }
   }
 
-  /** The companion of a lock key that has this ending, in its slot. */
-  static String companion(String key, String ending) {
-    return (hasTag(key) ? key : "{" + key + "}") + ending;
+  /** Returns the name of an auxiliary key in the slot of its lock key. */
+  static String companion(String key, String suffix) {
+    if (!hasTag(key)) {
+      return "{" + key + "}" + suffix;
+    }
+    // {a}:shared belongs to the lock a, so the lock {a} needs a name that no other lock produces.
+    // The two have always shared a fence key, whose tokens increase for both.
+    boolean isOnlyATag = key.startsWith("{") && key.indexOf('}') == key.length() - 1;
+    return isOnlyATag && !suffix.equals(Companions.FENCE) ? key + suffix + "{}" : key + suffix;
   }
 
-  private static boolean hasTag(String key) {
+  static boolean hasTag(String key) {
     int open = key.indexOf('{');
     return open >= 0 && key.indexOf('}', open) > open + 1;
   }

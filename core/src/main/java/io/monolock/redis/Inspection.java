@@ -5,23 +5,27 @@ import static io.monolock.redis.Companions.ABOUT;
 import static io.monolock.redis.Companions.HOLDERS;
 
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
+import io.monolock.store.LockInfo.HoldMode;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What operators ask of single keys: their holders, and to free them by force. */
+/** Administrative access to single keys: reading their holders, and releasing them by force. */
 final class Inspection {
 
   private static final LuaScript INSPECT = LuaScript.load("inspect");
   private static final LuaScript HOLDERS_OF = LuaScript.load("holders_of");
+  private static final LuaScript QUEUE_LENGTH = LuaScript.load("queue_length");
   private static final LuaScript FORCE_RELEASE = LuaScript.load("force_release");
 
   /** The answer to a forced release for which the companions of the key are needed. */
@@ -42,21 +46,77 @@ final class Inspection {
     this.scripts = scripts;
   }
 
-  /** The holders of a key, at most so many. */
+  /** Emits at most the given number of holders of a key. */
   Flux<Holder> holders(String key, int most) {
-    LockKeys keys = LockKeys.of(key);
-    return scripts
-        .list(keys, INSPECT, scripts.companions.of(keys), MOST_SHOWN)
-        .flatMapMany(
-            answer ->
-                answer.size() > 1 && ((String) answer.get(1)).startsWith(SHARED_VALUE)
-                    ? scripts
-                        .list(keys, HOLDERS_OF, all(keys), Integer.toString(most), MOST_SHOWN)
-                        .flatMapIterable(holders -> sharing(key, holders))
-                        // evicted without the key, for which exclusive locks still wait
-                        .switchIfEmpty(Mono.justOrEmpty(holder(key, answer)))
-                    : Mono.justOrEmpty(holder(key, answer)))
+    return read(key)
+        .flatMapMany(state -> holders(key, state, most))
         .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
+  }
+
+  private Flux<Holder> holders(String key, List<Object> state, int most) {
+    LockKeys keys = LockKeys.of(key);
+    Flux<Holder> ofLockKey = Mono.justOrEmpty(holder(key, state)).flux();
+    return value(state).startsWith(SHARED_VALUE)
+        ? scripts
+            .list(keys, HOLDERS_OF, all(keys), Integer.toString(most), MOST_SHOWN)
+            .flatMapIterable(holders -> sharing(key, holders))
+            // If the holders were evicted, the lock key alone keeps the lock.
+            .switchIfEmpty(ofLockKey)
+        : ofLockKey;
+  }
+
+  /**
+   * Describes a key for a listing; empty unless its value has the format of a lock. No auxiliary
+   * key has that format.
+   */
+  Mono<LockInfo> describe(String key) {
+    return read(key)
+        .flatMap(state -> describe(key, state))
+        .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
+  }
+
+  private Mono<LockInfo> describe(String key, List<Object> state) {
+    boolean isShared = value(state).startsWith(SHARED_VALUE);
+    if (!isShared && !LOCK.matcher(value(state)).matches()) {
+      return Mono.empty();
+    }
+    HoldMode mode = isShared ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
+    Optional<Duration> remaining = holder(key, state).flatMap(Holder::remaining);
+    Holder unknown = new Holder(key, Optional.empty(), remaining, true);
+    // A value without a TTL may be application data that happens to start like a token.
+    Flux<Holder> holders =
+        remaining.isEmpty() ? Flux.just(unknown) : holders(key, state, LockStore.MOST_HOLDERS);
+    return holders
+        .onErrorReturn(Inspection::isRejected, unknown)
+        .collectList()
+        .flatMap(all -> queued(key).map(queued -> new LockInfo(key, mode, remaining, all, queued)));
+  }
+
+  private Mono<OptionalInt> queued(String key) {
+    LockKeys keys = LockKeys.of(key);
+    String[] names = scripts.companions.auxiliaryOf(keys, Companions.QUEUE, Companions.OVERFLOW);
+    return scripts
+        .integer(keys, QUEUE_LENGTH, names)
+        .map(length -> OptionalInt.of(length.intValue()))
+        .onErrorReturn(Inspection::isRejected, OptionalInt.empty());
+  }
+
+  /**
+   * ACLs, hash slots or a migration can make auxiliary keys unreadable, which must not end a
+   * listing.
+   */
+  private static boolean isRejected(Throwable error) {
+    return ErrorAnswer.in(error) != null;
+  }
+
+  /** Emits the reply of inspect.lua. */
+  private Mono<List<Object>> read(String key) {
+    LockKeys keys = LockKeys.of(key);
+    return scripts.list(keys, INSPECT, scripts.companions.of(keys), MOST_SHOWN);
+  }
+
+  private static String value(List<Object> state) {
+    return state.size() > 1 ? (String) state.get(1) : "";
   }
 
   private String[] all(LockKeys keys) {
@@ -70,7 +130,9 @@ final class Inspection {
             i ->
                 new Holder(
                     key,
-                    Optional.of((String) answer.get(2 * i + 1)),
+                    answer.get(2 * i + 1) instanceof String metadata
+                        ? Optional.of(metadata)
+                        : Optional.empty(),
                     Optional.of(Duration.ofMillis((Long) answer.get(2 * i)))))
         .toList();
   }

@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -28,50 +29,40 @@ final class LuaScript {
 
   private static final Pattern INCLUDE = Pattern.compile("(?m)^ *-- include (.+)$");
 
+  private static final Pattern MODULE_FUNCTION =
+      Pattern.compile("(?ms)^function (\\w+\\.\\w+\\().*?^end$");
+
   private final byte[] text;
   private final String hash;
 
-  private LuaScript(String text) {
+  private LuaScript(String source) {
+    String text = withoutUnusedFunctions(withIncludes(source));
     this.text = text.getBytes(UTF_8);
-    this.hash = sha1(this.text);
+    this.hash = sha1(text);
   }
 
-  /** Reads the script from the resource of that name in this package. */
+  /** Loads a script from this package's resources. */
   static LuaScript load(String name) {
-    return new LuaScript(text(name));
+    return new LuaScript(resource(name));
   }
 
   /**
-   * Two scripts in one step: the first one, and when it answers more than 0, the other one with the
-   * last of the keys, of which the first one does not know.
-   *
-   * @return a script that answers a list: of the first answer, then of the other ones
+   * Loads a script wrapped in a template, which has the lines {@code -- insert modules} for the
+   * script's includes and {@code -- insert body} for the rest of it.
    */
-  static LuaScript load(String first, String then) {
-    String both =
-        """
-        local function first(KEYS, ARGV)
-        %s
-        end
-        local function second(KEYS, ARGV)
-        %s
-        end
-        local last = table.remove(KEYS)
-        local answer = first(KEYS, ARGV)
-        if type(answer) == 'table' then
-          return answer
-        end
-        local answers = answer > 0 and second({last}, {}) or {}
-        table.insert(answers, 1, answer)
-        return answers
-        """;
-    return new LuaScript(both.formatted(text(first), text(then)));
+  static LuaScript wrapped(String template, String name) {
+    Matcher includes = INCLUDE.matcher(resource(name));
+    String modules = includes.results().map(MatchResult::group).collect(Collectors.joining("\n"));
+    return new LuaScript(
+        resource(template)
+            .replace("-- insert modules", modules)
+            .replace("-- insert body", includes.replaceAll("")));
   }
 
-  /** The text, with the scripts that it includes in place of the line that names them. */
-  private static String text(String name) {
+  /** Replaces each {@code -- include} line with the files that it names. */
+  private static String withIncludes(String source) {
     return INCLUDE
-        .matcher(resource(name))
+        .matcher(source)
         .replaceAll(
             line ->
                 Stream.of(line.group(1).split(" "))
@@ -80,10 +71,22 @@ final class LuaScript {
                     .collect(Collectors.joining()));
   }
 
+  /** Redis allocates every function of a script on each call, whether or not it is used. */
+  private static String withoutUnusedFunctions(String source) {
+    return MODULE_FUNCTION
+        .matcher(source)
+        .replaceAll(
+            function -> {
+              String call = function.group(1);
+              return source.indexOf(call) == source.lastIndexOf(call) ? "" : "$0";
+            });
+  }
+
   private static String resource(String name) {
     try (InputStream resource = LuaScript.class.getResourceAsStream(name + ".lua")) {
       if (resource == null) {
-        throw new IllegalStateException("the script " + name + ".lua is missing on the class path");
+        throw new IllegalStateException(
+            "the script " + name + ".lua is missing from the class path");
       }
       return new String(resource.readAllBytes(), UTF_8);
     } catch (IOException e) {
@@ -91,12 +94,12 @@ final class LuaScript {
     }
   }
 
-  private static String sha1(byte[] text) {
+  static String sha1(String text) {
     try {
-      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(text));
+      return HexFormat.of()
+          .formatHex(MessageDigest.getInstance("SHA-1").digest(text.getBytes(UTF_8)));
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(
-          "this Java runtime has no SHA-1, which every one must have", e);
+      throw new IllegalStateException("This Java runtime does not provide SHA-1", e);
     }
   }
 

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.ScriptAnswers.flag;
-import static io.monolock.redis.ScriptAnswers.millis;
+import static io.monolock.redis.ScriptReplies.flag;
+import static io.monolock.redis.ScriptReplies.millis;
 import static io.monolock.redis.ScriptSender.MARKER;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.RedisClusterClient;
-import io.monolock.redis.ScriptSender.Acquisition;
+import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
@@ -29,76 +31,50 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Keeps locks in Redis: version 6.2 or newer, Valkey, or a server that is compatible with them.
+ * A {@link LockStore} on Redis 6.2 or newer, Valkey or a compatible server.
  *
- * <p>Creating a store sends nothing and never blocks. Its connections are opened on first use,
- * shared by all calls, and opened anew after they were lost. They are the store's own, so that
- * locks never queue behind the other traffic of an application; the client belongs to the
- * application, which shuts it down after the locker is closed.
+ * <p>Creating a store performs no I/O. The store opens its own connections on first use and
+ * replaces them after a failure, so lock commands never queue behind application traffic. The
+ * application owns the Lettuce client and shuts it down after closing the locker.
  *
- * <h2>Two connections</h2>
+ * <h2>Connections and wake-ups</h2>
  *
- * <p>All calls go over one connection, except the attempts of waiters, that is, of acquisitions
- * that another holder makes wait: they go over a second connection, which is opened for the first
- * waiter. There, Redis tracks the keys that are read, and pushes a message when one of them is
- * released, expires, is deleted or overwritten, by any client. So nothing is pushed to a process
- * without waiters, and many waiters delay no release.
+ * <p>Each operation is an atomic Lua script; concurrent readers and extensions may share one.
+ * Waiters use a second connection with client tracking, on which Redis reports when an awaited key
+ * is released, expires or is changed by any client. This requires RESP3, Lettuce's default, and
+ * {@code CLIENT TRACKING}. Without them the store logs one warning and waiters poll.
  *
- * <p>That needs RESP3, which is Lettuce's default, and the command {@code CLIENT TRACKING}. Where
- * either is missing, one warning is logged, and waiters only try again by themselves, as they also
- * do while the second connection is down.
+ * <h2>Data in Redis</h2>
  *
- * <h2>What is in Redis</h2>
+ * <p>An exclusive lock is a string with a TTL that contains the owner token followed by the
+ * metadata, as written by {@code SET key token NX PX ttl}. Clients in any language that follow this
+ * convention and this store exclude each other. A hash with a TTL, such as a Redisson lock, counts
+ * as a busy lock. Only {@link #forceRelease} changes another holder's string, and nothing changes
+ * such a hash.
  *
- * <p>Each key of a lock holds a string, the token followed by the metadata, and has a time to live:
- * what {@code SET key token NX PX ttl} writes. A client in any language that keeps to that excludes
- * this store, and is excluded by it, on the same keys. A key whose value does not start with the
- * token has another holder and is never changed, except by {@link #forceRelease}.
+ * <p>Fenced, fair and shared locks and permits use auxiliary keys, named by appending {@code
+ * :fence}, {@code :shared}, {@code :about}, {@code :queue} or {@code :queue:*} to the lock key. Do
+ * not use these names for other locks or data. See docs/redis-layout.md for the formats and
+ * docs/operations.md for ACL permissions.
  *
- * <p>For a fenced lock, the key with the suffix {@code :fence} holds the last fencing number, a
- * blank, and the token that it was issued to; it lives for 24 hours. The number is the server's
- * time in microseconds or one more than the last number, whichever is higher.
+ * <h2>Failover</h2>
  *
- * <p>A key that is shared, or held by permits, holds {@code monolock:shared:} and when that began.
- * It has the time to live of its last holder. The holders are in the key with the suffix {@code
- * :shared}, a zset of tokens and their deadlines, and what they stored in the one with the suffix
- * {@code :about}, a hash. Other clients see a lock of another holder.
+ * <p>Calls in flight during a failover fail with a {@linkplain StoreFailure#isTransient()
+ * transient} error and may have taken effect. Later calls go to the new primary once it is known.
+ * Replication is asynchronous, so the new primary may lack a recent lock and grant it again; {@link
+ * Builder#replicas} makes that less likely. Replicas must be read-only, which is the Redis default.
  *
- * <p>Waiters that are served in the order of arrival have places in the key with the suffix {@code
- * :queue}, a hash that lives for 6 s after it was last written.
- *
- * <p>{@link Builder#keyPrefix} puts a text in front of all these keys.
- *
- * <p>A member of a quorum keeps in the key {@code monolock:beginning} since when it has forgotten
- * nothing; the key lives for half a year to a year after it was last read. It is refused as the key
- * of a lock.
- *
- * <h2>What it needs of Redis</h2>
- *
- * <p>Each call is one script. Which commands and keys a user of Redis needs for what, is in
- * docs/operations.md.
- *
- * <h2>When another server becomes the primary</h2>
- *
- * <p>Calls that are under way fail, and may have taken effect or not; later ones go to the new
- * primary as soon as it is known. A connection to a server that has become a replica is closed as
- * soon as the server says so, and a replica never answers that a lock is not held. All these
- * failures are {@linkplain io.monolock.store.StoreFailure#isTransient() transient}. But replicas
- * get writes a little later than the primary: a lock that was granted just before may be unknown to
- * the new primary, and be granted again. {@link Builder#replicas} makes that less likely. Replicas
- * must not be writable ({@code replica-read-only no}).
- *
- * <p>Calls fail with {@link io.monolock.store.StoreFailure} only. Their signals may come in threads
- * of Lettuce, which must not be blocked. A call that was sent takes effect even if it is cancelled.
+ * <p>Calls fail only with {@link StoreFailure}. They may signal on Lettuce's I/O threads, which
+ * must not be blocked. A call that has been sent takes effect even if it is cancelled.
  */
 public final class RedisLockStore implements LockStore {
 
-  private static final Acquisition ACQUIRE = Acquisition.load("acquire");
-  private static final LuaScript EXTEND = LuaScript.load("extend");
+  private static final GrantScripts GRANTS =
+      GrantScripts.load("acquire", "transfer", ScriptOutputType.INTEGER);
+  private static final Extensions.Scripts EXTEND = Extensions.Scripts.load("extend");
   private static final LuaScript RELEASE = LuaScript.load("release");
   private static final LuaScript REMAINING = LuaScript.load("remaining");
   private static final LuaScript SHARES = LuaScript.load("shares");
-  private static final LuaScript TRANSFER = LuaScript.load("transfer");
   private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
   private static final LuaScript INCARNATION = LuaScript.load("incarnation");
 
@@ -109,9 +85,13 @@ public final class RedisLockStore implements LockStore {
   private static final Duration LONGEST_CHECK = Duration.ofSeconds(3);
 
   final ScriptSender scripts;
+  final QueueGate fairGate = new QueueGate(System::nanoTime);
+  final QueueGate permitGate = new QueueGate(System::nanoTime);
   private final Topology topology;
   private final Companions companions;
   private final Inspection inspection;
+  private final Extensions extensions;
+  private final SharedCalls sharedCalls;
   private final String prefix;
 
   private RedisLockStore(Builder builder) {
@@ -122,18 +102,19 @@ public final class RedisLockStore implements LockStore {
         new Companions(prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology);
     this.scripts = new ScriptSender(topology, companions, wakeUps, builder.replicas);
     this.inspection = new Inspection(scripts);
+    this.extensions = new Extensions(scripts, EXTEND);
+    this.sharedCalls = new SharedCalls(scripts);
   }
 
   /**
-   * A store on the server that the client was created for.
+   * Creates a store on the client's default server.
    *
-   * <p>Prefer {@link #create(RedisClient, RedisURI)}. Lettuce blocks a thread until a connection to
-   * the server of a client is open, so each attempt keeps one. And as this store does not know the
-   * address, it finds no other server when this one has become a replica, and waits for a Sentinel
-   * that hangs.
+   * <p>Prefer {@link #create(RedisClient, RedisURI)}. Without the URI, each connection attempt
+   * occupies a background thread, and the store cannot follow a replica to its primary or skip an
+   * unresponsive Sentinel.
    *
-   * @param client a client that was created with a {@link RedisURI}; if it was not, every call
-   *     fails with a {@link io.monolock.store.StoreFailure} of reason {@code MISUSE}
+   * @param client a client created with a {@link RedisURI}; otherwise every call fails with a
+   *     {@link StoreFailure} of reason {@code MISUSE}
    * @return a new store
    */
   public static RedisLockStore create(RedisClient client) {
@@ -141,16 +122,14 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * A store on the server that the URI names, or on the one that the Sentinels in the URI name.
+   * Creates a store on a single server, or on the primary that the URI's Sentinels report.
    *
-   * <p>The Sentinels are asked each time a connection is opened. If a lone server turns out to be a
-   * replica, the store uses its primary instead, provided that the user of Redis may run {@code
-   * ROLE} and that the address the replica gives can be reached from here. With credentials that
-   * takes {@link Builder#followWithCredentials}.
+   * <p>If a single server is a replica, the store uses its primary, provided that the ACL user may
+   * run {@code ROLE} and the reported address is reachable. With credentials this also requires
+   * {@link Builder#followWithCredentials}.
    *
-   * @param client a client, with or without a {@link RedisURI} of its own
-   * @param uri the server, or the Sentinels that know it; its timeout bounds the opening of a
-   *     connection, not the calls
+   * @param client a client; its own {@link RedisURI}, if any, is not used
+   * @param uri the server or its Sentinels; the timeout applies to connecting, not to calls
    * @return a new store
    */
   public static RedisLockStore create(RedisClient client, RedisURI uri) {
@@ -158,14 +137,14 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * A store on the primary among some servers.
+   * Creates a store on the primary among several servers.
    *
-   * <p>They are asked for their role each time a connection is opened; if none is the primary, the
-   * servers that they replicate are asked. If two of them say that they are the primary, calls fail
-   * with a transient failure until one is made a replica: a lock might be held on both.
+   * <p>If all servers are replicas, the store follows them to their primary. If two claim to be the
+   * primary, calls fail with a transient error until one is demoted, because both could grant the
+   * same lock.
    *
-   * @param client a client, with or without a {@link RedisURI} of its own
-   * @param uris the servers, one or more, in any order; no Sentinels
+   * @param client a client; its own {@link RedisURI}, if any, is not used
+   * @param uris one or more servers in any order; not Sentinels
    * @return a new store
    */
   public static RedisLockStore create(RedisClient client, Collection<RedisURI> uris) {
@@ -173,19 +152,16 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * A store on a cluster.
+   * Creates a store on Redis Cluster. Keys that are locked together must be in one hash slot.
    *
-   * <p>Keys that are locked together must be in one hash slot. Each master gets connections as a
-   * lone server does, when it is first needed, with the options and the threads of the client. The
-   * client itself only provides the view of the cluster. Calls follow a slot that moves, and the
-   * view is renewed when a server answers that it is out of date or does not answer; the client's
-   * own refresh need not be on.
+   * <p>The store opens its own connections to each primary, using the client's options and threads.
+   * It follows slot migrations and refreshes the topology itself, so the client's topology refresh
+   * is not required.
    *
-   * <p>A cluster client does not always show its credentials and whether it uses TLS. Where they
-   * are needed and not shown, calls fail; {@link #builder(RedisClusterClient, RedisURI)} takes
-   * them.
+   * <p>A cluster client does not always expose its credentials and TLS settings. If the cluster
+   * needs them, use {@link #builder(RedisClusterClient, RedisURI)}.
    *
-   * @param client a client that was created with the {@link RedisURI} of some of the servers
+   * @param client a client created with one or more seed nodes
    * @return a new store
    */
   public static RedisLockStore create(RedisClusterClient client) {
@@ -193,10 +169,10 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Begins to build a store as {@link #create(RedisClient)} creates it.
+   * Returns a builder for the store described at {@link #create(RedisClient)}.
    *
-   * @param client a client that was created with a {@link RedisURI}
-   * @return a builder with the defaults
+   * @param client a client created with a {@link RedisURI}
+   * @return a builder with default settings
    */
   public static Builder builder(RedisClient client) {
     Objects.requireNonNull(client, "client must not be null");
@@ -204,11 +180,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Begins to build a store as {@link #create(RedisClient, RedisURI)} creates it.
+   * Returns a builder for the store described at {@link #create(RedisClient, RedisURI)}.
    *
-   * @param client a client, with or without a {@link RedisURI} of its own
-   * @param uri the server, or the Sentinels that know it
-   * @return a builder with the defaults
+   * @param client a client; its own {@link RedisURI}, if any, is not used
+   * @param uri the server or its Sentinels
+   * @return a builder with default settings
    */
   public static Builder builder(RedisClient client, RedisURI uri) {
     Objects.requireNonNull(client, "client must not be null");
@@ -221,11 +197,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Begins to build a store as {@link #create(RedisClient, Collection)} creates it.
+   * Returns a builder for the store described at {@link #create(RedisClient, Collection)}.
    *
-   * @param client a client, with or without a {@link RedisURI} of its own
-   * @param uris the servers, one or more; no Sentinels
-   * @return a builder with the defaults
+   * @param client a client; its own {@link RedisURI}, if any, is not used
+   * @param uris one or more servers; not Sentinels
+   * @return a builder with default settings
    */
   public static Builder builder(RedisClient client, Collection<RedisURI> uris) {
     Objects.requireNonNull(client, "client must not be null");
@@ -235,10 +211,10 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Begins to build a store as {@link #create(RedisClusterClient)} creates it.
+   * Returns a builder for the store described at {@link #create(RedisClusterClient)}.
    *
-   * @param client a client that was created with the {@link RedisURI} of some of the servers
-   * @return a builder with the defaults
+   * @param client a client created with one or more seed nodes
+   * @return a builder with default settings
    */
   public static Builder builder(RedisClusterClient client) {
     Objects.requireNonNull(client, "client must not be null");
@@ -246,12 +222,13 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Begins to build a store on a cluster, as {@link #create(RedisClusterClient)} creates it, whose
-   * connections have the settings of a URI.
+   * Returns a builder for a {@linkplain #create(RedisClusterClient) cluster store} with explicit
+   * connection settings.
    *
-   * @param client a client that was created with the {@link RedisURI} of some of the servers
-   * @param uri the user, TLS, timeout and name of all connections; its host and port do not count
-   * @return a builder with the defaults
+   * @param client a client created with one or more seed nodes
+   * @param uri the credentials, TLS settings, timeout and client name; its host and port are
+   *     ignored
+   * @return a builder with default settings
    */
   public static Builder builder(RedisClusterClient client, RedisURI uri) {
     Objects.requireNonNull(client, "client must not be null");
@@ -277,20 +254,21 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Puts a text in front of each key in Redis, so that locks and the data of applications never
-     * meet. Callers, messages and metrics use keys without it. It counts towards the length of a
-     * key, and is part of everything that the store keeps. Clients in other languages exclude this
-     * store with the whole key.
+     * Sets a prefix for every Redis key of the store, which separates locks from application data.
+     * Callers, messages and metrics use keys without it; clients in other languages must use the
+     * full key. The prefix counts toward the maximum key length.
      *
-     * @param prefix what each key begins with, such as {@code lock:}; by default nothing. A brace
-     *     in it is refused, as it would decide on the hash slot of all keys
+     * @param prefix for example {@code lock:}; empty by default
      * @return this builder
+     * @throws IllegalArgumentException if the prefix contains a brace, which would affect hash
+     *     slots
      */
     public Builder keyPrefix(String prefix) {
       Objects.requireNonNull(prefix, "prefix must not be null");
       if (prefix.contains("{") || prefix.contains("}")) {
         throw new IllegalArgumentException(
-            "prefix must have no brace, was " + LockKeys.escaped(prefix));
+            "prefix must have no braces, which would affect the hash slot of every key: "
+                + LockKeys.escaped(prefix));
       }
       keyPrefix = prefix.isEmpty() ? prefix : LockKeys.of(prefix).asList().get(0);
       return this;
@@ -313,12 +291,11 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Allows to send the credentials of a server that turns out to be a replica to its primary, at
-     * the address that the replica names. By default they are sent to servers that were named only:
-     * a replica that has credentials is not followed to any other address, as it may be that of a
-     * stranger.
+     * Sets whether credentials may be sent to the primary address that a replica reports. By
+     * default they are sent only to configured addresses, because the reported one could belong to
+     * an untrusted server.
      *
-     * @param follow whether to trust the replicas
+     * @param follow whether to trust the addresses that replicas report
      * @return this builder
      */
     public Builder followWithCredentials(boolean follow) {
@@ -327,27 +304,22 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Makes a grant count only once replicas have it. After each grant, and each hand-over from one
-     * holder to the next, Redis is asked with {@code WAIT}; if too few replicas have it in time,
-     * the call fails with a {@link io.monolock.store.StoreFailure} of reason {@code
-     * NOT_REPLICATED}, which is worth trying again. The primary has the keys then: a locker asks
-     * for them again, or releases them, as it does after each call in doubt.
+     * Requires replicas to acknowledge each grant and transfer, using {@code WAIT}. If too few do
+     * so in time, the call fails with a transient {@link StoreFailure} of reason {@code
+     * NOT_REPLICATED}, and the locker retries or releases the keys. By default, grants do not wait
+     * for replicas.
      *
-     * <p>It costs one more round trip for each grant, and the time that replicas take. By default
-     * grants wait for none. Only grants do: if a primary fails, a lock may end on the new one as
-     * early as without its last extension, and its next extension then finds it lost.
+     * <p>This adds a round trip and the replication delay to each grant. Grants use a separate
+     * connection, so they do not delay extensions and releases, and concurrent grants share one
+     * {@code WAIT}.
      *
-     * <p>A grant that counts can still be lost: when a replica without it is promoted, or when a
-     * replica that had it restarts empty. So {@code WAIT} is no quorum.
+     * <p>A lock can still be lost if a replica without it is promoted or a replica restarts empty.
+     * Extensions do not wait for replicas, so after a failover a lock may expire as if its last
+     * extension had not happened.
      *
-     * <p>The grants of a server have a connection of their own, so that none delays extensions and
-     * releases. One {@code WAIT} stands for all grants since the last one; a call that comes
-     * meanwhile is sent afterwards.
-     *
-     * @param number how many replicas, 1 or more; more than the server has is never reached
-     * @param timeout how long to wait for them, 1 ms to 24 hours, rounded up to whole milliseconds;
-     *     as the {@code commandTimeout} of the locker ends an attempt too, shorter than half of
-     *     that
+     * @param number the number of replicas, at least 1; every grant fails if the server has fewer
+     * @param timeout 1 ms to 24 hours, rounded up to milliseconds; keep it below half of the
+     *     locker's {@code commandTimeout}
      * @return this builder
      */
     public Builder replicas(int number, Duration timeout) {
@@ -356,7 +328,7 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Creates a store, which sends nothing.
+     * Creates a store without connecting to Redis.
      *
      * @return a new store
      */
@@ -366,15 +338,14 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Opens the connections that the first calls need, so that no caller waits for that. To be
-   * subscribed when an application starts; leaving it out costs the first call the time. In a
-   * cluster, the connections to all masters are opened.
+   * Opens connections in advance, in a cluster to every primary, so that the first call does not
+   * wait for them.
    *
-   * <p>It fails with {@link io.monolock.store.StoreFailure} if a connection cannot be opened, after
-   * the timeout of the {@link RedisURI} at the latest; calls try again by themselves. Cancelling it
-   * changes nothing. It signals in a thread of Lettuce.
+   * <p>Fails with {@link StoreFailure} if a connection cannot be opened within the timeout of the
+   * {@link RedisURI}; later calls connect again. Cancellation does not stop the attempt. Signals on
+   * a Lettuce I/O thread.
    *
-   * @return completes when the connections are open
+   * @return a {@code Mono} that completes when the connections are open
    */
   public Mono<Void> warmUp() {
     return topology.warmUp(scripts.replicas != null);
@@ -383,7 +354,7 @@ public final class RedisLockStore implements LockStore {
   @Override
   public LockStore in(Mode mode) {
     if (mode.permits() > 1) {
-      return new SharedLocks(this, mode.permits());
+      return new SharedLocks(this, sharedCalls, mode.permits());
     }
     return mode.fair() ? new FairLocks(this) : this;
   }
@@ -394,7 +365,11 @@ public final class RedisLockStore implements LockStore {
       String name = companions.name(key);
       // also where a store with another prefix has it
       if (name.endsWith(MARKER)) {
-        throw new IllegalArgumentException("a key must not be " + name + ", which is in use");
+        throw new IllegalArgumentException(
+            "The key "
+                + LockKeys.escaped(name)
+                + " is reserved; use one that does not end with "
+                + MARKER);
       }
       if (!prefix.isEmpty()) {
         LockKeys unused = LockKeys.of(name);
@@ -412,12 +387,13 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    boolean waiting = scripts.isOfWaiter(keys);
+    ScriptSender.Listener waiter = waiter(keys, token);
+    boolean waiting = waiter != null;
     return scripts
         .acquire(
             keys,
-            waiting,
-            ACQUIRE,
+            waiter,
+            GRANTS,
             names(keys, fenced),
             fenced,
             waiting || fenced
@@ -436,9 +412,17 @@ public final class RedisLockStore implements LockStore {
                     : Mono.just(grant));
   }
 
+  private ScriptSender.@Nullable Listener waiter(LockKeys keys, String token) {
+    WakeUps.Attempt attempt = scripts.wakeUps.attempt(keys, token);
+    if (attempt == null || !scripts.openTracked(keys)) {
+      return null;
+    }
+    attempt.bypassesQueue();
+    return (reply, wasTracked) -> attempt.answered(reply.grant(false));
+  }
+
   /**
-   * Of holders that share a key, the token itself must be none. One whose user of Redis may not
-   * share is none.
+   * Fails if the token is itself one of the readers. An ACL user that may not check cannot be one.
    */
   private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
     return scripts
@@ -450,7 +434,7 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return scripts.isDone(keys, EXTEND, companions.of(keys), token, millis(ttl));
+    return extensions.extend(keys, token, ttl);
   }
 
   @Override
@@ -465,15 +449,18 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * In one script if the first token holds all keys; else the answer is that of an acquisition by
-   * the second token.
+   * {@inheritDoc}
+   *
+   * <p>The transfer is atomic if {@code from} holds all keys; otherwise it is an acquisition by
+   * {@code to}.
    */
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
     return scripts.transfer(
         keys,
-        TRANSFER,
+        null,
+        GRANTS,
         names(keys, fenced),
         fenced,
         () -> acquire(keys, to, metadata, ttl, fenced),
@@ -504,6 +491,19 @@ public final class RedisLockStore implements LockStore {
     return inspection.holders(key, MOST_HOLDERS);
   }
 
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Runs {@code SCAN} on every primary, so the cost depends on the total number of keys. Lists
+   * only strings that start with a token or mark a shared lock. Locks of other libraries with a
+   * different format are omitted, and a key without a TTL is listed without metadata. A failover or
+   * slot migration during the scan can cause keys to be missed.
+   */
+  @Override
+  public Flux<LockInfo> list(String prefix) {
+    return new Listing(topology, inspection, this.prefix).list(prefix);
+  }
+
   @Override
   public Mono<Boolean> forceRelease(String key) {
     return inspection.forceRelease(key);
@@ -512,24 +512,20 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>A server counts as one that has forgotten when it was restarted, even if it has loaded its
-   * data, as it may have lost the last writes; when it was a replica before; and when it was
-   * emptied. It remembers since the first grant after that. So a member may also be a primary with
-   * replicas that take over. Not a cluster, whose servers forget each for itself.
-   *
-   * <p>The first two show in the replication id. That also changes with the first replica of a
-   * server, or a backup by {@code redis-cli --rdb}, and once there was no replica for {@code
-   * repl-backlog-ttl}. These count, too, as nothing tells for sure that no data was lost.
+   * <p>A server is assumed to have lost data after a flush and whenever its replication ID changes.
+   * That happens on a restart or promotion, but also when the first replica or {@code redis-cli
+   * --rdb} connects and after {@code repl-backlog-ttl} without replicas. The time without data loss
+   * is counted from the next grant. A member may be a primary with replicas, but not a cluster.
    */
   @Override
   public void becomeMember() {
     if (topology instanceof ClusterTopology) {
       throw new IllegalArgumentException(
-          "a member of a quorum must be one server, or a primary and its replicas, not a cluster");
+          "A quorum member must be a single server or a primary with replicas, not a cluster");
     }
     if (scripts.replicas != null) {
       throw new IllegalArgumentException(
-          "a member of a quorum must be built without replicas(...), which the quorum replaces");
+          "A quorum member must be built without replicas(...); the quorum provides the redundancy");
     }
     scripts.isMember = true;
   }
@@ -543,26 +539,22 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Emits when Redis pushes that one of the keys has changed since the last attempt over the
-   * tracked connection, once upon the subscription if that connection is open, and each time it has
-   * been opened. Pushes after which no attempt is granted, dozens in a row, are passed on no more
-   * often than the waiter tries by itself. It may emit in a thread of Lettuce.
+   * <p>Emits on subscription if the tracked connection is open, whenever that connection is opened,
+   * and when a key that blocked the last attempt changes. A waiter that is queued behind others is
+   * woken by its predecessor, not by each release. After 64 wake-ups without progress, further ones
+   * are limited to the rate of the waiter's own retries. May emit on a Lettuce I/O thread.
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return scripts.wakeUps.of(
-        keys,
-        companions.of(keys, Companions.HOLDERS, Companions.QUEUE),
-        () -> topology.openWait(companions.first(keys)));
+    return scripts.wakeUps.of(keys, companions.of(keys), () -> scripts.openTracked(keys));
   }
 
   /**
    * {@inheritDoc}
    *
-   * <p>Sends a {@code PING} over each open connection, a command that a user of Redis needs for
-   * this only. Without an answer for 3 s it fails with reason {@code TIMEOUT}, and connections that
-   * died unnoticed are given up then, even if the caller no longer waits: the next check goes over
-   * new ones.
+   * <p>Sends {@code PING} over each open connection. If there is no reply within 3 s, fails with
+   * reason {@code TIMEOUT} and closes the unresponsive connections, even if the subscriber has
+   * cancelled.
    */
   @Override
   public Mono<StoreHealth> health() {

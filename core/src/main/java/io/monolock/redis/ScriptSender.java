@@ -3,18 +3,20 @@ package io.monolock.redis;
 
 import static io.lettuce.core.ScriptOutputType.INTEGER;
 import static io.lettuce.core.ScriptOutputType.MULTI;
-import static io.monolock.redis.ScriptAnswers.grant;
-import static io.monolock.redis.ScriptAnswers.witnessed;
 import static io.monolock.redis.Topology.Purpose.ANY;
 import static io.monolock.redis.Topology.Purpose.ATTEMPT;
 import static io.monolock.redis.Topology.Purpose.GRANT;
 
+import io.lettuce.core.ScriptOutputType;
+import io.monolock.redis.ScriptReplies.Reply;
 import io.monolock.redis.Topology.Purpose;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Transfer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -23,21 +25,32 @@ import reactor.core.publisher.Mono;
 /** Sends the scripts of a store, each over the connection that is meant for it. */
 final class ScriptSender {
 
-  /** The key in which a member of a quorum keeps since when it has forgotten nothing. */
+  /** The key in which a quorum member records when it may last have lost data. */
   static final String MARKER = "monolock:beginning";
 
-  /** Which argument of an acquisition says how it asks. */
-  private static final int HOW = 4;
+  private static final LuaScript WATCH = LuaScript.load("watch");
 
-  /** It takes nothing, and answers as if it did. */
-  private static final String LOOKS = "2";
+  /** The argument of every acquisition script that selects a dry run, and its value. */
+  private static final int DRY_RUN_INDEX = 4;
 
-  /** A script that takes keys, and the one that also tells of which incarnation the server was. */
-  record Acquisition(LuaScript script, LuaScript asMember) {
+  private static final String DRY_RUN = "2";
 
-    static Acquisition load(String name) {
-      return new Acquisition(LuaScript.load(name), LuaScript.load(name, "incarnation"));
+  /** The scripts that grant locks in one mode, and the type of their replies. */
+  record GrantScripts(
+      LuaScript acquire, LuaScript acquireAsMember, LuaScript transfer, ScriptOutputType type) {
+
+    static GrantScripts load(String acquire, String transfer, ScriptOutputType type) {
+      return new GrantScripts(
+          LuaScript.load(acquire),
+          LuaScript.wrapped("acquire_as_member", acquire),
+          LuaScript.load(transfer),
+          type);
     }
+  }
+
+  /** Receives the reply to a waiter's attempt before the waiter does. */
+  interface Listener {
+    void onReply(Reply reply, boolean wasTracked);
   }
 
   final Topology topology;
@@ -78,63 +91,84 @@ final class ScriptSender {
     return topology.route(companions.first(keys), purpose);
   }
 
-  /** Whether an attempt for these keys is that of a waiter, which is to be tracked. */
-  boolean isOfWaiter(LockKeys keys) {
-    return wakeUps.asks(keys) && topology.openWait(companions.first(keys));
+  /** Runs a script that returns one integer for each of the given number of calls. */
+  Mono<List<Long>> integers(int calls, LuaScript script, String[] names, String... args) {
+    return new ScriptCall<List<Object>, List<Long>>(
+        topology.route(names[0], ANY),
+        script,
+        MULTI,
+        names,
+        args,
+        (reply, over) ->
+            reply.subList(0, calls).stream()
+                .map(Long.class::cast)
+                .map(Objects::requireNonNull)
+                .toList());
+  }
+
+  /** Tracks a ticket, and emits whether it exists. */
+  Mono<Boolean> track(String ticket) {
+    return new ScriptCall<Long, Boolean>(
+        topology.route(ticket, ATTEMPT),
+        WATCH,
+        INTEGER,
+        new String[] {ticket},
+        new String[0],
+        (reply, over) -> reply == 1);
+  }
+
+  /** Returns the main connection for the keys, or null if it is not open. */
+  @Nullable PipelinedConnection connection(LockKeys keys) {
+    return route(keys, ANY).usable();
+  }
+
+  /** Returns whether the tracked connection for the keys is open, and starts opening it if not. */
+  boolean openTracked(LockKeys keys) {
+    return topology.openWait(companions.first(keys));
   }
 
   /**
-   * An acquisition. A grant that waits for replicas goes over an untracked connection, so a
-   * waiter's attempt first looks at the keys over the tracked one: both those that are busy and
-   * those that are free but may be taken meanwhile.
+   * Sends an acquisition. A grant that waits for replicas uses an untracked connection, so in that
+   * case a waiter first makes a dry run over the tracked one.
    *
-   * @param waiting whether it {@link #isOfWaiter}
+   * @param waiter null unless the attempt is to use the tracked connection
    */
   Mono<Grant> acquire(
       LockKeys keys,
-      boolean waiting,
-      Acquisition acquisition,
+      @Nullable Listener waiter,
+      GrantScripts scripts,
       String[] names,
       boolean fenced,
       String... args) {
     if (replicas == null) {
-      Route route = route(keys, waiting ? ATTEMPT : ANY);
+      Route route = route(keys, waiter == null ? ANY : ATTEMPT);
+      BiFunction<Object, PipelinedConnection, Grant> decode =
+          (reply, over) -> report(Reply.decode(reply), waiter, true).grant(fenced);
       return isMember
-          ? new ScriptCall<List<Object>, Grant>(
-              route,
-              acquisition.asMember,
-              MULTI,
-              withMarker(names),
-              args,
-              (answer, over) ->
-                  witnessed(told(keys, waiting, grant((Long) answer.get(0), fenced)), answer))
-          : new ScriptCall<Long, Grant>(
-              route,
-              acquisition.script,
-              INTEGER,
-              names,
-              args,
-              (answer, over) -> told(keys, waiting, grant(answer, fenced)));
+          ? new ScriptCall<>(route, scripts.acquireAsMember, MULTI, withMarker(names), args, decode)
+          : new ScriptCall<>(route, scripts.acquire, scripts.type, names, args, decode);
     }
-    Mono<Grant> acquired =
-        counted(keys, acquisition.script, names, args)
-            .map(answer -> told(keys, waiting, grant(answer, fenced)));
-    if (!waiting) {
-      return acquired;
+    Mono<Grant> acquisition =
+        confirmed(keys, scripts.acquire, scripts.type, names, args)
+            .map(reply -> report(reply, waiter, false).grant(fenced));
+    if (waiter == null) {
+      return acquisition;
     }
-    String[] looking = args.clone();
-    looking[HOW] = LOOKS;
-    return new ScriptCall<Long, Long>(
-            route(keys, ATTEMPT), acquisition.script, INTEGER, names, looking, (seen, over) -> seen)
-        .flatMap(seen -> seen > 0 ? acquired : Mono.just(told(keys, true, grant(seen, fenced))));
+    String[] dryRun = args.clone();
+    dryRun[DRY_RUN_INDEX] = DRY_RUN;
+    return reply(route(keys, ATTEMPT), scripts.acquire, scripts.type, names, dryRun)
+        .flatMap(
+            reply ->
+                reply.isGranted()
+                    ? acquisition
+                    : Mono.just(report(reply, waiter, true).grant(fenced)));
   }
 
-  /** A waiter may get its wake-ups back by the answer. */
-  private Grant told(LockKeys keys, boolean waiting, Grant grant) {
-    if (waiting) {
-      wakeUps.answered(keys, grant);
+  private static Reply report(Reply reply, @Nullable Listener waiter, boolean wasTracked) {
+    if (waiter != null) {
+      waiter.onReply(reply, wasTracked);
     }
-    return grant;
+    return reply;
   }
 
   private String[] withMarker(String[] names) {
@@ -143,37 +177,48 @@ final class ScriptSender {
     return all;
   }
 
-  /** A transfer; the acquisition is made if the first token does not have all keys. */
+  /** Sends a transfer, followed by the acquisition if the current holder does not hold all keys. */
   Mono<Transfer> transfer(
       LockKeys keys,
-      LuaScript script,
+      @Nullable Listener waiter,
+      GrantScripts scripts,
       String[] names,
       boolean fenced,
       Supplier<Mono<Grant>> acquisition,
       String... args) {
-    return counted(keys, script, names, args)
+    return confirmed(keys, scripts.transfer, scripts.type, names, args)
         .flatMap(
-            answer ->
-                answer == 0
+            reply ->
+                reply.isNotHeld()
                     ? acquisition.get().map(grant -> new Transfer(false, grant))
-                    : Mono.just(new Transfer(true, grant(answer, fenced))));
+                    : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
   }
 
-  /** A call whose answer counts, if it is a grant, only when replicas have it. */
-  private Mono<Long> counted(LockKeys keys, LuaScript script, String[] names, String... args) {
+  /** Runs a script, and holds a grant back until the configured replicas have it. */
+  private Mono<Reply> confirmed(
+      LockKeys keys, LuaScript script, ScriptOutputType type, String[] names, String[] args) {
     Replicas replicas = this.replicas;
-    return replicas == null
-        ? integer(keys, script, names, args)
-        : new ScriptCall<Long, Mono<Long>>(
-                route(keys, GRANT),
-                script,
-                INTEGER,
-                names,
-                args,
-                (answer, over) ->
-                    answer > 0
-                        ? over.confirmations.of(replicas).thenReturn(answer)
-                        : Mono.just(answer))
-            .flatMap(Function.identity());
+    if (replicas == null) {
+      return reply(route(keys, ANY), script, type, names, args);
+    }
+    return new ScriptCall<Object, Mono<Reply>>(
+            route(keys, GRANT),
+            script,
+            type,
+            names,
+            args,
+            (encoded, over) -> {
+              Reply reply = Reply.decode(encoded);
+              return reply.isGranted()
+                  ? over.confirmations.of(replicas).thenReturn(reply)
+                  : Mono.just(reply);
+            })
+        .flatMap(Function.identity());
+  }
+
+  private static Mono<Reply> reply(
+      Route route, LuaScript script, ScriptOutputType type, String[] names, String[] args) {
+    return new ScriptCall<Object, Reply>(
+        route, script, type, names, args, (reply, over) -> Reply.decode(reply));
   }
 }

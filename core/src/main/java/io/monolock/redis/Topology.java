@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.LockKeys;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
-import java.util.function.UnaryOperator;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -29,19 +27,6 @@ interface Topology {
 
   /** Whether the tracked connection to the server of a key is open; starts to open it if not. */
   boolean openWait(String key);
-
-  /**
-   * Throws {@link IllegalArgumentException} when no server can have all of these keys.
-   *
-   * @param name the key as it is in Redis
-   * @param accompanied whether they have companions
-   */
-  default void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {}
-
-  /** The companion of a lock key that has this ending, on the same server. */
-  default String companion(String key, String ending) {
-    return key + ending;
-  }
 
   /**
    * Opens the connections that calls need first.

@@ -3,151 +3,331 @@ package io.monolock.redis;
 
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.WaiterToken;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
-import reactor.core.publisher.FluxSink.OverflowStrategy;
+import reactor.core.publisher.FluxSink;
 
 /**
- * The waiters to notify when keys may have become free. A waiter that cancels leaves nothing
- * behind.
+ * Routes the key invalidations that Redis pushes to the waiters of a store.
  *
- * <p>A push costs an attempt, and brings nothing if its key is written by others all the time, or
- * bears the name of a key in another database, or if the server forgets what it tracks. So each
- * waiter has some pushes to its credit, and gets them back by a grant, or when it has moved up in
- * the queue; else only an attempt that it makes by itself adds another one. So pushes that bring
- * nothing at most double the attempts.
+ * <p>A waiter starts by listening to all its lock keys. Once it is queued in Redis, it listens only
+ * to the keys that blocked its attempts, and only until they change; see {@link QueueWatch}.
+ *
+ * <p>Pushes can be useless, for example if a key of the same name changes in another database. Each
+ * push therefore costs a credit. A grant or progress in the queue restores all credits, and an
+ * attempt that no push caused restores one, so useless pushes at most double the attempts.
+ *
+ * <p>All state is guarded by this object's monitor. Waiters are woken after it is released.
  */
 final class WakeUps {
 
-  /** Even with so many waiters for a key in as many processes, all get its pushes. */
+  /** Enough for a waiter that loses the race for a key to this many other processes in a row. */
   static final int CREDIT = 64;
 
-  private final Map<LockKeys, Set<Waiter>> bySet = new ConcurrentHashMap<>();
-  private final Map<String, Set<Waiter>> byKey = new ConcurrentHashMap<>();
-  private final AtomicBoolean isMissed = new AtomicBoolean();
+  /** Bounds the auxiliary keys per waiter, which would accumulate if a server never pushed. */
+  private static final int MAX_AUXILIARY_KEYS = 64;
 
-  private static final class Waiter {
+  /** The attempts that a subscriber makes; a null token stands for any token. */
+  private record Owner(LockKeys keys, @Nullable String token) {}
 
-    private final Runnable wake;
-    private int credit = CREDIT; // guarded by this
-    private boolean woken; // guarded by this
-    private int ahead; // in the queue; guarded by this
+  /** Concurrent, so that a store without waiters does not take the monitor. */
+  private final Map<Owner, Set<Waiter>> bySet = new ConcurrentHashMap<>();
 
-    Waiter(Runnable wake) {
-      this.wake = wake;
-    }
+  private final Map<String, Set<Waiter>> byKey = new HashMap<>();
+  private final AtomicBoolean lacksTracking = new AtomicBoolean();
 
-    void pushed() {
-      synchronized (this) {
-        if (credit == 0) {
-          return;
-        }
-        credit--;
-        woken = true;
-      }
-      wake.run();
-    }
+  /** The number of the last push, by hash of the key. A collision causes an extra attempt. */
+  private final long[] lastPush = new long[1_024];
 
-    synchronized void asks() {
-      credit = woken ? credit : Math.min(CREDIT, credit + 1);
-      woken = false;
-    }
-
-    synchronized void answered(Grant grant) {
-      int nowAhead = grant instanceof Grant.Busy busy ? busy.ahead() : 0;
-      credit = nowAhead < ahead || grant instanceof Grant.Granted ? CREDIT : credit;
-      ahead = nowAhead;
-    }
-  }
+  private long pushes;
 
   /**
-   * Emits the keys when they may be free; to a slow subscriber once for all that it missed.
+   * Emits the keys when they may be free. A slow subscriber gets one element for all that it
+   * missed.
    *
-   * @param names what is read in Redis for such an attempt
-   * @param isTracked whether attempts are tracked already; else the waiter is woken when they are
+   * @param names the lock keys as they are named in Redis
+   * @param isTracked whether attempts are already tracked; if not, the waiter is woken when they
+   *     are
    */
   Flux<LockKeys> of(LockKeys keys, String[] names, BooleanSupplier isTracked) {
     return Flux.create(
         sink -> {
-          Waiter waiter = new Waiter(() -> sink.next(keys));
-          add(bySet, keys, waiter);
-          for (String name : names) {
-            add(byKey, name, waiter);
+          Waiter waiter =
+              new Waiter(new Owner(keys, WaiterToken.from(sink.contextView())), names, sink);
+          synchronized (this) {
+            add(bySet, waiter.owner, waiter);
+            waiter.listenToLockKeys();
           }
           if (isTracked.getAsBoolean()) {
-            waiter.wake.run();
+            waiter.wake();
           }
-          sink.onDispose(
-              () -> {
-                remove(bySet, keys, waiter);
-                for (String name : names) {
-                  remove(byKey, name, waiter);
-                }
-              });
+          sink.onDispose(waiter);
         },
-        OverflowStrategy.LATEST);
+        FluxSink.OverflowStrategy.LATEST);
   }
 
-  private static <K> void add(Map<K, Set<Waiter>> waiters, K key, Waiter waiter) {
-    waiters.compute(
+  /** Registers an attempt that is about to be sent; returns null if no subscriber makes it. */
+  @Nullable Attempt attempt(LockKeys keys, String token) {
+    if (bySet.isEmpty()) {
+      return null;
+    }
+    synchronized (this) {
+      Set<Waiter> own = bySet.get(new Owner(keys, token));
+      Set<Waiter> waiters = own != null ? own : bySet.get(new Owner(keys, null));
+      if (waiters == null) {
+        return null;
+      }
+      waiters.forEach(Waiter::countAttempt);
+      return new Attempt(List.copyOf(waiters), pushes);
+    }
+  }
+
+  /**
+   * Whether any waiter has a matching lock key. One key per waiter is tested, by its Redis name.
+   */
+  synchronized boolean isAnyFor(Predicate<String> name) {
+    return bySet.values().stream()
+        .anyMatch(waiters -> name.test(waiters.iterator().next().lockKeys[0]));
+  }
+
+  /** Handles the invalidation of a key, given by its Redis name. */
+  void pushed(String name) {
+    List<Waiter> waiters;
+    synchronized (this) {
+      lastPush[bucket(name)] = ++pushes;
+      waiters = List.copyOf(byKey.getOrDefault(name, Set.of()));
+      waiters.forEach(waiter -> waiter.onInvalidated(name));
+    }
+    waiters.forEach(Waiter::wakeOnCredit);
+  }
+
+  /** Handles a flush of the server, or a gap in tracking. */
+  void pushedAll() {
+    List<Waiter> waiters;
+    synchronized (this) {
+      Arrays.fill(lastPush, ++pushes);
+      waiters = bySet.values().stream().flatMap(Set::stream).toList();
+      waiters.forEach(waiter -> List.copyOf(waiter.listening).forEach(waiter::onInvalidated));
+    }
+    waiters.forEach(Waiter::wakeOnCredit);
+  }
+
+  /** Records that a server does not support tracking; returns true only the first time. */
+  boolean isFirstWithout() {
+    return !lacksTracking.getAndSet(true);
+  }
+
+  private int bucket(String name) {
+    return Math.floorMod(name.hashCode(), lastPush.length);
+  }
+
+  /** Most sets have one element, which an immutable set stores in a tenth of the memory. */
+  private static <K> void add(Map<K, Set<Waiter>> map, K key, Waiter waiter) {
+    map.merge(
         key,
-        (any, known) -> {
-          Set<Waiter> all = known == null ? ConcurrentHashMap.newKeySet() : known;
+        Set.of(waiter),
+        (known, added) -> {
+          Set<Waiter> all = known.size() == 1 ? new LinkedHashSet<>(known) : known;
           all.add(waiter);
           return all;
         });
   }
 
-  private static <K> void remove(Map<K, Set<Waiter>> waiters, K key, Waiter waiter) {
-    waiters.computeIfPresent(
-        key,
-        (any, known) -> {
-          known.remove(waiter);
-          return known.isEmpty() ? null : known;
-        });
-  }
-
-  /** Whether there is a waiter for a key of this kind, as it is in Redis. */
-  boolean isAnyFor(Predicate<String> kind) {
-    return byKey.keySet().stream().anyMatch(kind);
-  }
-
-  /** Whether an attempt for exactly these keys is that of a waiter; counts it if so. */
-  boolean asks(LockKeys keys) {
-    Set<Waiter> waiters = bySet.get(keys);
-    if (waiters == null) {
-      return false;
+  private static <K> void remove(Map<K, Set<Waiter>> map, K key, Waiter waiter) {
+    Set<Waiter> all = map.getOrDefault(key, Set.of());
+    if (all.size() > 1) {
+      all.remove(waiter);
+    } else if (all.contains(waiter)) {
+      map.remove(key);
     }
-    waiters.forEach(Waiter::asks);
-    return true;
   }
 
-  /** What came of a waiter's attempt for exactly these keys. */
-  void answered(LockKeys keys, Grant grant) {
-    bySet.getOrDefault(keys, Set.of()).forEach(waiter -> waiter.answered(grant));
+  /** One attempt, through which its sender chooses what wakes the waiters that made it. */
+  final class Attempt {
+
+    private final List<Waiter> waiters;
+    private final long pushesBefore;
+
+    private Attempt(List<Waiter> waiters, long pushesBefore) {
+      this.waiters = waiters;
+      this.pushesBefore = pushesBefore;
+    }
+
+    /**
+     * Declares that the attempt ignores the queue, so any change of a lock key may let it succeed.
+     */
+    void bypassesQueue() {
+      update(Waiter::onQueueBypassed);
+    }
+
+    /** Declares that a refusal queues the waiter. */
+    void joinsQueue() {
+      update(Waiter::onQueueJoined);
+    }
+
+    void answered(Grant grant) {
+      update(waiter -> waiter.onAnswer(grant));
+    }
+
+    /** Listens to a key that the attempt has read, and wakes now if it may have changed since. */
+    void listen(String name) {
+      boolean hasChanged;
+      synchronized (WakeUps.this) {
+        waiters.forEach(waiter -> waiter.listen(name));
+        hasChanged = lastPush[bucket(name)] > pushesBefore;
+      }
+      if (hasChanged) {
+        wake();
+      }
+    }
+
+    /** Listens to a key that the attempt has not read; returns whether it still has to be read. */
+    boolean listenToUnread(String name) {
+      synchronized (WakeUps.this) {
+        boolean isTracked = byKey.getOrDefault(name, Set.of()).containsAll(waiters);
+        waiters.forEach(waiter -> waiter.listen(name));
+        return !isTracked;
+      }
+    }
+
+    void ignore(String name) {
+      update(waiter -> waiter.ignore(name));
+    }
+
+    void wake() {
+      waiters.forEach(Waiter::wakeOnCredit);
+    }
+
+    private void update(Consumer<Waiter> change) {
+      synchronized (WakeUps.this) {
+        waiters.forEach(change);
+      }
+    }
   }
 
-  /**
-   * The server has pushed that a key has changed.
-   *
-   * @param name the key as it is in Redis
-   */
-  void pushed(String name) {
-    byKey.getOrDefault(name, Set.of()).forEach(Waiter::pushed);
+  private enum State {
+    /** Listens to its lock keys until its attempts show how it waits. */
+    NEW,
+    /** Listens to its lock keys. */
+    UNQUEUED,
+    /** Listens to each key only until it changes. */
+    QUEUED,
+    CANCELLED
   }
 
-  /** A server does not push: whether it is the first one of the store. */
-  boolean isFirstWithout() {
-    return !isMissed.getAndSet(true);
-  }
+  private final class Waiter implements Disposable {
 
-  /** All keys may have changed: the server has pushed so, or nothing was tracked for a while. */
-  void pushedAll() {
-    bySet.values().forEach(waiters -> waiters.forEach(Waiter::pushed));
+    private final Owner owner;
+    private final String[] lockKeys;
+    private final FluxSink<LockKeys> sink;
+    private final List<String> listening = new ArrayList<>(1);
+    private State state = State.NEW;
+    private int credit = CREDIT;
+    private boolean wasPushed;
+    private int ahead;
+
+    Waiter(Owner owner, String[] lockKeys, FluxSink<LockKeys> sink) {
+      this.owner = owner;
+      this.lockKeys = lockKeys;
+      this.sink = sink;
+    }
+
+    void listenToLockKeys() {
+      for (String name : lockKeys) {
+        listen(name);
+      }
+    }
+
+    void listen(String name) {
+      if (state == State.CANCELLED || byKey.getOrDefault(name, Set.of()).contains(this)) {
+        return;
+      }
+      if (state == State.QUEUED && listening.size() >= lockKeys.length + MAX_AUXILIARY_KEYS) {
+        ignore(listening.get(0));
+      }
+      listening.add(name);
+      add(byKey, name, this);
+    }
+
+    void ignore(String name) {
+      listening.remove(name);
+      remove(byKey, name, this);
+    }
+
+    void ignoreAll() {
+      listening.forEach(name -> remove(byKey, name, this));
+      listening.clear();
+    }
+
+    void onInvalidated(String name) {
+      if (state == State.QUEUED || !Arrays.asList(lockKeys).contains(name)) {
+        ignore(name);
+      }
+    }
+
+    void onQueueBypassed() {
+      if (state == State.NEW || state == State.QUEUED) {
+        state = State.UNQUEUED;
+        listenToLockKeys();
+      }
+    }
+
+    void onQueueJoined() {
+      if (state == State.NEW) {
+        ignoreAll();
+      }
+      if (state != State.CANCELLED) {
+        state = State.QUEUED;
+      }
+    }
+
+    void countAttempt() {
+      credit = wasPushed ? credit : Math.min(CREDIT, credit + 1);
+      wasPushed = false;
+    }
+
+    void onAnswer(Grant grant) {
+      int nowAhead = grant instanceof Grant.Busy busy ? busy.ahead() : 0;
+      credit = nowAhead < ahead || grant instanceof Grant.Granted ? CREDIT : credit;
+      ahead = nowAhead;
+    }
+
+    void wakeOnCredit() {
+      synchronized (WakeUps.this) {
+        if (credit == 0) {
+          return;
+        }
+        credit--;
+        wasPushed = true;
+      }
+      wake();
+    }
+
+    void wake() {
+      sink.next(owner.keys);
+    }
+
+    @Override
+    public void dispose() {
+      synchronized (WakeUps.this) {
+        state = State.CANCELLED;
+        remove(bySet, owner, this);
+        ignoreAll();
+      }
+    }
   }
 }

@@ -1,40 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Locks in Redis, over Lettuce.
+ * The Redis lock store, built on Lettuce. {@link io.monolock.redis.RedisLockStore} is the only
+ * public type.
  *
- * <p>{@link io.monolock.redis.RedisLockStore} is the only public type. The idea of the package:
- * <em>each call of the store is one Lua script, sent once</em>. A script is atomic on the server
- * and can be repeated with the same token. Sending again is left to the engine, which knows whether
- * the caller still waits; so nothing here buffers a command over a reconnect as Lettuce does by
- * default. The scripts are the {@code .lua} files beside these classes, and each begins with what
- * it takes, does and answers.
+ * <p>Each operation is an atomic Lua script that can safely be repeated with the same token.
+ * Retries belong to the engine, which knows whether the caller is still waiting, so commands are
+ * never buffered across a reconnect.
  *
- * <p>In which order to read it:
+ * <p>A suggested reading order:
  *
  * <ol>
- *   <li>{@code acquire.lua} and {@code release.lua}, then {@code RedisLockStore}, each of whose
- *       methods is a script: a {@code ScriptSender} sends it, {@code ScriptAnswers} read what it
- *       says; {@code FairLocks} and {@code SharedLocks} are its views for other modes;
- *   <li>{@code ScriptCall}, one run of a {@code LuaScript} for one subscriber: it asks its {@code
- *       Route} for a connection, sends, and follows the route when it cannot connect or is
- *       redirected;
- *   <li>the connections: {@code PipelinedConnection} shares one among many calls and coalesces
- *       their packets; {@code ReconnectingConnection} opens it, for calls that wait in their order
- *       ({@code Awaited}), and replaces it when it is lost or silent, preparing each new one with
- *       {@code VersionCheck} or {@code ClientTracking}; {@code Confirmations} lets one {@code WAIT}
- *       stand for many grants that need {@code Replicas};
- *   <li>the servers: a {@code Topology} is either one {@code RedisNode}, which a {@code
- *       ConnectionFactory} finds ({@code PrimaryFinder} by a {@code PrimarySearch}, {@code
- *       SentinelConnectionFactory}), or a {@code ClusterTopology} of one node for each master: its
- *       {@code ClusterView} knows them, and a {@code SlotRoute} follows what they say;
- *   <li>{@code WakeUps} and {@code ClientTracking}: how the server notifies waiters;
- *   <li>{@code Inspection}: what operators ask of single keys;
- *   <li>{@code ErrorMapping}: what each error means for a lock, by the table of {@code
- *       ErrorAnswer}; {@code ShownError}: what of it may be told.
+ *   <li>Scripts: {@code acquire.lua} and {@code release.lua} in this package's resources. Each
+ *       script documents its keys, arguments and reply. {@code LuaScript} resolves the modules that
+ *       a script includes.
+ *   <li>Operations: {@code RedisLockStore} and its views {@code FairLocks} and {@code SharedLocks}.
+ *       {@code Companions} names the keys, {@code ScriptSender} picks the connection and {@code
+ *       ScriptReplies} decodes the result. {@code Extensions} and {@code SharedCalls} combine
+ *       concurrent calls. {@code Inspection} and {@code Listing} serve administrators.
+ *   <li>Wake-ups: {@code ClientTracking} receives invalidations, {@code WakeUps} routes them, and
+ *       {@code QueueWatch} chooses the key that a queued waiter watches.
+ *   <li>Connections: a {@code ScriptCall} gets a {@code PipelinedConnection} from its {@code
+ *       Route}. {@code ReconnectingConnection} replaces failed connections, and {@code
+ *       Confirmations} shares one {@code WAIT} among grants.
+ *   <li>Servers: a {@code Topology} is one {@code RedisNode}, located by a {@code
+ *       ConnectionFactory}, or a {@code ClusterTopology} with one node per primary.
+ *   <li>Errors: {@code ErrorMapping} and {@code ErrorAnswer} classify failures, and {@code
+ *       ShownError} removes secrets from them.
  * </ol>
  *
- * <p>Calls signal in threads of Lettuce; pauses and time limits have one thread of their own,
- * {@code Delays}. Nothing here blocks a thread, except those that are started to connect.
+ * <p>Calls signal on Lettuce's I/O threads, and timers run on the thread of {@code Delays}. Only
+ * threads that are started to open a connection may block.
  */
 @NullMarked
 package io.monolock.redis;

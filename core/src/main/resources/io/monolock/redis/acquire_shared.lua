@@ -1,109 +1,89 @@
--- KEYS lock keys, then a holder key for each, then a metadata key for each, then a queue key for each, then a fence key when fenced (one lock key then); ARGV token, metadata, ttl in ms, 1 when fenced, 2 to look only, permits or 0 for any number, and for a waiter us it has waited, 1 to keep its place or 2 to take one
--- Joins the holders that share all lock keys, or joins none, in the order of arrival
--- Answers 2n when granted, 2n + 1 when re-entered, n being the fencing number, or else 1, or 2 when others wait; less than 0 when busy, see queue.lua
--- include clock queue
-local token, ttl, fenced, looks, permits = ARGV[1], ARGV[3], ARGV[4] == '1', ARGV[5] == '2', tonumber(ARGV[6])
-local place, kind = ARGV[8] or '0', permits == 0 and 's' or 'p'
-local n = fenced and 1 or #KEYS / 4
-if not string.find(ttl, '^[1-9]%d*$') or #ttl > 15 then
-  return redis.error_reply('ERR ttl must be a whole number of milliseconds above 0, of at most 15 digits')
-end
--- changes nothing, but is refused by a replica and for lack of memory
-redis.call('SETRANGE', KEYS[1], 0, '')
+-- SPDX-License-Identifier: Apache-2.0
+-- Acquires a read lock or a permit on all keys, or on none, in FIFO order.
+-- KEYS     the lock keys, then one group each of their :shared, :about, :queue and overflow keys,
+--          then the caller's tickets unless ARGV[8] is '0', then the fence keys if fenced
+-- ARGV[1]  owner token
+-- ARGV[2]  metadata
+-- ARGV[3]  TTL in ms
+-- ARGV[4]  '1' to issue a fencing token
+-- ARGV[5]  '2' for a dry run that queues the caller but takes nothing
+-- ARGV[6]  the maximum number of holders: '0' for unlimited
+-- ARGV[7]  time waited in microseconds
+-- ARGV[8]  if refused: '0' do not queue, '1' keep the queue entry, '2' create a new one
+-- Returns  a list; see attempt.lua
+-- include lock clock reply share holders
+local KEYS_OF_ONE_LOCK, QUEUE, UNLIMITED = 5, 4, 0
 
--- GETEX reads without being tracked
-local ours, ends, values, lasts = 0, {}, {}, {}
-for i = 1, n do
-  local value = redis.call('GETEX', KEYS[i])
-  local last = value and string.sub(value, 1, 16) == SHARED and share(n + i, token) or 0
-  values[i], lasts[i], ends[i] = value, last, math.max(last, now + ttl)
-  if last > 0 then
-    ours = ours + 1
-  elseif value and string.sub(value, 1, 22) == token then
-    return redis.error_reply('MODE the token has the key for itself already: ' .. KEYS[i])
+-- Shortcut for a first attempt on one key without fencing or waiters. Loading the queue modules
+-- would double its cost.
+if #KEYS == KEYS_OF_ONE_LOCK and #redis.call('HGETALL', KEYS[QUEUE]) == 0 then
+  local holder = {token = ARGV[1], metadata = ARGV[2], ttl = ARGV[3]}
+  local isDryRun, permits = ARGV[5] == '2', tonumber(ARGV[6])
+  Lock.requireMemory()
+  local value = Lock.read(1)
+  if (not value or Lock.isShared(value)) and not isDryRun and Clock.isTtl(holder.ttl) then
+    local set = Holders.of(1, 1, value, Clock.now())
+    local heldUntil = Holders.expiry(set, holder.token)
+    local wait = not heldUntil and permits ~= UNLIMITED and Holders.waitForPermit(set, permits)
+    local refusal = wait and {Reply.busy(wait, 0, true), set.lock} or Holders.clear(set)
+    if refusal then
+      return refusal
+    end
+    Holders.add(set, {holder})
+    return {Reply.granted(heldUntil)}
   end
 end
-local shared = false
-for i = 1, n do
-  local h, value = n + i, values[i]
-  local isShared = value and string.sub(value, 1, 16) == SHARED
-  values[i] = isShared and value
-  if lasts[i] == 0 then
-    shared = shared or isShared
-    local first = isFirst(3 * n + i, token, kind, tonumber(ARGV[7] or 0), place)
-    -- what is read here is tracked: the first waiter is notified when a holder leaves, those behind only of the queue
-    if first or place == '0' then
-      if value and not isShared then
-        local pttl = redis.call('PTTL', KEYS[i])
-        wait(pttl == -1 and FOREVER or pttl)
-      elseif isShared and permits > 0 and redis.call('ZCOUNT', KEYS[h], '(' .. now, '+inf') >= permits then
-        local first = redis.call('ZRANGEBYSCORE', KEYS[h], '(' .. now, '+inf', 'WITHSCORES', 'LIMIT', 0, 1)
-        wait(first[2] - now)
-      elseif looks then
-        -- another client may take it before the waiter does
-        redis.call('PTTL', KEYS[i])
-      end
+
+-- include fence overflow queue attempt
+local attempt, failure = Attempt.parse(ARGV)
+if failure then
+  return failure
+elseif attempt.entry ~= Attempt.KEEP_ENTRY then
+  Lock.requireMemory()
+end
+failure = Attempt.openQueues(attempt)
+if failure then
+  return failure
+end
+
+local token, count, now = attempt.token, attempt.count, attempt.now
+local sets, heldUntil, shared = {}, {}, false
+for lock = 1, count do
+  local value = Lock.read(lock)
+  if Lock.isOwnedBy(value, token) then
+    return redis.error_reply('MODE the token already holds the key exclusively: ' .. KEYS[lock])
+  elseif not value or Lock.isShared(value) then
+    sets[lock] = Holders.of(lock, count, value, now, attempt.micros)
+    heldUntil[lock] = Holders.expiry(sets[lock], token)
+  end
+  if not heldUntil[lock] then
+    shared = shared or Lock.isShared(value)
+    local isNext = Attempt.checkQueue(attempt, lock)
+    if isNext and not sets[lock] then
+      Attempt.block(attempt, lock, Lock.ttl(lock))
+    elseif isNext and attempt.kind == Queue.PERMIT then
+      Attempt.block(attempt, lock, Holders.waitForPermit(sets[lock], attempt.permits))
     end
   end
 end
-if remaining then
-  settleLines(token, kind, place ~= '0')
-  return busy(shared)
-elseif looks then
-  return 2
+if attempt.wait then
+  return Attempt.refuse(attempt, shared)
+elseif attempt.isDryRun then
+  return {Reply.granted()}
 end
 
-for i = 1, n do
-  for _, k in ipairs(values[i] and {} or {n + i, 2 * n + i}) do
-    local pttl = redis.call('PTTL', KEYS[k])
-    if pttl == -1 then
-      -- holders and their metadata always have a time to live
-      return redis.error_reply('WRONGTYPE other data where holders are kept: ' .. KEYS[k])
-    elseif pttl >= 0 and k <= 2 * n then
-      -- this fails if it is another lock, as does the next one
-      share(k, token)
-    elseif pttl >= 0 then
-      redis.call('HDEL', KEYS[k], token)
-    end
-  end
+for _, set in ipairs(sets) do
+  failure = failure or Holders.clear(set)
 end
-
-local number = awaited
-if fenced then
-  -- include fence
-  -- all that share at one time have one number, above that of any holder before them
-  number = issue(4 * n + 1, values[1] or SHARED .. string.format('%.0f', micros), true, micros)
-  if type(number) == 'table' then
-    return number
-  end
+local fencingToken
+if attempt.fenced and not failure then
+  -- Concurrent readers get the same fencing token, because its owner is the value of the lock key.
+  fencingToken, failure = Fence.issue(count, sets[1].value, true, attempt.micros)
 end
-for i = 1, n do
-  local h, a = n + i, 2 * n + i
-  local last = string.format('%.0f', ends[i])
-  if not values[i] then
-    -- what is left of holders that shared it at another time counts no more
-    redis.call('DEL', KEYS[h], KEYS[a])
-    -- changes nothing, but is refused to a user who may not add a holder: without the lock key, holders would stay for ever
-    redis.call('ZADD', KEYS[h], 'XX', last, token)
-    redis.call('SET', KEYS[i], SHARED .. string.format('%.0f', micros), 'PXAT', last)
-  end
-  redis.call('ZADD', KEYS[h], last, token)
-  local longest = values[i] and now + redis.call('PTTL', KEYS[i]) or 0
-  if longest > ends[i] then
-    last = string.format('%.0f', longest)
-  elseif values[i] then
-    redis.call('PEXPIREAT', KEYS[i], last)
-  end
-  -- always: either may have been evicted, and be a new key without a time to live
-  redis.call('PEXPIREAT', KEYS[h], last)
-  -- also without metadata: while a slot moves, a cluster takes several keys only if it has them all
-  redis.call('HSET', KEYS[a], token, ARGV[2])
-  redis.call('PEXPIREAT', KEYS[a], last)
-  if ours > 0 then
-    -- what it got in another way while it waited may still have its place
-    local q = 3 * n + i
-    redis.call('HDEL', KEYS[q], token)
-  end
+if failure then
+  return failure
 end
-settleLines(token, kind)
-return 2 * number + (ours > 0 and 1 or 0)
+for _, set in ipairs(sets) do
+  Holders.add(set, {attempt})
+end
+return Attempt.grant(attempt, next(heldUntil) ~= nil, fencingToken)

@@ -1,12 +1,19 @@
--- Included by the scripts of shared keys; no script by itself: the time of the server, and until when a token shares a key
--- A shared key has SHARED and when this time of sharing began as its value; its holder key is a zset, token -> deadline in ms; its metadata key a hash
-local SHARED = 'monolock:shared:'
-local time = redis.call('TIME')
-local micros = time[1] * 1000000 + time[2]
-local now = math.floor(micros / 1000)
+-- SPDX-License-Identifier: Apache-2.0
+-- Module Clock: server time and durations.
+local Clock = {INVALID_TTL = 'ERR a TTL must be a positive number of milliseconds of at most 15 digits'}
 
--- 0 unless it shares the key; ZADD with nothing to add only reads, but counts as a write: it is not tracked
-local function share(h, token)
-  local last = tonumber(redis.call('ZADD', KEYS[h], 'XX', 'INCR', 0, token) or 0)
-  return last > now and last or 0
+function Clock.isTtl(text)
+  return #text <= 15 and string.find(text, '^[1-9]%d*$') ~= nil
+end
+
+-- Returns the time in milliseconds and in microseconds.
+function Clock.now()
+  local time = redis.call('TIME')
+  local micros = time[1] * 1000000 + time[2]
+  return math.floor(micros / 1000), micros
+end
+
+-- Formats a large integer, which Lua would print with an exponent.
+function Clock.format(time)
+  return string.format('%.0f', time)
 end

@@ -1,19 +1,20 @@
--- KEYS lock keys; ARGV token, ttl in ms
--- Makes all keys live for at least the ttl: 1, or 0 with nothing changed unless every key carries the token
+-- SPDX-License-Identifier: Apache-2.0
+-- Extends an exclusive lock. Never shortens a TTL.
+-- KEYS     the lock keys
+-- ARGV[1]  owner token
+-- ARGV[2]  TTL in ms
+-- Returns  1, or 0 with nothing changed if the token does not hold all keys
+-- include lock clock
 local token, ttl = ARGV[1], ARGV[2]
-if not string.find(ttl, '^[1-9]%d*$') then
-  return redis.error_reply('ERR ttl must be a whole number of milliseconds above 0')
-end
 
--- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-for i = 1, #KEYS do
-  if string.sub(redis.call('GETEX', KEYS[i]) or '', 1, 22) ~= token then
-    return 0
-  end
+if not Clock.isTtl(ttl) then
+  return redis.error_reply(Clock.INVALID_TTL)
+elseif not Lock.ownsAll(#KEYS, token) then
+  return 0
 end
-for i = 1, #KEYS do
-  if redis.call('PTTL', KEYS[i]) < tonumber(ttl) then
-    redis.call('PEXPIRE', KEYS[i], ttl)
+for key = 1, #KEYS do
+  if redis.call('PTTL', KEYS[key]) < tonumber(ttl) then
+    redis.call('PEXPIRE', KEYS[key], ttl)
   end
 end
 return 1

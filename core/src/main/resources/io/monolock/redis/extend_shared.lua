@@ -1,24 +1,31 @@
--- KEYS lock keys, then a holder key for each, then a metadata key for each; ARGV token, ttl in ms
--- Makes the token share all keys for at least the ttl: 1, or 0 with nothing changed unless it shares every one
--- include clock holders
-local token, ttl, n = ARGV[1], ARGV[2], #KEYS / 3
-if not string.find(ttl, '^[1-9]%d*$') or #ttl > 15 then
-  return redis.error_reply('ERR ttl must be a whole number of milliseconds above 0, of at most 15 digits')
+-- SPDX-License-Identifier: Apache-2.0
+-- Extends a read lock or a permit. Never shortens a TTL.
+-- KEYS     the lock keys, then their :shared keys, then their :about keys
+-- ARGV[1]  owner token
+-- ARGV[2]  TTL in ms
+-- Returns  1, or 0 with nothing changed if the token does not hold all keys
+-- include lock clock share
+local token, ttl, count = ARGV[1], ARGV[2], #KEYS / 3
+if not Clock.isTtl(ttl) then
+  return redis.error_reply(Clock.INVALID_TTL)
 end
 
-local ends, last = now + ttl, {}
-for i = 1, n do
-  last[i] = held(i, n + i, token)
-  if not last[i] then
+local heldUntil, now = {}, Clock.now()
+for lock = 1, count do
+  heldUntil[lock] = Share.heldUntil(lock, count + lock, token, now)
+  if not heldUntil[lock] then
     return 0
   end
 end
-for i = 1, n do
-  local h, a = n + i, 2 * n + i
-  if last[i] < ends then
-    redis.call('ZADD', KEYS[h], string.format('%.0f', ends), token)
-    if redis.call('PTTL', KEYS[i]) <= tonumber(ttl) then
-      keepUntil(i, h, a, string.format('%.0f', ends))
+local expiry = Clock.format(now + ttl)
+for lock = 1, count do
+  local holders, about = count + lock, 2 * count + lock
+  if heldUntil[lock] < now + ttl then
+    redis.call('ZADD', KEYS[holders], expiry, token)
+    if redis.call('PTTL', KEYS[lock]) <= tonumber(ttl) then
+      redis.call('PEXPIREAT', KEYS[lock], expiry)
+      redis.call('PEXPIREAT', KEYS[holders], expiry)
+      redis.call('PEXPIREAT', KEYS[about], expiry)
     end
   end
 end

@@ -1,26 +1,40 @@
--- Included by the scripts that issue fencing numbers; no script by itself: their keys, which are the last ones
--- A fence key holds the last number, a blank, and to whom it was issued
--- a number above all of them, which they hold afterwards, or an error; the last one again if its owner repeats the call
--- micros: the time of the server, if it is known
-local function issue(first, owner, repeats, micros)
-  local number = 0
-  for i = first, #KEYS do
-    local last, its = string.match(redis.call('GETEX', KEYS[i]) or '0 ', '^(%d+) (.*)$')
+-- SPDX-License-Identifier: Apache-2.0
+-- Module Fence: fencing tokens. A fence key holds '<last fencing token> <owner>'.
+-- Requires: clock
+local Fence = {LIMIT = 2 ^ 52, TTL = 24 * 60 * 60 * 1000}
+
+-- Returns the last fencing token and its owner, or nil if the key holds other data.
+function Fence.read(key)
+  local last, owner = string.match(redis.call('GETEX', KEYS[key]) or '0 ', '^(%d+) (.*)$')
+  return last and tonumber(last), owner
+end
+
+function Fence.write(key, fencingToken, owner)
+  redis.call('SET', KEYS[key], Clock.format(fencingToken) .. ' ' .. owner, 'PX', Fence.TTL)
+end
+
+function Fence.otherData(key)
+  return redis.error_reply('FENCE the key does not contain a fencing token: ' .. KEYS[key])
+end
+
+-- Stores and returns a fencing token above those in the last count KEYS, or returns nil and an error
+-- reply. With reuse, the owner of the last token gets it again. micros is the time, if already known.
+function Fence.issue(count, owner, reuse, micros)
+  local first, highest = #KEYS - count + 1, 0
+  for key = first, #KEYS do
+    local last, lastOwner = Fence.read(key)
     if not last then
-      return redis.error_reply('FENCE another value where fencing numbers are kept: ' .. KEYS[i])
+      return nil, Fence.otherData(key)
     end
-    repeats = repeats and its == owner and (i == first or tonumber(last) == number)
-    number = math.max(number, tonumber(last))
+    reuse = reuse and lastOwner == owner and (key == first or last == highest)
+    highest = math.max(highest, last)
   end
-  if not repeats then
-    local time = not micros and redis.call('TIME')
-    number = math.max(number + 1, micros or time[1] * 1000000 + time[2])
+  local issued = reuse and highest or math.max(highest + 1, micros or select(2, Clock.now()))
+  if issued >= Fence.LIMIT then
+    return nil, redis.error_reply('FENCE fencing tokens are exhausted')
   end
-  if number >= 2 ^ 52 then
-    return redis.error_reply('FENCE no fencing numbers left')
+  for key = first, #KEYS do
+    Fence.write(key, issued, owner)
   end
-  for i = first, #KEYS do
-    redis.call('SET', KEYS[i], string.format('%.0f %s', number, owner), 'PX', 86400000)
-  end
-  return number
+  return issued
 end

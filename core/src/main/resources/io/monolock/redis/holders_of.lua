@@ -1,14 +1,22 @@
--- KEYS one lock key, its holder key, its metadata key; ARGV how many holders, and how many bytes of the metadata of each, to answer at most
--- Of a key that is shared, for each holder, the longest first, the ms that it still does and its metadata; else empty
--- include clock
--- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-if string.sub(redis.call('GETEX', KEYS[1]) or '', 1, 16) ~= SHARED then
+-- SPDX-License-Identifier: Apache-2.0
+-- Lists the holders of a key in shared mode, the longest remaining TTL first.
+-- KEYS     the lock key, its :shared key and its :about key
+-- ARGV[1]  the maximum number of holders
+-- ARGV[2]  the maximum number of bytes of each holder's metadata
+-- Returns  {ms remaining, metadata, ...}; the metadata is 0 for the entry of unknown holders
+-- include lock clock share
+local LOCK, HOLDERS, ABOUT, NO_METADATA = 1, 2, 3, 0
+local maxHolders, maxBytes, now = ARGV[1], tonumber(ARGV[2]), Clock.now()
+
+if not Lock.isShared(Lock.read(LOCK)) then
   return {}
 end
-local answer = {}
-local all = redis.call('ZREVRANGEBYSCORE', KEYS[2], '+inf', '(' .. now, 'WITHSCORES', 'LIMIT', 0, ARGV[1])
-for i = 1, #all, 2 do
-  table.insert(answer, all[i + 1] - now)
-  table.insert(answer, string.sub(redis.call('HGET', KEYS[3], all[i]) or '', 1, tonumber(ARGV[2])))
+local reply, future = {}, '(' .. Clock.format(now)
+local range = redis.call('ZREVRANGEBYSCORE', KEYS[HOLDERS], '+inf', future, 'WITHSCORES', 'LIMIT', 0, maxHolders)
+for i = 1, #range, 2 do
+  local token, expiry = range[i], range[i + 1]
+  table.insert(reply, expiry - now)
+  table.insert(reply, token == Share.UNKNOWN and NO_METADATA
+    or string.sub(redis.call('HGET', KEYS[ABOUT], token) or '', 1, maxBytes))
 end
-return answer
+return reply

@@ -1,13 +1,15 @@
--- KEYS one key; ARGV how many bytes of its value to answer at most
--- The pttl of the key (-1 never expires, -2 free), and its value if that is a string
--- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-local value = redis.pcall('GETEX', KEYS[1])
-local refused = type(value) == 'table' and value.err
-if refused and not string.find(refused, 'WRONGTYPE', 1, true) then
+-- SPDX-License-Identifier: Apache-2.0
+-- Reads a key of any type.
+-- KEYS[1]  the lock key
+-- ARGV[1]  the maximum number of bytes to return
+-- Returns  {PTTL, value} for a string, {PTTL, ''} for another library's hash, otherwise {PTTL}
+-- include lock
+local LOCK, maxBytes = 1, tonumber(ARGV[1])
+
+local value = redis.pcall('GETEX', KEYS[LOCK])
+if Lock.isWrongType(value) then
+  value = Lock.isForeign(LOCK) and ''
+elseif type(value) == 'table' then
   return value
 end
-local pttl = redis.call('PTTL', KEYS[1])
-if type(value) ~= 'string' then
-  return {pttl}
-end
-return {pttl, string.sub(value, 1, tonumber(ARGV[1]))}
+return {redis.call('PTTL', KEYS[LOCK]), value and string.sub(value, 1, maxBytes) or nil}

@@ -1,7 +1,17 @@
--- KEYS queue keys; ARGV token
--- Gives up the places that the token has in the queues: how many there were
-local places = 0
-for i = 1, #KEYS do
-  places = places + redis.call('HDEL', KEYS[i], ARGV[1])
+-- SPDX-License-Identifier: Apache-2.0
+-- Removes a waiter from the queues of its keys.
+-- KEYS     the :queue keys, then the overflow keys, then the waiter's tickets
+-- ARGV[1]  owner token
+-- Returns  1
+-- include lock clock overflow queue
+local token, count, now = ARGV[1], #KEYS / 3, Clock.now()
+
+for key = 1, count do
+  local queue, ticket = Queue.open(key, count + key, now), 2 * count + key
+  local entry = queue and Queue.find(queue, token)
+  if entry then
+    Queue.remove(queue, entry)
+  end
+  redis.call('DEL', KEYS[ticket])
 end
-return places
+return 1

@@ -1,93 +1,190 @@
--- Included after clock.lua by the scripts that keep waiters in order; no script by itself: the places in the queue of a key
--- A queue is a hash, token -> 'since lease kind': since when it waits in us, until when its place is kept in ms, of 16 and 13 digits, and x for an exclusive lock, p for one of some permits, s for one that any number share
-local PLACE, FOREVER = 3000, 2 ^ 36 - 1
+-- SPDX-License-Identifier: Apache-2.0
+-- Module Queue: the FIFO queue of one lock key.
+--
+-- The :queue hash maps an owner token to '<arrival in microseconds> <expiry in ms> <kind>'. Every
+-- attempt reads the whole hash, so it is kept short: it has the oldest waiters of each kind, which
+-- is enough to decide who may go next, and later waiters are in the overflow set.
+--
+-- While a kind overflows, the hash has a marker field for it, '<LAST> <boundary> <kind>'. No entry of
+-- that kind in the overflow set arrived before the boundary. Versions that know only the hash take
+-- the marker for a waiter at the very end of the queue.
+-- Requires: lock, clock, overflow
+local Queue = {
+  EXCLUSIVE = 'x', PERMIT = 'p', SHARED = 's',
+  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LAST = '9999999999999999',
+  ENTRY_TTL = 3000, KEY_TTL = 6000,
+  -- An entry that expires later than this many ms from now predates a change of the server's clock.
+  MAX_ENTRY_TTL = 10000,
+  -- A kind starts to overflow beyond this many waiters.
+  MAX_IN_HASH = 16,
+  -- From then on the hash keeps this many, so that one is left when the caller's entry is removed.
+  MIN_IN_HASH = 2,
+}
 
--- where the token stands in the queues that were looked at, how many must be served before it, and for how many ms it has to wait, nil if not at all
-local lines, ahead, remaining = {}, 0, nil
-
--- 2 once a queue was seen in which others wait: what is granted without a fencing number has this one
-local awaited = 1
-
-local function wait(ms)
-  remaining = math.max(remaining or 0, ms)
+function Queue.isLive(expiry, now)
+  return expiry > now and expiry <= now + Queue.MAX_ENTRY_TTL
 end
 
-local function write(q, token, since, kind)
-  redis.call('HSET', KEYS[q], token, string.format('%016.0f %013.0f %s', since, now + PLACE, kind))
-  redis.call('PEXPIREAT', KEYS[q], string.format('%.0f', now + 2 * PLACE))
+function Queue.isBefore(entry, other)
+  return entry.arrival < other.arrival or entry.arrival == other.arrival and entry.token < other.token
 end
 
--- finds out where the token stands in a queue, and whether it is the first one that counts; else it waits at least until the places before it end
--- place: 1 when it keeps the one it has while it waits; 2 when it needs one: that is written before the queue is read, as a write after the read would wake the reader itself; 3 as 2, but written afterwards
-local function isFirst(q, token, kind, waited, place)
-  local our = {q = q, since = math.max(0, micros - waited), gone = {}}
-  if place == '2' then
-    our.kept = now + PLACE
-    write(q, token, our.since, kind)
+function Queue.waitsFor(kind, earlier)
+  return kind == Queue.EXCLUSIVE or earlier == Queue.EXCLUSIVE or kind == Queue.PERMIT and earlier == kind
+end
+
+-- Counts the other entries of the same kind that are in the hash and arrived no later.
+function Queue.rank(queue, entry)
+  local rank = 0
+  for token, other in pairs(queue.entries) do
+    if token ~= entry.token and other.kind == entry.kind and other.arrival <= entry.arrival then
+      rank = rank + 1
+    end
   end
-  local all = redis.call('HGETALL', KEYS[q])
-  local others = #all / 2
-  for i = 1, #all, 2 do
-    others = others - (all[i] == token and 1 or 0)
-    if not string.find(all[i + 1], '^%d+ %d+ [pxs]$') then
-      if place == '2' then
-        -- taken back, as far as a user may who lacks PERSIST
-        redis.call('HDEL', KEYS[q], token)
-        redis.call('PEXPIREAT', KEYS[q], '9999999999999')
+  return rank
+end
+
+function Queue.putInHash(queue, entry)
+  queue.entries[entry.token] = entry
+  redis.call('HSET', KEYS[queue.key], entry.token,
+    string.format('%016.0f %013.0f %s', entry.arrival, entry.expiry, entry.kind))
+  redis.call('PEXPIREAT', KEYS[queue.key], Clock.format(queue.now + Queue.KEY_TTL))
+end
+
+function Queue.setBoundary(queue, kind, boundary)
+  queue.boundaries[kind] = boundary
+  if boundary then
+    redis.call('HSET', KEYS[queue.key], Queue.MARKER .. kind,
+      string.format('%s %016.0f %s', Queue.LAST, boundary, kind))
+  else
+    redis.call('HDEL', KEYS[queue.key], Queue.MARKER .. kind)
+  end
+end
+
+-- Moves the oldest overflow entries of a kind into the hash until it has enough; drops expired ones.
+function Queue.refill(queue, kind)
+  local missing = Queue.MIN_IN_HASH - Queue.rank(queue, {kind = kind, arrival = queue.boundaries[kind]})
+  if missing <= 0 then
+    return
+  end
+  local entry = Overflow.first(queue.overflow, kind)
+  while entry and missing > 0 do
+    entry.expiry = Overflow.get(queue.overflow, Overflow.EXPIRY, entry.token) or 0
+    Overflow.remove(queue.overflow, entry)
+    if Queue.isLive(entry.expiry, queue.now) then
+      Queue.putInHash(queue, entry)
+      missing = missing - 1
+    end
+    entry = Overflow.first(queue.overflow, kind)
+  end
+  Queue.setBoundary(queue, kind, entry and entry.arrival)
+end
+
+-- Reads a queue and drops expired entries. If the hash contains application data, changes nothing
+-- and returns nil and an error reply.
+function Queue.open(key, overflow, now)
+  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}}
+  local fields, expired = redis.call('HGETALL', KEYS[key]), {}
+  for i = 1, #fields, 2 do
+    local token, arrival, time, kind = fields[i], string.match(fields[i + 1], Queue.FORMAT)
+    if not kind then
+      return nil, redis.error_reply('WRONGTYPE an auxiliary key contains application data: ' .. KEYS[key])
+    end
+    time = tonumber(time)
+    if arrival == Queue.LAST then
+      queue.boundaries[kind] = time
+    elseif Queue.isLive(time, now) then
+      queue.entries[token] = {token = token, kind = kind, arrival = tonumber(arrival), expiry = time}
+    else
+      table.insert(expired, token)
+    end
+  end
+  for _, token in ipairs(expired) do
+    redis.call('HDEL', KEYS[key], token)
+  end
+  if next(queue.boundaries) and not Overflow.isUsable(overflow) then
+    queue.boundaries = {}
+  end
+  for kind in pairs(queue.boundaries) do
+    Queue.refill(queue, kind)
+  end
+  return queue
+end
+
+-- Returns the token's entry, or nil.
+function Queue.find(queue, token)
+  if queue.entries[token] then
+    return queue.entries[token]
+  end
+  for kind in pairs(queue.boundaries) do
+    local arrival = Overflow.get(queue.overflow, kind, token)
+    if arrival then
+      local expiry = Overflow.get(queue.overflow, Overflow.EXPIRY, token) or 0
+      return {token = token, kind = kind, arrival = arrival, expiry = expiry}
+    end
+  end
+end
+
+function Queue.hasOthers(queue, token)
+  local first = next(queue.entries)
+  return first ~= nil and (first ~= token or next(queue.entries, first) ~= nil)
+end
+
+-- Returns how many entries in the hash must be served before a waiter, the ms until they have all
+-- expired, and the nearest entry of the whole queue that must be served before it.
+function Queue.position(queue, waiter)
+  local ahead, wait, nearest = 0, 0, nil
+  for token, entry in pairs(queue.entries) do
+    if token ~= waiter.token and Queue.waitsFor(waiter.kind, entry.kind) and Queue.isBefore(entry, waiter) then
+      ahead, wait = ahead + 1, math.max(wait, entry.expiry - queue.now)
+      nearest = nearest and Queue.isBefore(entry, nearest) and nearest or entry
+    end
+  end
+  for kind, boundary in pairs(queue.boundaries) do
+    if nearest and boundary < waiter.arrival and Queue.waitsFor(waiter.kind, kind) then
+      local entry = Overflow.lastBefore(queue.overflow, kind, waiter.arrival)
+      if entry and entry.token ~= waiter.token and Queue.isBefore(nearest, entry) then
+        nearest = entry
       end
-      -- data of an application, which is left alone: this fails, as it would with any other type
-      redis.call('GETEX', KEYS[q])
-    end
-    if all[i] == token and not our.kept then
-      -- the place that it was given first, unless the clock was set since: then another one is written
-      local since, lease = tonumber(string.sub(all[i + 1], 1, 16)), tonumber(string.sub(all[i + 1], 18, 30))
-      local same = place ~= '3' and since and lease and math.abs(since - our.since) < 1000000 and lease <= now + 10000
-      our.since, our.kept = same and since or our.since, same and string.sub(all[i + 1], 32) == kind and lease or 0
     end
   end
-  awaited = others > 0 and 2 or awaited
-  -- texts of one length are in the order of their numbers; places behind are not looked at
-  local mine, before = string.format('%016.0f', our.since), 0
-  for i = 1, #all, 2 do
-    local other = all[i + 1]
-    if all[i] ~= token and (other < mine or string.sub(other, 1, 16) == mine and all[i] < token) then
-      local lease, its = tonumber(string.sub(other, 18, 30)) or 0, string.sub(other, 32)
-      if lease <= now or lease > now + 10000 then
-        -- its waiter has not asked lately, or the clock was set back
-        table.insert(our.gone, all[i])
-      elseif kind == 'x' or its == 'x' or kind == 'p' and its == 'p' then
-        before = before + 1
-        wait(lease - now)
-      end
-    end
-  end
-  table.insert(lines, our)
-  ahead = math.max(ahead, before)
-  return before == 0
+  return ahead, wait, nearest
 end
 
--- after all was read: dead places go, and the token leaves its own ones if it is served, or keeps them if it stays
-local function settleLines(token, kind, stays)
-  -- it has waited equally long for all keys: else each of two waiters could come first for another key, and neither be served
-  local since = math.huge
-  for _, our in ipairs(lines) do
-    since = math.min(since, our.since)
-  end
-  for _, our in ipairs(lines) do
-    local q = our.q
-    if not remaining and our.kept then
-      table.insert(our.gone, token)
-    elseif remaining and stays and (our.since > since or (our.kept or 0) < now + PLACE / 2) then
-      -- else only when half of the time is over, as each write wakes those that have read the queue
-      write(q, token, since, kind)
-    end
-    for _, other in ipairs(our.gone) do
-      redis.call('HDEL', KEYS[q], other)
-    end
+function Queue.remove(queue, entry)
+  if queue.entries[entry.token] then
+    queue.entries[entry.token] = nil
+    redis.call('HDEL', KEYS[queue.key], entry.token)
+  else
+    Overflow.remove(queue.overflow, entry)
   end
 end
 
--- the answer to a waiter: the ms until the keys may be had in the low 36 bits, how many are ahead in the next 10, and whether holders share a key above
-local function busy(shared)
-  return -1 - math.min(remaining, FOREVER) - 2 ^ 36 * math.min(ahead, 1023) - (shared and 2 ^ 46 or 0)
+function Queue.belongsInOverflow(queue, entry)
+  local boundary = queue.boundaries[entry.kind]
+  if boundary then
+    return entry.arrival > boundary or Queue.rank(queue, entry) >= Queue.MIN_IN_HASH
+  end
+  return Queue.rank(queue, entry) >= Queue.MAX_IN_HASH and Overflow.isUsable(queue.overflow)
+end
+
+-- Stores an entry in place of the token's previous one, if any.
+function Queue.put(queue, entry, previous)
+  local overflows, overflowed = Queue.belongsInOverflow(queue, entry), not queue.entries[entry.token]
+  if previous and (overflows ~= overflowed or previous.kind ~= entry.kind) then
+    Queue.remove(queue, previous)
+  end
+  if not overflows then
+    Queue.putInHash(queue, entry)
+    return
+  end
+  if not next(queue.boundaries) then
+    -- A set that has outlived its hash may contain waiters that have since been served.
+    redis.call('DEL', KEYS[queue.overflow])
+  end
+  Overflow.put(queue.overflow, entry)
+  redis.call('PEXPIREAT', KEYS[queue.overflow], Clock.format(queue.now + Queue.KEY_TTL))
+  if entry.arrival < (queue.boundaries[entry.kind] or math.huge) then
+    Queue.setBoundary(queue, entry.kind, entry.arrival)
+  end
 end

@@ -1,27 +1,27 @@
--- KEYS lock keys, then a fence key for each; ARGV token, number
--- Makes all stored fencing numbers at least the number: 1, or 0 with nothing changed unless every lock key carries the token
-local token, number, locks = ARGV[1], tonumber(ARGV[2]), #KEYS / 2
-if not string.find(ARGV[2], '^%d+$') or number >= 2 ^ 52 then
-  return redis.error_reply('FENCE number must be a whole number below 2^52')
-end
+-- SPDX-License-Identifier: Apache-2.0
+-- Raises the stored fencing token of each key to a minimum.
+-- KEYS     the lock keys, then their fence keys
+-- ARGV[1]  owner token
+-- ARGV[2]  the minimum
+-- Returns  1, or 0 with nothing changed if the token does not hold all keys
+-- include lock clock fence
+local token, minimum, count = ARGV[1], string.find(ARGV[2], '^%d+$') and tonumber(ARGV[2]), #KEYS / 2
 
--- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-for i = 1, locks do
-  if string.sub(redis.call('GETEX', KEYS[i]) or '', 1, 22) ~= token then
-    return 0
-  end
+if not minimum or minimum >= Fence.LIMIT then
+  return redis.error_reply('FENCE a fencing token must be an integer from 0 to 2^52 - 1')
+elseif not Lock.ownsAll(count, token) then
+  return 0
 end
 local lower = {}
-for i = locks + 1, #KEYS do
-  local last = string.match(redis.call('GETEX', KEYS[i]) or '0 ', '^(%d+) ')
+for key = count + 1, #KEYS do
+  local last = Fence.read(key)
   if not last then
-    return redis.error_reply('FENCE another value where fencing numbers are kept: ' .. KEYS[i])
-  end
-  if tonumber(last) < number then
-    table.insert(lower, i)
+    return Fence.otherData(key)
+  elseif last < minimum then
+    table.insert(lower, key)
   end
 end
-for _, i in ipairs(lower) do
-  redis.call('SET', KEYS[i], string.format('%.0f %s', number, token), 'PX', 86400000)
+for _, key in ipairs(lower) do
+  Fence.write(key, minimum, token)
 end
 return 1

@@ -1,21 +1,22 @@
--- KEYS lock keys; ARGV token, time in ms to keep the keys for, if they are not to be deleted
--- Frees all keys: 1, or 0 with nothing changed unless every key carries the token
-local token, keep = ARGV[1], ARGV[2] ~= '0' and ARGV[2]
-if keep and not string.find(keep, '^%d+$') then
-  return redis.error_reply('ERR time to keep must be a whole number of milliseconds, 0 or more')
-end
+-- SPDX-License-Identifier: Apache-2.0
+-- Releases an exclusive lock.
+-- KEYS     the lock keys
+-- ARGV[1]  owner token
+-- ARGV[2]  ms for which the keys stay locked; '0' (default) frees them now
+-- Returns  1, or 0 with nothing changed if the token does not hold all keys
+-- include lock clock
+local token, keepFor = ARGV[1], ARGV[2] ~= '0' and ARGV[2]
 
--- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-for i = 1, #KEYS do
-  if string.sub(redis.call('GETEX', KEYS[i]) or '', 1, 22) ~= token then
-    return 0
-  end
+if keepFor and not Clock.isTtl(keepFor) then
+  return redis.error_reply(Clock.INVALID_TTL)
+elseif not Lock.ownsAll(#KEYS, token) then
+  return 0
 end
-for i = 1, #KEYS do
-  if keep then
-    redis.call('PEXPIRE', KEYS[i], keep)
+for key = 1, #KEYS do
+  if keepFor then
+    redis.call('PEXPIRE', KEYS[key], keepFor)
   else
-    redis.call('DEL', KEYS[i])
+    redis.call('DEL', KEYS[key])
   end
 end
 return 1

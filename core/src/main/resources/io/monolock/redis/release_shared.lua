@@ -1,21 +1,45 @@
--- KEYS lock keys, then a holder key for each, then a metadata key for each; ARGV token, time in ms to keep the token's share for, 0 not at all
--- Gives back the token's share of all keys: 1, or 0 with nothing changed unless it shares every one
--- include clock holders
-local token, keep, n = ARGV[1], ARGV[2], #KEYS / 3
-if not string.find(keep, '^%d+$') or #keep > 15 then
-  return redis.error_reply('ERR time to keep must be a whole number of milliseconds, 0 or more, of at most 15 digits')
+-- SPDX-License-Identifier: Apache-2.0
+-- Releases the read locks or permits of one or more holders of the same keys.
+-- KEYS     the lock keys, then their :shared keys, then their :about keys
+-- ARGV     for each holder: owner token, ms for which it stays a holder ('0' to leave now)
+-- Returns  for each holder 1, or 0 with nothing changed if it does not hold all keys
+-- include lock clock share holders
+local count, now = #KEYS / 3, Clock.now()
+
+local sets = {}
+for lock = 1, count do
+  local value = Lock.read(lock)
+  sets[lock] = Lock.isShared(value) and Holders.of(lock, count, value, now)
 end
 
-for i = 1, n do
-  if not held(i, n + i, token) then
-    return 0
+local function holdsAll(token)
+  for _, set in ipairs(sets) do
+    if not set or not Holders.expiry(set, token) then
+      return false
+    end
+  end
+  return true
+end
+
+local replies, leaving = {}, {}
+for holder = 1, #ARGV / 2 do
+  local token, keepFor = ARGV[2 * holder - 1], ARGV[2 * holder]
+  if keepFor ~= '0' and not Clock.isTtl(keepFor) then
+    return redis.error_reply(Clock.INVALID_TTL)
+  end
+  local isHolder = not leaving[token] and holdsAll(token)
+  replies[holder] = isHolder and 1 or 0
+  if isHolder and keepFor == '0' then
+    leaving[token] = true
+  elseif isHolder then
+    for _, set in ipairs(sets) do
+      Holders.keep(set, token, keepFor)
+    end
   end
 end
-for i = 1, n do
-  local h = n + i
-  if keep ~= '0' then
-    redis.call('ZADD', KEYS[h], string.format('%.0f', now + keep), token)
+if next(leaving) then
+  for _, set in ipairs(sets) do
+    Holders.remove(set, leaving)
   end
-  settle(i, h, 2 * n + i, keep == '0' and token or nil)
 end
-return 1
+return replies

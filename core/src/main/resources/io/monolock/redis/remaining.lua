@@ -1,11 +1,15 @@
--- KEYS lock keys; ARGV token
--- The shortest time to live of the keys in ms: 0 unless every key carries the token and has a time to live
-local shortest = math.huge
-for i = 1, #KEYS do
-  -- GETEX only reads, but counts as a write: a replica refuses it instead of answering from old data
-  if string.sub(redis.call('GETEX', KEYS[i]) or '', 1, 22) ~= ARGV[1] then
-    return 0
-  end
-  shortest = math.min(shortest, redis.call('PTTL', KEYS[i]))
+-- SPDX-License-Identifier: Apache-2.0
+-- Reads the remaining TTL of an exclusive lock.
+-- KEYS     the lock keys
+-- ARGV[1]  owner token
+-- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys or a key has no TTL
+-- include lock
+local token, shortest = ARGV[1], math.huge
+
+if not Lock.ownsAll(#KEYS, token) then
+  return 0
+end
+for key = 1, #KEYS do
+  shortest = math.min(shortest, redis.call('PTTL', KEYS[key]))
 end
 return math.max(shortest, 0)

@@ -1,12 +1,16 @@
--- KEYS lock keys, then a holder key for each; ARGV token
--- For how many ms the token still shares all keys: 0 unless it shares every one
--- include clock holders
-local shortest, n = math.huge, #KEYS / 2
-for i = 1, n do
-  local last = held(i, n + i, ARGV[1])
-  if not last then
+-- SPDX-License-Identifier: Apache-2.0
+-- Reads the remaining TTL of a read lock or a permit.
+-- KEYS     the lock keys, then their :shared keys
+-- ARGV[1]  owner token
+-- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys
+-- include lock clock share
+local token, count, shortest, now = ARGV[1], #KEYS / 2, math.huge, Clock.now()
+
+for lock = 1, count do
+  local expiry = Share.heldUntil(lock, count + lock, token, now)
+  if not expiry then
     return 0
   end
-  shortest = math.min(shortest, last - now)
+  shortest = math.min(shortest, expiry - now)
 end
 return shortest

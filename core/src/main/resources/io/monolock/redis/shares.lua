@@ -1,9 +1,13 @@
--- KEYS lock keys, then a holder key for each; ARGV token
--- 1 if the token shares any of the keys, else 0
--- include clock holders
-local n = #KEYS / 2
-for i = 1, n do
-  if held(i, n + i, ARGV[1]) then
+-- SPDX-License-Identifier: Apache-2.0
+-- Checks whether a token holds any of the keys in shared mode.
+-- KEYS     the lock keys, then their :shared keys
+-- ARGV[1]  owner token
+-- Returns  1 or 0
+-- include lock clock share
+local token, count, now = ARGV[1], #KEYS / 2, Clock.now()
+
+for lock = 1, count do
+  if Share.heldUntil(lock, count + lock, token, now) then
     return 1
   end
 end

@@ -1,42 +1,40 @@
--- KEYS lock keys, then a holder key for each, then a metadata key for each, then a queue key for each; ARGV holder's token, next token, its metadata, ttl in ms, 0 as it is not fenced, permits, and for a waiter us it has waited, and 1 or 2 as when it acquires
--- Hands the holder's permit of each key to the next one if that came before all other waiters, and else gives it back and gives the next one a place; also if others were given more permits than the next one knows of
--- Answers 2, or 4 when others wait; less than 0 when given back only, see queue.lua; 0 with nothing changed unless the holder has a permit of each
--- include clock holders queue
-local from, to, ttl, place, n = ARGV[1], ARGV[2], ARGV[4], ARGV[8] == '2' and '3' or ARGV[8] or '0', #KEYS / 4
-if not string.find(ttl, '^[1-9]%d*$') or #ttl > 15 then
-  return redis.error_reply('ERR ttl must be a whole number of milliseconds above 0, of at most 15 digits')
+-- SPDX-License-Identifier: Apache-2.0
+-- Releases a permit on all keys, and grants it to the next holder unless another waiter is ahead of
+-- it or the remaining holders reach its limit. A token that already has a permit keeps it.
+-- KEYS       as in acquire_shared.lua
+-- ARGV[1-8]  as in acquire_shared.lua, for the next holder
+-- ARGV[9]    owner token of the current holder
+-- Returns    a list (see attempt.lua), or {0} if the current holder does not hold all keys
+-- include lock clock reply share holders overflow queue attempt
+local attempt, failure = Attempt.parse(ARGV)
+if failure then
+  return failure
 end
 
-for i = 1, n do
-  if not held(i, n + i, from) then
-    return 0
+local token, now, sets, heldUntil = attempt.token, attempt.now, {}, {}
+for lock = 1, attempt.count do
+  local value = Lock.read(lock)
+  sets[lock] = Lock.isShared(value) and Holders.of(lock, attempt.count, value, now)
+  if not sets[lock] or not Holders.expiry(sets[lock], attempt.from) then
+    return {Reply.NOT_HELD}
   end
 end
-local reentered = 0
-for i = 1, n do
-  local h = n + i
-  if share(h, to) > 0 then
-    reentered = 1
-  elseif isFirst(3 * n + i, to, 'p', tonumber(ARGV[7] or 0), place)
-      and redis.call('ZCOUNT', KEYS[h], '(' .. now, '+inf') > tonumber(ARGV[6]) then
-    local first = redis.call('ZRANGEBYSCORE', KEYS[h], '(' .. now, '+inf', 'WITHSCORES', 'LIMIT', 0, 1)
-    wait(first[2] - now)
+failure = Attempt.openQueues(attempt)
+if failure then
+  return failure
+end
+
+for lock, set in ipairs(sets) do
+  Holders.remove(set, {[attempt.from] = true})
+  heldUntil[lock] = Holders.expiry(set, token)
+  if not heldUntil[lock] and Attempt.checkQueue(attempt, lock) then
+    Attempt.block(attempt, lock, Holders.waitForPermit(set, attempt.permits))
   end
 end
-for i = 1, n do
-  local h, a = n + i, 2 * n + i
-  if not remaining then
-    -- before the holder goes: a key that becomes empty loses its time to live
-    local q = 3 * n + i
-    redis.call('ZADD', KEYS[h], 'GT', string.format('%.0f', now + ttl), to)
-    redis.call('HSET', KEYS[a], to, ARGV[3])
-    redis.call('HDEL', KEYS[q], to)
-  end
-  local last = settle(i, h, a, from)
-  if not remaining then
-    -- it may have been evicted, and be a new key without a time to live
-    redis.call('PEXPIREAT', KEYS[a], last)
-  end
+if attempt.wait then
+  return Attempt.refuse(attempt, true)
 end
-settleLines(to, 'p', place ~= '0')
-return remaining and busy(true) or 2 * awaited + reentered
+for _, set in ipairs(sets) do
+  Holders.add(set, {attempt})
+end
+return Attempt.grant(attempt, next(heldUntil) ~= nil)

@@ -21,8 +21,8 @@ class HashSlotsTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(List.of("foo", "bar")), key -> key, false))
         .withMessage(
-            "In a cluster all keys of a lock must have one hash slot, was bar in slot 5061, foo in"
-                + " slot 12182; give them one hash tag, as in {order}:1 and {order}:2");
+            "In a cluster, all keys of a lock must be in one hash slot, but found bar in slot 5061, foo in"
+                + " slot 12182; give them the same hash tag, as in {order}:1 and {order}:2");
   }
 
   @Test
@@ -39,7 +39,8 @@ class HashSlotsTest {
     "order:42, {order:42}:fence",
     "{order}:42, {order}:42:fence",
     "a{b}c{d}, a{b}c{d}:fence",
-    "x}{t}, x}{t}:fence"
+    "x}{t}, x}{t}:fence",
+    "{order:42}, {order:42}:fence"
   })
   void fenceKeyIsInTheSlotOfTheLock(String key, String fence) {
     assertThat(HashSlots.companion(key, ":fence")).isEqualTo(fence);
@@ -54,19 +55,16 @@ class HashSlotsTest {
         .isThrownBy(() -> HashSlots.check(LockKeys.of(key), same -> same, false));
     assertThatIllegalArgumentException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(key), same -> same, true))
-        .withMessageContaining("cannot be fenced or shared, was " + key + ";");
+        .withMessageContaining("brace but no hash tag: " + key + ";");
   }
 
   @Test
-  @DisplayName("G1: a key in braces cannot be shared in a cluster, as another one is there")
-  void keyThatIsNothingButATagCannotBeFenced() {
-    LockKeys keys = LockKeys.of("{order:42}");
-    assertThat(HashSlots.companion("order:42", ":shared"))
-        .isEqualTo(HashSlots.companion("{order:42}", ":shared"));
-    assertThatNoException().isThrownBy(() -> HashSlots.check(keys, same -> same, false));
-    assertThatNoException().isThrownBy(() -> HashSlots.check(keys, key -> "lock:" + key, true));
-    assertThatIllegalArgumentException()
-        .isThrownBy(() -> HashSlots.check(keys, same -> same, true))
-        .withMessageContaining("was {order:42}; leave the braces out");
+  void keyThatIsOnlyATagHasAuxiliaryKeysOfItsOwn() {
+    List<String> keys = List.of("order:42", "{order:42}", "{order:42}{}");
+    assertThatNoException()
+        .isThrownBy(() -> HashSlots.check(LockKeys.of(keys), same -> same, true));
+    assertThat(keys.stream().map(key -> HashSlots.companion(key, ":shared")))
+        .doesNotHaveDuplicates()
+        .allMatch(name -> HashSlots.of(name) == HashSlots.of("order:42"));
   }
 }

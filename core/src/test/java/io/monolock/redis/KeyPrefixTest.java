@@ -136,7 +136,7 @@ class KeyPrefixTest {
     for (String key : List.of("beginning", "monolock:beginning")) {
       assertThatIllegalArgumentException()
           .isThrownBy(() -> store.check(LockKeys.of(key), TTL, false))
-          .withMessageContaining("is in use");
+          .withMessageContaining("is reserved");
     }
     assertThatIllegalArgumentException()
         .as("that of a member with a prefix")

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.util.retry.Retry;
@@ -45,6 +46,7 @@ class PushesInVainTest {
 
   /** Redis tracks names of keys, whatever database they are in. */
   @Test
+  @Tag("thorough")
   void aKeyOfThatNameInAnotherDatabaseIsWrittenAllTheTime() {
     RedisServer server = lockers.closing(RedisServer.start());
     ReactiveLocker locker = lockers.on(server.uri());
@@ -81,8 +83,9 @@ class PushesInVainTest {
         .subscribe(any -> woken.incrementAndGet());
 
     for (int ahead = 3 * WakeUps.CREDIT; ahead > 0; ahead--) {
-      wakeUps.asks(keys);
-      wakeUps.answered(keys, new Grant.Busy(Optional.empty(), ahead, false));
+      wakeUps
+          .attempt(keys, StoreOnRedis.BOB)
+          .answered(new Grant.Busy(Optional.empty(), ahead, false));
       wakeUps.pushed("order:1");
     }
 

@@ -79,13 +79,13 @@ class ScriptsTest extends StoreOnRedis {
     assertError("acquire", List.of("lock:a", "lock:b"), ALICE, "", ttl, "0", "0");
     assertError("transfer", List.of("lock:a"), ALICE, BOB, "", ttl, "0");
     List<String> shared = List.of("lock:a", "lock:a:shared", "lock:a:about");
-    List<String> queued = List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue");
-    assertError("acquire_shared", queued, ALICE, "", ttl, "0", "0", "0");
+    List<String> queued =
+        List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue", "lock:a:queue:overflow");
+    assertError("acquire_shared", queued, ALICE, "", ttl, "0", "0", "0", "0", "0");
     assertError("extend_shared", shared, ALICE, ttl);
-    assertError("transfer_shared", queued, ALICE, BOB, "", ttl, "2");
-    List<String> fair = List.of("lock:a", "lock:a:shared", "lock:a:queue");
-    assertError("acquire_fair", fair, ALICE, "", ttl, "0", "0");
-    assertError("transfer_fair", List.of("lock:a", "lock:a:queue"), ALICE, BOB, "", ttl, "0");
+    assertError("transfer_shared", queued, BOB, "", ttl, "0", "0", "2", "0", "0", ALICE);
+    assertError("acquire_fair", queued, ALICE, "", ttl, "0", "0", "1", "0", "0");
+    assertError("transfer_fair", queued, BOB, "", ttl, "0", "0", "1", "0", "0", ALICE);
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(ALICE);
     assertThat(server.commandAsLong("PTTL", "lock:a")).isBetween(40_000L, 60_000L);
     assertThat(server.commandAsLong("EXISTS", "lock:b")).isZero();
@@ -116,10 +116,13 @@ class ScriptsTest extends StoreOnRedis {
     assertThat(eval("transfer", ab, ALICE, BOB, "", "60000", "0")).isEqualTo(2L);
     assertThat(eval("force_release", a)).isEqualTo(1L);
     List<String> shared = List.of("lock:a", "lock:a:shared", "lock:a:about");
-    List<String> queued = List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue");
-    assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "2", "0")).isEqualTo(2L);
+    List<String> queued =
+        List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue", "lock:a:queue:overflow");
+    assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "2", "0", "0", "0"))
+        .isEqualTo(List.of(2L));
     assertThat(server.commandAsLong("EXISTS", "lock:a")).isZero();
-    assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "0", "0")).isEqualTo(2L);
+    assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "0", "0", "0", "0"))
+        .isEqualTo(List.of(2L));
     assertThat((Long) eval("acquire", a, BOB, "", "60000", "0", "0"))
         .isBetween(-(1L << 46) - 60_001, -(1L << 46) - 40_000);
     assertThat((Long) eval("acquire", a, BOB, "", "60000", "0", "2"))
@@ -147,11 +150,27 @@ class ScriptsTest extends StoreOnRedis {
   @Test
   void theFirstLineOfEachTellsKeysAndArguments() {
     for (String script : all()) {
-      List<String> lines = text(script).lines().toList();
-      assertThat(lines.get(0)).matches("-- (no )?KEYS[ ,].*|-- Included .*");
-      assertThat(lines.get(1)).startsWith("-- ");
-      assertThat(text(script)).doesNotContain("unpack");
+      String header =
+          text(script)
+              .lines()
+              .skip(1)
+              .takeWhile(line -> line.startsWith("--") && !line.contains("SPDX"))
+              .collect(Collectors.joining("\n"));
+      assertThat(header).as(script).matches("(?s)-- Module .*|.*\n-- KEYS.*\n-- Returns .*");
+      // Lua's stack is small. Only the holders module unpacks, and its lists are bounded.
+      assertThat(text(script).replace(text("holders"), "")).doesNotContain("unpack");
     }
+  }
+
+  @Test
+  void aModuleDeclaresOnlyItsOwnTable() {
+    assertThat(
+            all().stream()
+                .map(ScriptsTest::text)
+                .filter(text -> text.matches("(?s)[^\n]*\n-- Module .*")))
+        .isNotEmpty()
+        .allSatisfy(
+            text -> assertThat(text.lines().filter(line -> line.startsWith("local "))).hasSize(1));
   }
 
   /** Which have only the resources that are named to them. */
@@ -192,7 +211,8 @@ class ScriptsTest extends StoreOnRedis {
   private static final Pattern ALLOWED =
       Pattern.compile(
           "'(TIME|GETEX|SET|PTTL|PEXPIRE|DEL)'|'INFO', '(replication|server)'"
-              + "|'[A-Z]+', KEYS\\[(\\d|[a-z])\\](, .*)?");
+              + "|'[A-Z]+', KEYS\\[[\\w.]+\\](,.*)?",
+          Pattern.DOTALL);
 
   /** Some services read scripts, and refuse those whose calls hide which keys they are for. */
   @Test
@@ -202,7 +222,7 @@ class ScriptsTest extends StoreOnRedis {
       assertThat(code).as(script).doesNotContain("redis[", "redis.call,", "redis.pcall,");
       assertThat(CALL.matcher(code).results().map(call -> call.group(1)))
           .as(script)
-          .isNotEmpty()
+          .hasSize(code.split("redis\\.p?call", -1).length - 1)
           .allMatch(ALLOWED.asMatchPredicate());
     }
   }

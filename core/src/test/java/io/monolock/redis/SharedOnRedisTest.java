@@ -115,7 +115,7 @@ class SharedOnRedisTest extends StoreOnRedis {
     assertThat(result(store.inspect("lock:a"))).returns(true, Holder::isLock);
     share(A, ALICE, "");
     assertThat(result(shared.release(A, ALICE, Duration.ZERO))).isTrue();
-    assertThat(keys()).isEmpty();
+    assertThat(acquire(store, A, BOB)).isInstanceOf(Busy.class);
   }
 
   private void evict(String key) {

@@ -52,7 +52,8 @@ class TurnsOnRedisTest extends StoreOnRedis {
 
   private long now() {
     List<?> time = (List<?>) server.command("TIME");
-    return Long.parseLong(String.valueOf(time.get(0))) * 1_000;
+    return Long.parseLong(String.valueOf(time.get(0))) * 1_000
+        + Long.parseLong(String.valueOf(time.get(1))) / 1_000;
   }
 
   private void place(String token, long since, long end) {
@@ -205,6 +206,6 @@ class TurnsOnRedisTest extends StoreOnRedis {
         .isEqualTo(Reason.MISUSE);
 
     assertThat(server.command("HGETALL", QUEUE)).hasToString("[42, 0]");
-    assertThat(server.commandAsLong("PTTL", QUEUE)).isGreaterThan(Duration.ofDays(365).toMillis());
+    assertThat(server.commandAsLong("PTTL", QUEUE)).isEqualTo(-1);
   }
 }

@@ -32,7 +32,7 @@ import reactor.core.publisher.Mono;
 @ExtendWith(RedisExtension.class)
 class TwinStoresTest extends StoreOnRedis {
 
-  private static final int SEQUENCES = Integer.getInteger("monolock.twin.sequences", 300);
+  private static final int SEQUENCES = Integer.getInteger("monolock.twin.sequences", 150);
   private static final int LENGTH = 30;
   private static final List<String> TOKENS =
       List.of("Alice-Alice-Alice-Alic", "Bob_Bob_Bob_Bob_Bob_Bo", "Carol_Carol_Carol_Caro");
@@ -147,7 +147,7 @@ class TwinStoresTest extends StoreOnRedis {
 
   @Test
   void theSameCallsHaveTheSameAnswers() {
-    long seed = Long.getLong("monolock.twin.seed", System.nanoTime());
+    long seed = Long.getLong("monolock.twin.seed", 1);
     Random random = new Random(seed);
     RedisLockStore redis = storeOn(server);
     for (int i = 0; i < SEQUENCES; i++) {

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.lettuce.core.KeyScanArgs;
+import io.lettuce.core.KeyScanCursor;
+import io.lettuce.core.ScanArgs;
+import io.lettuce.core.ScanCursor;
+import io.monolock.store.LockInfo;
+import io.monolock.store.LockKeys;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * Lists held locks by scanning each primary, one page at a time as the subscriber requests them.
+ */
+final class Listing {
+
+  private static final int PAGE_SIZE = 500;
+  private static final int CONCURRENT_KEYS = 16;
+
+  /**
+   * Limits each step, because a caller cannot tell a dead connection from a scan without matches.
+   */
+  private static final Duration STEP_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final Pattern GLOB_CHARACTER = Pattern.compile("[*?\\[\\]\\\\]");
+
+  private final Topology topology;
+  private final Inspection inspection;
+  private final String keyPrefix;
+
+  Listing(Topology topology, Inspection inspection, String keyPrefix) {
+    this.topology = topology;
+    this.inspection = inspection;
+    this.keyPrefix = keyPrefix;
+  }
+
+  Flux<LockInfo> list(String prefix) {
+    String start = keyPrefix + Objects.requireNonNull(prefix, "prefix must not be null");
+    if (start.isEmpty()) {
+      throw new IllegalArgumentException(
+          "prefix must not be empty unless the store has a key prefix, because application data"
+              + " could be listed; pass the text that the lock keys start with, or set keyPrefix");
+    }
+    String pattern = GLOB_CHARACTER.matcher(start).replaceAll("\\\\$0") + "*";
+    ScanArgs args =
+        KeyScanArgs.Builder.type("string").match(pattern.getBytes(UTF_8)).limit(PAGE_SIZE);
+    return limited(topology.primaries().collectList())
+        .flatMapIterable(primaries -> primaries)
+        .concatMap(primary -> scan(primary, args))
+        .filter(name -> name.startsWith(start))
+        .map(name -> name.substring(keyPrefix.length()))
+        .filter(Listing::isValidKey)
+        // Only the first failure is signalled; Reactor would log the concurrent ones as dropped.
+        .flatMap(
+            key ->
+                limited(inspection.describe(key))
+                    .materialize()
+                    .filter(signal -> !signal.isOnComplete()),
+            CONCURRENT_KEYS)
+        .dematerialize();
+  }
+
+  private Flux<String> scan(ReconnectingConnection primary, ScanArgs args) {
+    Function<ScanCursor, Mono<KeyScanCursor<String>>> next =
+        cursor -> limited(Answers.send(primary, redis -> redis.scan(cursor, args)));
+    Mono<KeyScanCursor<String>> first = next.apply(ScanCursor.INITIAL);
+    return first
+        .expand(page -> page.isFinished() ? Mono.empty() : next.apply(page))
+        .concatMapIterable(KeyScanCursor::getKeys, 1);
+  }
+
+  private <T> Mono<T> limited(Mono<T> step) {
+    return Answers.within(STEP_TIMEOUT, step, topology::overdue);
+  }
+
+  private static boolean isValidKey(String key) {
+    try {
+      LockKeys unused = LockKeys.of(key);
+      return true;
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
+  }
+}
