@@ -246,6 +246,21 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
+  void promotedReplicaIsAnnouncedAsAChangeOfPrimary() {
+    RedisLockStore store = storeOn(client);
+    get(store.warmUp());
+    ServerNode replica = replicaOfOwnerOf(KEY);
+    String address = replica.host() + ":" + replica.port();
+    CompletableFuture<Boolean> announced = store.primaryChanges().hasElement(address).toFuture();
+
+    cluster.failOver(replica);
+    OnPair.inTime(store.inspect(KEY));
+
+    assertThat(announced).succeedsWithin(LIMIT).isEqualTo(true);
+    get(store.close());
+  }
+
+  @Test
   void aLockIsHeldThroughATakeOver() throws Exception {
     Lock lock = lock(locker, KEY);
     awaitReplicated(KEY);

@@ -17,9 +17,10 @@ import io.monolock.test.SlotMigration;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a holder is told of a hash slot that moves. */
 @ExtendWith(RedisExtension.class)
@@ -36,12 +37,17 @@ class ClusterTroubleTest {
     this.cluster = cluster;
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Tag("thorough")
-  void aHolderWhoseSlotIsHalfMovedIsNotToldThatTheServerIsUnreachable() {
+  void aHolderWhoseSlotIsHalfMovedIsNotToldThatTheServerIsUnreachable(boolean shared) {
     ReactiveLocker locker = lockers.on(cluster);
     get(locker.acquire("{order}:0", OPTIONS));
-    Lock lock = get(locker.acquire(List.of("{order}:1", "{order}:2"), OPTIONS));
+    Lock lock =
+        get(
+            shared
+                ? locker.acquire("{order}:1", OPTIONS.shared(true))
+                : locker.acquire(List.of("{order}:1", "{order}:2"), OPTIONS));
     ServerNode owner = cluster.ownerOf("{order}");
     ServerNode other =
         cluster.masters().stream().filter(node -> node != owner).findFirst().orElseThrow();

@@ -92,7 +92,10 @@ class ChaosTest {
   @Test
   @Tag("thorough")
   void noGuaranteeIsBrokenByAPlannedSentinelFailover() {
-    assertNoGuaranteeIsBroken("--seconds=22", "--topology=sentinel");
+    // This seed starts with the planned failover.
+    assertThat(run("--seconds=25", "--topology=sentinel", "--seed=1"))
+        .as("%s%s", out, err)
+        .isZero();
     assertThat(out.toString()).contains("planned failover at default timers");
   }
 
