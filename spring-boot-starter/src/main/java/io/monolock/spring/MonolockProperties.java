@@ -140,18 +140,12 @@ record MonolockProperties(
     set("command-timeout", commandTimeout, builder::commandTimeout);
     set("close-timeout", closeTimeout, builder::closeTimeout);
     set("turn", turn, builder::turn);
-    if (maxWaiters != ReactiveLocker.Builder.DEFAULT_MAX_WAITERS) {
-      set("max-waiters", maxWaiters, builder::maxWaiters);
-    }
-    if (maxAwaitedKeySets != ReactiveLocker.Builder.DEFAULT_MAX_AWAITED_KEY_SETS) {
-      set("max-awaited-key-sets", maxAwaitedKeySets, builder::maxAwaitedKeySets);
-    }
-    if (maxRequestBytes.toBytes() != ReactiveLocker.Builder.DEFAULT_MAX_REQUEST_BYTES) {
-      set(
-          "max-request-bytes",
-          maxRequestBytes,
-          size -> builder.maxRequestBytes((int) Math.min(size.toBytes(), Integer.MAX_VALUE)));
-    }
+    set("max-waiters", maxWaiters, builder::maxWaiters);
+    set("max-awaited-key-sets", maxAwaitedKeySets, builder::maxAwaitedKeySets);
+    set(
+        "max-request-bytes",
+        maxRequestBytes,
+        size -> builder.maxRequestBytes((int) Math.min(size.toBytes(), Integer.MAX_VALUE)));
   }
 
   /** Reports an invalid value so that Spring Boot shows the property and its origin. */

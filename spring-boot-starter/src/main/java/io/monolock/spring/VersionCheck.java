@@ -27,10 +27,6 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
         Objects.requireNonNullElse(context.getClassLoader(), getClass().getClassLoader());
     checkJar(loader.getResource("io/lettuce/core/RedisClient.class"), "lettuce-core", 6, 6);
     checkJar(loader.getResource("reactor/core/publisher/Mono.class"), "reactor-core", 3, 7);
-    if (loader.getResource("io/monolock/coroutines/SuspendingLocker.class") != null) {
-      checkJar(
-          loader.getResource("kotlinx/coroutines/Job.class"), "kotlinx-coroutines-core-jvm", 1, 8);
-    }
   }
 
   static void checkBoot(@Nullable String version) {

@@ -317,6 +317,9 @@ class MonolockAutoConfigurationTest {
         "monolock.close-timeout=2h | closeTimeout must be between",
         "monolock.turn=-1s | turn must be between",
         "monolock.retry.min-backoff=2s | it must be between zero and monolock.retry.max-backoff",
+        "monolock.max-waiters=0 | maxWaiters must be",
+        "monolock.max-request-bytes=0 | maxRequestBytes must be",
+        "monolock.hand-over-time=-1s | turn must be between",
         "monolock.retry.jitter=2 | it must be between 0 and 1"
       })
   void aPropertyOutOfRangeFailsTheStartAndIsNamed(String property, String rule) {

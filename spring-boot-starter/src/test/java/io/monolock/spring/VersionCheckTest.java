@@ -47,8 +47,7 @@ class VersionCheckTest {
   @ParameterizedTest
   @CsvSource({
     "lettuce-core-6.5.5.RELEASE.jar, lettuce-core 6.6",
-    "reactor-core-3.6.18.jar, reactor-core 3.7",
-    "kotlinx-coroutines-core-jvm-1.7.3.jar, 1.8 or newer"
+    "reactor-core-3.6.18.jar, reactor-core 3.7"
   })
   void oldLibrariesFail(String jar, String required) {
     assertThatThrownBy(() -> check(jar)).hasMessageContaining(required);
@@ -59,7 +58,7 @@ class VersionCheckTest {
       strings = {
         "lettuce-core-6.6.0.RELEASE.jar",
         "lettuce-core-7.0.0.RELEASE.jar",
-        "kotlinx-coroutines-core-jvm-1.10.2.jar",
+        "reactor-core-3.10.2.jar",
         "shaded-1.0.jar"
       })
   void newerAndShadedLibrariesPass(String jar) {
@@ -69,12 +68,7 @@ class VersionCheckTest {
   private void check(String name) throws IOException {
     Path file = folder.resolve(name);
     try (var jar = new JarOutputStream(Files.newOutputStream(file))) {
-      for (String type :
-          List.of(
-              "io/lettuce/core/RedisClient",
-              "reactor/core/publisher/Mono",
-              "io/monolock/coroutines/SuspendingLocker",
-              "kotlinx/coroutines/Job")) {
+      for (String type : List.of("io/lettuce/core/RedisClient", "reactor/core/publisher/Mono")) {
         jar.putNextEntry(new JarEntry(type + ".class"));
       }
     }

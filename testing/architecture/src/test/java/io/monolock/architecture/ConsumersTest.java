@@ -49,6 +49,7 @@ class ConsumersTest {
   }
 
   @ParameterizedTest
+  // Spring Boot 3.5 manages Kotlin 1.9, whose compiler needs JDK 21 or older.
   @ValueSource(strings = {"3.5.16", "4.0.10", "4.2.0"})
   void aServiceOfSpringBoot(String version) throws Exception {
     Path project = copy("spring", version);
@@ -57,7 +58,11 @@ class ConsumersTest {
     Files.writeString(
         pom, Files.readString(pom).replaceFirst("(" + parent + ")[^<]+", "$1" + version));
 
-    build(project, "verify");
+    if (version.startsWith("3.") && Runtime.version().feature() > 21) {
+      build(project, "verify", "-Dkotlin.version=2.2.21");
+    } else {
+      build(project, "verify");
+    }
   }
 
   @ParameterizedTest

@@ -44,4 +44,9 @@ public class Orders {
   public Mono<Void> report() {
     return Mono.fromRunnable(REPORTS::incrementAndGet);
   }
+
+  @Locked(keys = "'order:' + #id")
+  public String ship(long id) {
+    return "order " + id + " is shipped";
+  }
 }

@@ -2,7 +2,9 @@
 package org.example.orders;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.test.MonolockTest;
@@ -40,5 +42,13 @@ class OrdersTest {
   @Test
   void theSliceScansNoComponents(@Autowired ApplicationContext context) {
     assertThat(context.getBeanNamesForType(OrderController.class)).isEmpty();
+  }
+
+  @Test
+  void aBlockingMethodNeedsItsLock() {
+    Lock held = locker.acquire("order:9").block();
+    assertThatThrownBy(() -> orders.ship(9)).isInstanceOf(LockNotAcquiredException.class);
+    held.release().block();
+    assertThat(orders.ship(9)).isEqualTo("order 9 is shipped");
   }
 }
