@@ -50,6 +50,7 @@ public final class ScriptedStore extends DelegatingLockStore {
   private final Map<StoreOperation, CallOutcome> always;
   private final List<StoreOperation> calls;
   private final Sinks.Many<LockKeys> wakeUps = Sinks.many().multicast().directBestEffort();
+  private final Sinks.Many<String> primaryChanges = Sinks.many().multicast().directBestEffort();
   private int wakeUpSubscribers; // guarded by this
   private final List<Duration> overdue = new CopyOnWriteArrayList<>();
   private final List<String> tokens;
@@ -302,6 +303,16 @@ public final class ScriptedStore extends DelegatingLockStore {
         .filter(keys::equals)
         .doOnSubscribe(subscription -> subscribed(1))
         .doOnCancel(() -> subscribed(-1));
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return primaryChanges.asFlux();
+  }
+
+  /** Signals a failover. */
+  public void changePrimary() {
+    primaryChanges.tryEmitNext("replica:6379");
   }
 
   private synchronized void subscribed(int more) {

@@ -230,9 +230,7 @@ public final class Lease {
     requesters.remove(requester);
     unusedGrant = null;
     everHeld = true;
-    Hold hold = new Hold(this, acquisition, fencingToken, requestedAt);
-    addHold(hold);
-    return hold;
+    return newHold(acquisition, fencingToken, requestedAt);
   }
 
   /**
@@ -276,8 +274,15 @@ public final class Lease {
     grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST);
     recordExpiry(requestedAt, acquisition.options().ttl());
     registry.add(this);
+    return newHold(acquisition, fencingToken, requestedAt);
+  }
+
+  private Hold newHold(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     Hold hold = new Hold(this, acquisition, fencingToken, requestedAt);
     addHold(hold);
+    if (registry.hasPrimaryChangedSince(requestedAt)) {
+      hold.verify(); // The response may have come from the old primary.
+    }
     return hold;
   }
 

@@ -39,6 +39,7 @@ public final class LeaseRegistry {
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
   private long invalidatedAt = Nanos.PAST;
+  private long primaryChangedAt = Nanos.PAST;
   private boolean releasesAbandoned;
   private @Nullable Runnable onAllSettled;
 
@@ -113,6 +114,10 @@ public final class LeaseRegistry {
     return invalidatedAt >= time;
   }
 
+  boolean hasPrimaryChangedSince(long time) {
+    return primaryChangedAt >= time;
+  }
+
   boolean areReleasesAbandoned() {
     return releasesAbandoned;
   }
@@ -135,7 +140,13 @@ public final class LeaseRegistry {
 
   /** Checks with the store that every held lock still exists, as is necessary after a failover. */
   public void verifyAll() {
-    engine.lock().run(this::invalidateGrants);
+    engine
+        .lock()
+        .run(
+            () -> {
+              primaryChangedAt = engine.now();
+              invalidateGrants();
+            });
     forEachHold(Hold::verify);
   }
 

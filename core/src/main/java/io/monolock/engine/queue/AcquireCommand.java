@@ -111,7 +111,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   /** Returns whether this is a fair attempt on behalf of a writer that did not ask for fairness. */
   boolean isPromoted() {
-    return !store.equals(request.store());
+    return store != request.store();
   }
 
   /** Returns whether the store's queue may have had other waiters at the time of the grant. */

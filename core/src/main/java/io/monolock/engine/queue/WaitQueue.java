@@ -98,8 +98,10 @@ final class WaitQueue {
   /** Whether the head has had to wait, in which case a single attempt must not overtake it. */
   private boolean contended;
 
+  /** The failure after which a single attempt was sent again. */
+  private @Nullable StoreFailure retriedFailure;
+
   private int admittedWaiters;
-  private boolean connectionRetryUsed;
   private boolean retired;
   private TimerWheel.@Nullable Timeout attemptTimer;
   private @Nullable WakeUpSubscription wakeUps;
@@ -394,7 +396,7 @@ final class WaitQueue {
    * A single attempt is sent once more if it gets no response, as an idle connection may be dead.
    */
   private boolean canRetryConnection() {
-    return singleAttempt && !connectionRetryUsed;
+    return singleAttempt && retriedFailure == null;
   }
 
   private Lease openLease(AcquireRequest request) {
@@ -665,13 +667,18 @@ final class WaitQueue {
 
     @Override
     public void onFailure(AcquireCommand attempt, StoreFailure failure) {
+      boolean unreachable = failure.isTransient() && !Failures.isErrorReply(failure);
       if (!failure.isTransient() && attempt.isPromoted()) {
         position.disablePromotion();
         attempt.leaveStoreQueue();
         repeat(attempt);
-      } else if (canRetryConnection() && failure.isTransient() && !Failures.isErrorReply(failure)) {
-        connectionRetryUsed = true;
+      } else if (unreachable && canRetryConnection()) {
+        retriedFailure = failure;
         repeat(attempt);
+      } else if (unreachable && retriedFailure != null && retriedFailure.isInDoubt()) {
+        reportFailure(
+            attempt, retriedFailure); // The caller must not conclude that nothing was sent.
+
       } else {
         reportFailure(attempt, failure);
       }

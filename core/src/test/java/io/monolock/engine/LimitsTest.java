@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.store.InVirtualTime.SignalProbe;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.SignalType;
+
+/** The limits on waiters, awaited key sets and request size. */
+class LimitsTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
+
+  private final VirtualLocker v =
+      new VirtualLocker(builder -> builder.maxWaiters(3).maxAwaitedKeySets(2).maxRequestBytes(10));
+
+  private SignalProbe<Lock> waitFor(String key) {
+    v.run(v.another().tryAcquire(key, OPTIONS));
+    return v.run(v.locker.acquire(key, OPTIONS));
+  }
+
+  private static void assertRejected(SignalProbe<Lock> probe, String limit) {
+    LockStoreException error = probe.error(LockStoreException.class);
+    assertThat(error.isLimitExceeded()).isTrue();
+    assertThat(error).hasMessageContaining(limit);
+  }
+
+  @Test
+  void waiterBeyondTheLimitIsRejected() {
+    List<SignalProbe<Lock>> admitted = List.of(waitFor("a"), waitFor("a"), waitFor("b"));
+
+    assertRejected(waitFor("a"), "maxWaiters=3");
+    assertThat(admitted).allMatch(SignalProbe::isPending);
+  }
+
+  @Test
+  void keySetBeyondTheLimitIsRejectedAndLeavesNothing() {
+    waitFor("a");
+    waitFor("b");
+
+    assertRejected(waitFor("c"), "maxAwaitedKeySets=2");
+    assertThat(v.lines()).isEqualTo(2);
+    assertThat(v.store.wakeUpSubscribers()).isEqualTo(2);
+    assertThat(waitFor("a").isPending()).isTrue();
+  }
+
+  @Test
+  void capacityReturnsAfterGrantCancellationAndTimeout() {
+    SignalProbe<Lock> granted = waitFor("a");
+    SignalProbe<Lock> cancelled = waitFor("b");
+    waitFor("b");
+    v.get(v.locker.forceRelease("a"));
+    assertThat(granted.values).hasSize(1);
+    v.cancel(cancelled);
+    v.pass(OPTIONS.waitAtMost());
+
+    assertThat(List.of(waitFor("c"), waitFor("c"), waitFor("d"))).allMatch(SignalProbe::isPending);
+    assertRejected(waitFor("d"), "maxWaiters=3");
+  }
+
+  @Test
+  void freeKeysAndSingleAttemptsAreNotLimited() {
+    List.of("a", "a", "b").forEach(this::waitFor);
+
+    assertThat(v.get(v.locker.acquire("free", OPTIONS)).isValid()).isTrue();
+    assertThat(v.run(v.locker.tryAcquire("a", OPTIONS)).end).isEqualTo(SignalType.ON_COMPLETE);
+  }
+
+  @Test
+  void burstOfReadersIsLimitedOnceItHasToWait() {
+    v.get(v.another().acquire("a", OPTIONS));
+    HeldBack refusal = HeldBack.answer();
+    v.store.next(ScriptedStore.StoreOperation.ACQUIRE, refusal);
+    List<SignalProbe<Lock>> readers =
+        Stream.generate(() -> v.run(v.locker.acquire("a", OPTIONS.shared(true))))
+            .limit(200)
+            .toList();
+
+    refusal.letThrough();
+    v.pass(Duration.ZERO);
+
+    assertThat(readers.subList(0, 3)).allMatch(SignalProbe::isPending);
+    readers.subList(3, 200).forEach(reader -> assertRejected(reader, "maxWaiters=3"));
+  }
+
+  @Test
+  void requestSizeCountsUtf8BytesOfKeysAndMetadata() {
+    List<String> keys = List.of("abcd", "efgh");
+    assertThat(v.get(v.locker.acquire(keys, OPTIONS.metadata("é"))).isValid()).isTrue();
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> v.locker.acquire(keys, OPTIONS.metadata("é!")))
+        .withMessageContainingAll("maxRequestBytes=10", "11 bytes");
+  }
+
+  @Test
+  void limitsMustBePositive() {
+    ReactiveLocker.Builder builder = ReactiveLocker.builder(v.memory);
+    assertThatThrownBy(() -> builder.maxWaiters(0))
+        .hasMessage("maxWaiters must be at least 1, was 0");
+    assertThatIllegalArgumentException().isThrownBy(() -> builder.maxAwaitedKeySets(-1));
+    assertThatIllegalArgumentException().isThrownBy(() -> builder.maxRequestBytes(0));
+  }
+}

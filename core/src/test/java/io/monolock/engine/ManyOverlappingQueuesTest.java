@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.store.InVirtualTime.SignalProbe;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import reactor.util.retry.Retry;
+
+/** More queues want one key than the arbiter visits in one transition. */
+class ManyOverlappingQueuesTest {
+
+  private static final int QUEUES = 200;
+  private static final LockOptions OPTIONS =
+      LockOptions.of(Duration.ofSeconds(30)).retry(Retry.fixedDelay(99, Duration.ofHours(1)));
+
+  private final VirtualLocker v = new VirtualLocker();
+
+  @Test
+  void freeKeyReachesAWaiterBehindManyThatLackAnotherKey() {
+    Lock hot = v.get(v.locker.acquire("hot", OPTIONS));
+    for (int i = 0; i < QUEUES; i++) {
+      v.run(v.locker.acquire(List.of("hot", "blocked", "own" + i), OPTIONS));
+    }
+    SignalProbe<Lock> youngest = v.run(v.locker.acquire(List.of("hot", "free"), OPTIONS));
+
+    v.get(v.locker.acquire("blocked", OPTIONS));
+    long attempts = v.store.count(ACQUIRE);
+
+    v.get(hot.release());
+
+    assertThat(youngest.values).hasSize(1);
+    assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 1);
+  }
+
+  @Test
+  void wakeUpCausesOneAttemptAmongWaitersWithTheirOwnTokens() {
+    v.get(v.another().acquire("hot", OPTIONS));
+    for (int i = 0; i < QUEUES; i++) {
+      v.run(v.locker.acquire("hot", OPTIONS.token("%022d".formatted(i))));
+    }
+    v.pass(Duration.ofMillis(10));
+    v.store.always(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), v.time));
+
+    v.store.wakeUp("hot");
+    v.pass(Duration.ofMillis(50));
+
+    assertThat(v.store.count(ACQUIRE)).isEqualTo(QUEUES + 1);
+  }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.SignalType;
+
+/** A call that does not wait still survives one dead connection. */
+class SingleAttemptRetryTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
+  private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(2);
+
+  private final VirtualLocker v = new VirtualLocker();
+
+  static Stream<LockOptions> variants() {
+    return Stream.of(
+        OPTIONS,
+        OPTIONS.ttl(Duration.ofMillis(200)),
+        OPTIONS.fair(true),
+        OPTIONS.shared(true),
+        OPTIONS.permits(2),
+        OPTIONS.fenced(true),
+        OPTIONS.token("t".repeat(22)));
+  }
+
+  @ParameterizedTest
+  @MethodSource("variants")
+  void resetConnectionIsRetriedWithTheSameToken(LockOptions options) {
+    v.store.next(ACQUIRE, ScriptedStore.answerLost());
+
+    Lock lock = v.get(v.locker.tryAcquire("a", options));
+
+    assertThat(v.store.tokens()).containsExactly(lock.token(), lock.token());
+  }
+
+  @ParameterizedTest
+  @MethodSource("variants")
+  void silentConnectionIsRetriedAfterTheCommandTimeout(LockOptions options) {
+    v.store.next(ACQUIRE, ScriptedStore.swallowed());
+    SignalProbe<Integer> job =
+        v.run(v.locker.withLock("a", options.waitAtMost(Duration.ZERO), Mono.just(1)));
+
+    v.pass(COMMAND_TIMEOUT.minusNanos(1));
+    assertThat(v.store.count(ACQUIRE)).isOne();
+    v.pass(Duration.ofSeconds(2));
+
+    assertThat(job.value()).isOne();
+  }
+
+  @Test
+  void busyKeyOnTheRetryCompletesEmpty() {
+    v.get(v.another().acquire("a", OPTIONS));
+    v.store.next(ACQUIRE, ScriptedStore.answerLost());
+
+    SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
+
+    assertThat(probe.end).isEqualTo(SignalType.ON_COMPLETE);
+    assertThat(probe.values).isEmpty();
+  }
+
+  @Test
+  void outcomeStaysUnknownIfTheRetryCannotConnect() {
+    v.store.next(
+        ACQUIRE,
+        ScriptedStore.answerLost(),
+        ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+
+    SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
+
+    assertThat(probe.error(LockStoreException.class).reason())
+        .isEqualTo(StoreProblem.Reason.UNKNOWN_OUTCOME);
+  }
+
+  @Test
+  void cancelledCallIsNotRetried() {
+    v.store.next(ACQUIRE, ScriptedStore.swallowed());
+    v.cancel(v.run(v.locker.tryAcquire("a", OPTIONS)));
+
+    v.pass(COMMAND_TIMEOUT.multipliedBy(2));
+
+    assertThat(v.store.count(ACQUIRE)).isOne();
+  }
+}
