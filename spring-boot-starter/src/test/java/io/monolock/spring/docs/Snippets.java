@@ -125,6 +125,27 @@ class Snippets {
   }
 
   @Test
+  void runbookConfigurationShowsWhoHoldsALock() {
+    Lock lock = locker.acquire("order:7", LIMIT).block(LIMIT);
+
+    for (String query : new String[] {"prefix=order:", "key=order:7"}) {
+      app.client()
+          .get()
+          .uri("/actuator/locks?" + query)
+          .exchange()
+          .expectBody(String.class)
+          .value(body -> assertThat(body).contains("\"order:7\"", "\"orders@"));
+    }
+    app.client()
+        .delete()
+        .uri("/actuator/locks?key=order:7")
+        .exchange()
+        .expectStatus()
+        .isForbidden();
+    assertThat(lock.release().block(LIMIT)).isTrue();
+  }
+
+  @Test
   void scheduledJobSkipsLaterTriggersOfTheSameHour() {
     app.bean(Jobs.class).writeReport().repeat(2).blockLast(LIMIT);
 
