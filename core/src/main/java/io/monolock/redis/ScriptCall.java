@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Mono;
@@ -74,6 +75,10 @@ final class ScriptCall<A, T> extends Mono<T> {
     private volatile int state = NEW;
     private Route route;
     private @Nullable PipelinedConnection connection;
+
+    /** The command whose reply has not arrived yet. */
+    private volatile @Nullable Publisher<A> pending;
+
     private boolean byText;
     private boolean hasAnswer;
     private boolean resent;
@@ -126,9 +131,12 @@ final class ScriptCall<A, T> extends Mono<T> {
       this.connection = connection;
       this.byText = byText;
       route.precede(connection);
-      connection.ask(
-          call.script.run(connection.commands, byText, call.type, call.keys, call.args), this);
-      if (!connection.lettuce.isOpen()) {
+      Publisher<A> command =
+          call.script.run(connection.commands, byText, call.type, call.keys, call.args);
+      pending = command;
+      connection.ask(command, this);
+      // The reply may already have arrived and closed the connection; then it decides the outcome.
+      if (!connection.lettuce.isOpen() && command.equals(pending)) {
         // Lettuce may have accepted the command just after it had failed all others
         fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
       }
@@ -146,6 +154,7 @@ final class ScriptCall<A, T> extends Mono<T> {
 
     @Override
     public void onNext(A answer) {
+      pending = null;
       hasAnswer = true;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "what was answered was sent");
@@ -173,6 +182,7 @@ final class ScriptCall<A, T> extends Mono<T> {
 
     @Override
     public void onError(Throwable e) {
+      pending = null;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "what has failed was sent");
       connection.failed(e);

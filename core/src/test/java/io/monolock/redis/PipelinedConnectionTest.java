@@ -4,6 +4,7 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
@@ -32,6 +33,7 @@ class PipelinedConnectionTest extends StoreOnRedis {
   private final List<Thread> flushes = new CopyOnWriteArrayList<>();
   private volatile Runnable duringFlush = () -> {};
   private volatile boolean open = true;
+  private volatile Flux<Long> reply = Flux.never();
 
   private final StatefulRedisConnection<String, String> connection = connection();
   private final PipelinedConnection link = new PipelinedConnection(connection);
@@ -63,7 +65,7 @@ class PipelinedConnectionTest extends StoreOnRedis {
     return Proxy.newProxyInstance(
         getClass().getClassLoader(),
         new Class<?>[] {RedisReactiveCommands.class},
-        (proxy, method, args) -> Flux.never().doOnSubscribe(any -> open = false));
+        (proxy, method, args) -> reply.doOnSubscribe(any -> open = false));
   }
 
   private Object flushed() {
@@ -181,6 +183,31 @@ class PipelinedConnectionTest extends StoreOnRedis {
                   })
               .thenCheck(() -> assertThat(shared.awaited()).isSameAs(awaited));
         });
+  }
+
+  @Test
+  void replyThatClosesTheConnectionBeforeSendReturnsDecidesTheOutcome() {
+    reply = Flux.error(new RedisCommandExecutionException("NOAUTH Authentication required."));
+    ReconnectingConnection shared =
+        new ReconnectingConnection(
+            () ->
+                open
+                    ? CompletableFuture.completedFuture(connection)
+                    : CompletableFuture.failedFuture(
+                        new RedisCommandExecutionException("WRONGPASS")),
+            CompletableFuture::completedFuture);
+    String[] none = {};
+
+    Mono<Long> call =
+        new ScriptCall<Long, Long>(
+            shared,
+            RedisLockStore.VERSION,
+            ScriptOutputType.INTEGER,
+            none,
+            none,
+            (answer, over) -> answer);
+
+    assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
 
   @Test
