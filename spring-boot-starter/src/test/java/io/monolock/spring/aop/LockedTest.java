@@ -45,7 +45,7 @@ class LockedTest {
                   AopAutoConfiguration.class,
                   LockedAutoConfiguration.class,
                   MonolockAutoConfiguration.class))
-          .withPropertyValues("monolock.wait-at-most=0s", "app.wait=10ms", "app.name=shop")
+          .withPropertyValues("monolock.wait-at-most=0s", "app.wait=0s", "app.name=shop")
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 
   static class OrderService {
@@ -244,7 +244,7 @@ class LockedTest {
     }
   }
 
-  @Locked(keys = "'seat:' + #seat", ttl = "1s")
+  @Locked(keys = "'seat:' + #seat", ttl = "1m")
   @Retention(RetentionPolicy.RUNTIME)
   @interface SeatLocked {
     @AliasFor(annotation = Locked.class)
