@@ -31,7 +31,7 @@ class LivePageTest {
     shops = ThreeShops.open(0, List.of());
     // No retry: the page must respond as soon as the shops are reported ready.
     browser.open(shops.address());
-    see("three shops", () -> count(".shop") == 3);
+    see("the first state", () -> count(".shop:not(.away)") == 3 && count(".show") == 3);
   }
 
   @AfterAll
@@ -69,6 +69,7 @@ class LivePageTest {
   }
 
   private static void switchTo(boolean locked) throws IOException {
+    see("an enabled switch", () -> count("#locking:enabled") == 1);
     if (browser.see("document.querySelector('#locking').ariaChecked === 'true'").asBoolean()
         != locked) {
       browser.click("#locking");
@@ -179,7 +180,15 @@ class LivePageTest {
     switchTo(false);
     see("seats that were sold twice", () -> count(".seats .twice") > 30);
     switchTo(true);
-    see("seats", () -> count(".seats [data-shop]") > 100 && text(".lock").contains(", 5 wait"));
+    // Stops redrawing at a busy moment, which would otherwise pass before the screenshot.
+    String freezeIfBusy =
+        """
+        document.querySelectorAll('.seats [data-shop]').length > 70
+          && document.querySelectorAll('.lock[data-shop]').length === 3
+          && document.querySelector('#problem').textContent === ''
+          && !!(window.requestAnimationFrame = () => {})""";
+    see("three busy shows", () -> browser.see(freezeIfBusy).asBoolean());
+    see("no animation", () -> browser.see("document.getAnimations().length").asInt() == 0);
 
     Files.write(PICTURE, browser.picture("body"));
   }
