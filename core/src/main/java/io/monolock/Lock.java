@@ -143,9 +143,10 @@ public interface Lock {
    * Mono<Report> report = work.or(lock.keepAlive());
    * }</pre>
    *
-   * <p>A {@link LockLostException} is signalled when a refresh finds a key missing or taken, at the
-   * deadline even if the store never responds, and with reason {@code RELEASED} when the handle is
-   * released. Cancellation stops the refreshes but does not release the lock.
+   * <p>A {@link LockLostException} is signalled when a refresh or the check after a failover finds
+   * a key missing or taken, at the deadline even if the store never responds, and with reason
+   * {@code RELEASED} when the handle is released. Cancellation stops the refreshes but does not
+   * release the lock.
    *
    * @param <T> the result type of the work
    * @return a {@code Mono} that never emits or completes, and fails when the lock is lost

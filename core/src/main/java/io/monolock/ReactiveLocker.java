@@ -98,6 +98,10 @@ public interface ReactiveLocker {
    * same keys in this locker, or, for fair, shared and permit locks, a waiter in any process. A
    * store error is signalled as {@link LockStoreException} and never as an empty result.
    *
+   * <p>If the connection is dead or the store does not respond, the request is resent once with the
+   * same token. The call can therefore take twice the {@link Builder#commandTimeout}, plus the time
+   * spent connecting.
+   *
    * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as
    * described for {@link #acquire(Collection, LockOptions)}.
    *
@@ -1005,9 +1009,10 @@ public interface ReactiveLocker {
    * A multi-key lock appears once per key. Owner tokens and auxiliary keys are never included.
    *
    * <p>The store is read in batches as the subscriber requests elements, and cancellation stops the
-   * scan. The listing is not atomic: a key that stays locked throughout is emitted at least once,
-   * and a key that is locked or released meanwhile may be omitted. On Redis the cost grows with the
-   * size of the whole database, so use this method for diagnostics rather than in a request path.
+   * scan. There is no overall timeout. The listing is not atomic: a key that stays locked
+   * throughout is emitted at least once, and a key that is locked or released meanwhile may be
+   * omitted. On Redis the cost grows with the size of the whole database, so use this method for
+   * diagnostics rather than in a request path.
    *
    * <p>Choose a prefix that only locks use. An application value that resembles a lock would be
    * listed, with part of its content as metadata.
@@ -1032,7 +1037,8 @@ public interface ReactiveLocker {
    * mutual exclusion: the previous holder keeps working until its next refresh fails with {@link
    * LockLostException}.
    *
-   * <p>If the subscription is cancelled, the key may or may not be released.
+   * <p>A successful force release is logged as a warning. If the subscription is cancelled, the key
+   * may or may not be released.
    *
    * @param key the key
    * @return {@code true} if the key was held, {@code false} if it was free, or a {@link
@@ -1147,8 +1153,8 @@ public interface ReactiveLocker {
     /**
      * Sets the maximum time slice during which this locker hands a lock from one local caller to
      * the next. After each slice, it releases the lock in the store and briefly yields to other
-     * processes. The locker shortens its slices while other processes compete for the lock. A
-     * running body is never interrupted.
+     * processes. While other processes compete for the lock, a slice is shortened to 16 store round
+     * trips, but not below 5 ms. A running body is never interrupted.
      *
      * <p>A longer turn favors throughput; a shorter one favors fairness between processes.
      *

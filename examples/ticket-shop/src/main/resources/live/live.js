@@ -152,7 +152,7 @@ function drawShow(card, show, theatre, buyers) {
 function drawLock(line, show, theatre, buyers) {
   const served = buyers.filter(buyer => buyer.served);
   const holder = theatre.locked && (served[0]?.shop ?? show.holder?.name);
-  const sharers = [...new Set(served.filter(buyer => buyer.shares).map(buyer => buyer.shop))].sort();
+  const readers = [...new Set(served.filter(buyer => buyer.shares).map(buyer => buyer.shop))].sort();
   const crashed = holder && shops.find(shop => shop.name === holder)?.away;
   line.classList.toggle("open", !theatre.locked);
   line.classList.toggle("free", theatre.locked && !holder);
@@ -161,7 +161,7 @@ function drawLock(line, show, theatre, buyers) {
   text($("span", line),
     !theatre.locked ? (served.length > 1 ? `no lock: ${served.length} concurrent sales` : "no lock")
       : crashed ? `${holder} is offline, lock expires in ${seconds(show.holder?.millis ?? 0)}`
-      : sharers.length ? `${sharers.join(", ")} ${sharers.length > 1 ? "share" : "shares"} the lock, ${buyers.length - served.length} waiting`
+      : readers.length ? `${readers.join(", ")} ${readers.length > 1 ? "share" : "shares"} the lock, ${buyers.length - served.length} waiting`
       : holder ? `${holder} holds the lock, ${buyers.length - served.length} waiting`
       : show.seats.every(Boolean) ? "sold out" : "free");
 }
