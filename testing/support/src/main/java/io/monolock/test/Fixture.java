@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** A type of parameter that the extension resolves, with the steps of its lifecycle. */
-record Fixture<T>(
+record Fixture<T extends AutoCloseable>(
     Class<T> type,
     Function<RedisSetup, T> start,
     Consumer<T> reset,

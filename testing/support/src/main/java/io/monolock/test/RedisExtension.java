@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
@@ -81,26 +82,40 @@ public final class RedisExtension
     }
   }
 
-  private static <T> T start(Fixture<T> fixture, ExtensionContext context) {
+  @SuppressWarnings("deprecation") // JUnit 5 lacks the replacement, computeIfAbsent
+  private static <T extends AutoCloseable> T start(Fixture<T> fixture, ExtensionContext context) {
     RedisSetup setup =
         AnnotationSupport.findAnnotation(
                 outermostClass(context).getRequiredTestClass(), RedisSetup.class)
             .orElseGet(() -> Default.class.getAnnotation(RedisSetup.class));
-    return store(context)
-        .computeIfAbsent(fixture.type(), key -> fixture.start().apply(setup), fixture.type());
+    return Objects.requireNonNull(
+        store(context)
+            .getOrComputeIfAbsent(
+                fixture.type(),
+                key -> closedAfterClass(fixture.start().apply(setup), context),
+                fixture.type()));
   }
 
-  private static <T> void reset(Fixture<T> fixture, ExtensionContext context) {
+  /** Before 5.13, JUnit closes a stored value only if it is a CloseableResource. */
+  private static <T extends AutoCloseable> T closedAfterClass(T servers, ExtensionContext context) {
+    store(context).put(servers, new Cleanup(servers));
+    return servers;
+  }
+
+  private static <T extends AutoCloseable> void reset(
+      Fixture<T> fixture, ExtensionContext context) {
     started(fixture, context).ifPresent(fixture.reset());
   }
 
-  private static <T> void showLogs(Fixture<T> fixture, ExtensionContext context) {
+  private static <T extends AutoCloseable> void showLogs(
+      Fixture<T> fixture, ExtensionContext context) {
     started(fixture, context).map(fixture.servers()).stream()
         .flatMap(List::stream)
         .forEach(server -> showLog(server, context));
   }
 
-  private static <T> Optional<T> started(Fixture<T> fixture, ExtensionContext context) {
+  private static <T extends AutoCloseable> Optional<T> started(
+      Fixture<T> fixture, ExtensionContext context) {
     return Optional.ofNullable(store(context).get(fixture.type(), fixture.type()));
   }
 
@@ -123,6 +138,14 @@ public final class RedisExtension
     System.err.printf(
         "%s failed. End of the log of Redis on port %d, all of it in %s:%n%s%n",
         context.getDisplayName(), server.port(), file, String.join("\n", tail));
+  }
+
+  @SuppressWarnings({"deprecation", "try"})
+  private record Cleanup(AutoCloseable servers) implements Store.CloseableResource, AutoCloseable {
+    @Override
+    public void close() throws Exception {
+      servers.close();
+    }
   }
 
   @RedisSetup
