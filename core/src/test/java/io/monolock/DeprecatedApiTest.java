@@ -34,7 +34,7 @@ class DeprecatedApiTest {
 
   @Test
   void handOverTimeAndZeroHandOversSetTheTurn() {
-    builder.handOverTime(Duration.ofSeconds(2)).handOvers(8).stepBack(Duration.ZERO).handOvers(0);
+    builder.handOvers(8).handOverTime(Duration.ofSeconds(2)).stepBack(Duration.ZERO).handOvers(0);
 
     assertThat(calls).containsExactly("turn PT2S", "turn PT0S");
   }

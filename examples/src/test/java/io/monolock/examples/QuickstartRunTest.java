@@ -31,11 +31,12 @@ class QuickstartRunTest {
 
   @Test
   void sellsSeatsTwiceWithoutTheLock() {
-    Screen screen = Screen.of("--seats=30", "--instances=2", "--buyers=8", "--ttl=1m");
+    Screen screen =
+        Screen.of("--seats=2", "--hold=200ms", "--instances=2", "--buyers=8", "--ttl=1m");
 
     int sold = Integer.parseInt(figures(screen, "seats sold").get(0));
     int soldTwice = Integer.parseInt(figures(screen, "sold twice").get(0));
-    assertThat(soldTwice).isPositive().isEqualTo(sold - 30);
+    assertThat(soldTwice).isPositive().isEqualTo(sold - 2);
   }
 
   @Test
