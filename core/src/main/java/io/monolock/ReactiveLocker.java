@@ -1012,7 +1012,8 @@ public interface ReactiveLocker {
    * scan. There is no overall timeout. The listing is not atomic: a key that stays locked
    * throughout is emitted at least once, and a key that is locked or released meanwhile may be
    * omitted. On Redis the cost grows with the size of the whole database, so use this method for
-   * diagnostics rather than in a request path.
+   * diagnostics rather than in a request path. It requires the {@code SCAN} permission and omits
+   * locks that are not in Monolock's format.
    *
    * <p>Choose a prefix that only locks use. An application value that resembles a lock would be
    * listed, with part of its content as metadata.
@@ -1042,7 +1043,8 @@ public interface ReactiveLocker {
    *
    * @param key the key
    * @return {@code true} if the key was held, {@code false} if it was free, or a {@link
-   *     LockStoreException} if the store fails or the key contains application data
+   *     LockStoreException} if the store fails or the key contains application data or another
+   *     library's hash-based lock
    * @throws IllegalArgumentException if the key is invalid
    */
   Mono<Boolean> forceRelease(String key);

@@ -62,7 +62,8 @@ public sealed interface Grant {
    * @param remaining the time until the keys can become available without a release: the longest
    *     TTL of the conflicting keys, the earliest permit expiry of a full semaphore, or at least
    *     the expiry of earlier queue entries; empty if a conflicting key has no TTL
-   * @param ahead the number of earlier waiters, as far as the store tracks them
+   * @param ahead the number of earlier waiters in the store's queue; a lower bound if the queue is
+   *     long
    * @param shared whether readers or permit holders hold one of the keys
    */
   record Busy(Optional<Duration> remaining, int ahead, boolean shared) implements Grant {

@@ -283,7 +283,8 @@ public interface LockStore {
   /**
    * Releases a key for all its holders, regardless of their tokens. Application data must be left
    * unchanged and reported with reason {@code MISUSE}. In Redis, that is any value that is not a
-   * string, and any string that neither has a TTL nor starts with a token.
+   * string, and any string that neither has a TTL nor starts with a token. Another library's
+   * hash-based lock is also left unchanged.
    *
    * @param key the key
    * @return {@code true} if the key was held
@@ -296,7 +297,8 @@ public interface LockStore {
    *
    * <p>A waiter subscribes after its first busy attempt and stays subscribed while it retries. The
    * store may use those retries to register for changes. It emits once as soon as it is ready to do
-   * so, to cover releases that happened earlier.
+   * so, to cover releases that happened earlier. A {@link WaiterToken} in the subscriber's context
+   * lets the store wake one waiter selectively.
    *
    * <p>Elements can arrive on any thread, which must not be blocked, and may be dropped if there is
    * no demand.
