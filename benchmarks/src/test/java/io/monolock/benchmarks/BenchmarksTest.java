@@ -91,7 +91,7 @@ class BenchmarksTest {
   @Test
   void anUnknownScenarioIsRefused() {
     assertThat(run("--only=refresh,cold-key")).isEqualTo(CommandLineProgram.WRONG_OPTION);
-    assertThat(err.toString()).contains("--only").contains("contention").contains("cold-key");
+    assertThat(err.toString()).contains("--only").contains("CONTENTION").contains("cold-key");
   }
 
   @Test
