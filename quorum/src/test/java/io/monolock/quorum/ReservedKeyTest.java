@@ -28,7 +28,7 @@ class ReservedKeyTest extends OnQuorum {
 
     assertThatIllegalArgumentException()
         .isThrownBy(() -> locker.tryAcquire("monolock:beginning", OPTIONS))
-        .withMessageContaining("monolock:beginning");
+        .withMessageContaining("The key monolock:beginning is reserved");
 
     assertThat(get(locker.acquire("order:1", OPTIONS).flatMap(Lock::release))).isTrue();
   }

@@ -61,8 +61,9 @@ public record ServerMeter(long nanos, double cpuSeconds, double commands, double
    * @return the sample
    */
   public Sample addTo(Sample sample) {
-    double operations = sample.get(Metric.OPERATIONS);
     double seconds = nanos / 1e9;
+    // The windows of client and server differ by the time that reading the meters takes.
+    double operations = sample.get(Metric.RATE) * seconds;
     sample
         .with(Metric.SERVER_CORES, cpuSeconds / seconds)
         .with(Metric.COMMAND_RATE, commands / seconds);

@@ -25,6 +25,7 @@ final class Bench implements AutoCloseable {
 
   private final BenchmarkSettings settings;
   private final PrintWriter out;
+  private final String environment;
   private final RedisServer server = RedisServer.start();
   private final List<Client> open = new ArrayList<>();
   private final List<Round> rounds = new ArrayList<>();
@@ -32,6 +33,8 @@ final class Bench implements AutoCloseable {
   Bench(BenchmarkSettings settings, PrintWriter out) {
     this.settings = settings;
     this.out = out;
+    // This also opens the connection for INFO, which must not happen within a window.
+    this.environment = Environment.describe(info("redis_version"));
   }
 
   BenchmarkSettings settings() {
@@ -114,7 +117,7 @@ final class Bench implements AutoCloseable {
   }
 
   Results results() {
-    return new Results(Environment.describe(info("redis_version")), List.copyOf(rounds));
+    return new Results(environment, List.copyOf(rounds));
   }
 
   long usedMemory() {
