@@ -107,11 +107,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Creates a store on the client's default server.
+   * Creates a store on the client's default server or Sentinels.
    *
-   * <p>Prefer {@link #create(RedisClient, RedisURI)}. Without the URI, each connection attempt
-   * occupies a background thread, and the store cannot follow a replica to its primary or skip an
-   * unresponsive Sentinel.
+   * <p>Prefer {@link #create(RedisClient, RedisURI)}. This method reads the client's URI by
+   * reflection. For a single server, each connection attempt occupies a background thread, and the
+   * store does not follow a replica to its primary.
    *
    * @param client a client created with a {@link RedisURI}; otherwise every call fails with a
    *     {@link StoreFailure} of reason {@code MISUSE}

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
@@ -14,16 +15,18 @@ import io.monolock.store.PermitsContract;
 import io.monolock.store.SharingContract;
 import io.monolock.store.Turn;
 import io.monolock.store.TurnsContract;
+import io.monolock.store.WaiterToken;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 class InMemoryLockStoreTest
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private final InMemoryLockStore store = InMemoryLockStore.create();
 
@@ -205,5 +208,28 @@ class InMemoryLockStoreTest
     assertThat(virtual.awaitedKeys()).isEqualTo(1);
     other.dispose();
     assertThat(virtual.awaitedKeys()).isZero();
+  }
+
+  @Test
+  void releaseDoesNotWakeTheTailOfALongQueue() {
+    LockStore fair = InMemoryLockStore.create(VirtualTimeScheduler.create()).in(new Mode(1, true));
+    List<Integer> woken = new ArrayList<>();
+    IntFunction<String> token = i -> "%022d".formatted(i);
+    IntFunction<Grant> attempt =
+        i -> fair.acquire(A, token.apply(i), "", LONG, false, new Turn(LONG, true)).block();
+    for (int i = 0; i < 200; i++) {
+      int waiter = i;
+      fair.wakeUps(A)
+          .contextWrite(WaiterToken.context(token.apply(i)))
+          .subscribe(keys -> woken.add(waiter));
+      assertThat(attempt.apply(i) instanceof Grant.Granted).isEqualTo(i == 0);
+    }
+
+    for (int i = 1; i < 200; i++) {
+      woken.clear();
+      fair.release(A, token.apply(i - 1), Duration.ZERO).block();
+      assertThat(woken).contains(i).doesNotContain(i + 10);
+      assertThat(attempt.apply(i)).isInstanceOf(Grant.Granted.class);
+    }
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 
 /** The contract of a store, on a cluster. */
 class ClusterStoreTest extends OnCluster
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private RedisLockStore store;
 

@@ -103,7 +103,9 @@ class DoubtOnRedisTest {
 
   @Test
   void callsWithoutAnAnswerEndWhenTheLockerCloses() {
-    Lock lost = locker.acquire("a", OPTIONS.ttl(Duration.ofMillis(100))).block(SOON);
+    Lock lost = locker.acquire("a", OPTIONS).block(SOON);
+    server.command("DEL", "a");
+    lost.extend(Duration.ofMinutes(1)).onErrorComplete().block(SOON);
     await().atMost(SOON).until(() -> !lost.isValid());
     proxy.dropReplies(true);
     List<CompletableFuture<?>> calls =

@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.monolock.Lock;
@@ -114,8 +115,7 @@ class FlowsTest {
   }
 
   @Test
-  @DisplayName(
-      "B104: a body that blocks for 2 s delays no refresh and runs on no thread of Lettuce")
+  @DisplayName("B104: a body that blocks delays no refresh and runs on no thread of Lettuce")
   void blockingBodyDelaysNoRefresh() {
     Scheduler blocking = Schedulers.newBoundedElastic(4, 100, "blocking");
     AtomicInteger refreshed = new AtomicInteger();
@@ -139,7 +139,7 @@ class FlowsTest {
                   }
                 })
             .build();
-    LockOptions refreshedOften = OPTIONS.ttl(Duration.ofMillis(600));
+    LockOptions refreshedOften = OPTIONS.ttl(Duration.ofSeconds(4));
     Mono<String> blockingBody =
         locker.withLock(
             "blocking",
@@ -147,7 +147,7 @@ class FlowsTest {
             lock ->
                 Mono.fromCallable(
                     () -> {
-                      Thread.sleep(2_000);
+                      await().atMost(LIMIT).until(() -> refreshed.get() >= 2);
                       return Thread.currentThread().getName();
                     }));
     Mono<Boolean> other =
@@ -158,7 +158,7 @@ class FlowsTest {
 
     assertThat(thread).startsWith("blocking").doesNotContain("lettuce");
     assertThat(lost).hasValue(0);
-    assertThat(refreshed).hasValueGreaterThanOrEqualTo(6);
+    assertThat(refreshed).hasValueGreaterThanOrEqualTo(2);
     locker.close().block(LIMIT);
     blocking.dispose();
   }

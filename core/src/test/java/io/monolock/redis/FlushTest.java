@@ -19,10 +19,12 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Calls that come together are sent together, and none is left behind. */
 @ExtendWith(RedisExtension.class)
@@ -97,6 +99,7 @@ class FlushTest extends StoreOnRedis {
   }
 
   @Test
+  @Tag("thorough")
   void noCallIsLeftUnsentByAServerThatForgetsItsScripts() throws Exception {
     List<Future<?>> all = callers(this::callAfterSomeMicroseconds);
     while (!all.get(0).isDone()) {
@@ -158,6 +161,7 @@ class FlushTest extends StoreOnRedis {
     for (int i = 0; i < rounds; i++) {
       Flux.fromArray(keys)
           .flatMap(key -> store.acquire(key, ALICE, "", LONG, false), keys.length)
+          .subscribeOn(Schedulers.fromExecutor(store.scripts.connection(A)::inLoop))
           .blockLast(TIMEOUT);
     }
     assertThat(reads() - before).isLessThan(rounds * keys.length / 4);

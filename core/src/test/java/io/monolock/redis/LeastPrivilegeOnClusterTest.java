@@ -9,6 +9,7 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
@@ -30,7 +31,7 @@ import reactor.core.publisher.Mono;
 /** The documented user of a cluster passes the contract, and follows keys that move. */
 @Tag("thorough")
 class LeastPrivilegeOnClusterTest extends OnCluster
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private static final String KEY = "lock:a";
 

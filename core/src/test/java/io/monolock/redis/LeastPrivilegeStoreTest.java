@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
@@ -14,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** The contract of a store, for the documented user with all rights. */
 @ExtendWith(RedisExtension.class)
 class LeastPrivilegeStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private RedisLockStore store;
 

@@ -148,6 +148,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
     server.command("ZADD", "lock:shared:shared", until, ALICE);
     return List.of(
         store.inspect("lock:held"),
+        store.list("lock:held").single(),
         store.forceRelease("lock:held"),
         store.holders("lock:shared").single(),
         store.forceRelease("lock:shared"),

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -204,6 +205,7 @@ class LineOnRedisTest {
 
   @Test
   @DisplayName("B09: a thousand waiters are no load")
+  @Tag("thorough")
   void thousandsOfWaitersSendNextToNothing() {
     held = one.acquire(KEY, OPTIONS).block();
     LockOptions usual = LockOptions.of(Duration.ofSeconds(20)).waitAtMost(Duration.ofSeconds(60));

@@ -52,4 +52,32 @@ class OldestRedisTest {
       super(cluster);
     }
   }
+
+  @Nested
+  class LongQueue extends LongQueueTest {
+    LongQueue(RedisServer server) {
+      super(server);
+    }
+  }
+
+  @Nested
+  class LostKeys extends LostKeysTest {
+    LostKeys(RedisServer server) {
+      super(server);
+    }
+  }
+
+  @Nested
+  class ForeignData extends ForeignDataTest {
+    ForeignData(RedisServer server) {
+      super(server);
+    }
+  }
+
+  @Nested
+  class Batching extends BatchingTest {
+    Batching(RedisServer server) {
+      super(server);
+    }
+  }
 }

@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 
 /** The contract of a store whose grants wait for a replica. */
 class ReplicatedStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private static ReplicaPair pair;
 

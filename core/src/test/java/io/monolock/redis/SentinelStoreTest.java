@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.ListingContract;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** The contract of a store, on the master that Sentinels name. */
 @ExtendWith(RedisExtension.class)
 class SentinelStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
   private RedisLockStore store;
 

@@ -25,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -116,6 +117,7 @@ class ServicesTest {
   }
 
   @Test
+  @Tag("thorough")
   void workLongerThanItsTtlIsDoneUnderItsLock() {
     ReactiveLocker locker = lockerBehind(ServicesTest::refuseHiddenKeys);
     get(locker.acquire("warm-up", OPTIONS));

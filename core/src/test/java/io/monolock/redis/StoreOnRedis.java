@@ -103,4 +103,14 @@ abstract class StoreOnRedis {
         permits.release(keys, BOB, LONG),
         permits.release(keys, BOB, Duration.ZERO));
   }
+
+  /** How often the server has run a command, including calls from scripts. */
+  static long calls(RedisServer server, String command) {
+    return server
+        .commandAsString("INFO", "commandstats")
+        .lines()
+        .filter(line -> line.matches("cmdstat_(" + command + "):.*"))
+        .mapToLong(line -> Long.parseLong(line.replaceFirst(".*:calls=(\\d+),.*", "$1")))
+        .sum();
+  }
 }

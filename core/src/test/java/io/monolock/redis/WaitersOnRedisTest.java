@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -103,6 +104,7 @@ class WaitersOnRedisTest {
   }
 
   @Test
+  @Tag("thorough")
   void fiveThousandTimeoutsCostFewCommands() {
     waiters(Duration.ofSeconds(10));
 

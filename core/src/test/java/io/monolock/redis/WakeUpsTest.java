@@ -18,6 +18,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.CommandRecorder;
 import io.monolock.test.FaultProxy;
+import io.monolock.test.HeldReplies;
 import io.monolock.test.RecordedCommand;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -34,6 +35,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.reactivestreams.Subscription;
@@ -183,8 +185,16 @@ class WakeUpsTest extends StoreOnRedis {
 
   @Test
   void anExpiryWakes() {
-    result(store.acquire(A, ALICE, "", Duration.ofMillis(300), false));
-    Waiter waiter = refused(A);
+    openTracked();
+    Waiter waiter = new Waiter(store, A);
+    // Repeated if the key expired before the attempt could track it.
+    await()
+        .until(
+            () -> {
+              server.command("SET", "lock:a", ALICE, "PX", "300");
+              waiter.notifications.clear();
+              return waiter.attempt() instanceof Busy;
+            });
 
     waiter.awaitNotified(1);
 
@@ -301,10 +311,12 @@ class WakeUpsTest extends StoreOnRedis {
   @DisplayName("B114: an attempt while tracking is not confirmed yet is made again when it is")
   void anAttemptBeforeTrackingIsConfirmedIsMadeAgain() {
     acquire(store, A, ALICE);
-    proxy.delayReplies(Duration.ofMillis(100));
+    HeldReplies handshake = proxy.holdReplies();
     Waiter waiter = new Waiter(store, A);
+    CompletableFuture<Grant> early = store.acquire(A, BOB, "", LONG, false).toFuture();
+    handshake.close();
 
-    assertThat(waiter.attempt()).isInstanceOf(Busy.class);
+    assertThat(early).succeedsWithin(TIMEOUT).isInstanceOf(Busy.class);
     result(store.release(A, ALICE, Duration.ZERO));
 
     waiter.awaitNotified(1);
@@ -525,6 +537,7 @@ class WakeUpsTest extends StoreOnRedis {
 
   /** Such as a master of a cluster that is down and has no successor. */
   @Test
+  @Tag("thorough")
   void aServerWhoseKeysNobodyWaitsForIsNotConnectedToAgain() {
     AtomicInteger opened = new AtomicInteger();
     ConnectionFactory down =

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.LockType.FAIR;
+import static io.monolock.redis.LockType.READER;
+import static io.monolock.redis.LockType.token;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lettuce.core.RedisURI;
+import io.monolock.store.Grant.Busy;
+import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Turn;
+import io.monolock.test.CommandProxy;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntFunction;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+/** Concurrent calls share scripts without affecting each other. */
+@ExtendWith(RedisExtension.class)
+class BatchingTest extends StoreOnRedis {
+
+  private final RedisServer server;
+  private final RedisLockStore store;
+
+  BatchingTest(RedisServer server) {
+    this.server = server;
+    this.store = storeOn(server);
+  }
+
+  private static final int CALLS = 200;
+  private static final Duration HOUR = Duration.ofHours(1);
+
+  private static LockKeys key(int number) {
+    return LockKeys.of("lock:" + number);
+  }
+
+  /**
+   * Makes all calls while neither the event loop nor the timer thread can flush, and returns
+   * results or failure reasons.
+   */
+  private static List<Object> together(RedisLockStore store, IntFunction<Mono<?>> call) {
+    result(store.warmUp());
+    CompletableFuture<Void> made = new CompletableFuture<>();
+    Delays.now(made::join);
+    return result(
+        Flux.range(0, CALLS)
+            .doFinally(signal -> made.complete(null))
+            .flatMapSequential(
+                i ->
+                    call.apply(i)
+                        .cast(Object.class)
+                        .onErrorResume(StoreFailure.class, e -> Mono.just(e.reason())))
+            .collectList()
+            .subscribeOn(Schedulers.fromExecutor(store.scripts.connection(A)::inLoop)));
+  }
+
+  @Test
+  void readersOfOneKeyShareScripts() {
+    LockStore readers = READER.of(store);
+    long before = calls(server, "evalsha");
+
+    assertThat(
+            together(
+                store,
+                i -> readers.acquire(A, token(i), "reader " + i, LONG.multipliedBy(1 + i), false)))
+        .containsOnly(new Granted(true, OptionalLong.empty()));
+    assertThat(server.commandAsString("HGET", "lock:a:about", token(7))).isEqualTo("reader 7");
+    List<Object> released =
+        together(store, i -> readers.release(A, i == 7 ? BOB : token(i), Duration.ZERO));
+
+    assertThat(calls(server, "evalsha") - before).isEqualTo(6);
+    assertThat(released.remove(7)).isEqualTo(false);
+    assertThat(released).containsOnly(true);
+    assertThat(server.commandAsLong("PTTL", "lock:a"))
+        .isBetween(7 * LONG.toMillis(), 8 * LONG.toMillis());
+  }
+
+  @Test
+  void batchDoesNotOvertakeAQueuedWriter() {
+    LockStore readers = READER.of(store);
+    together(store, i -> readers.acquire(B, token(i), "", LONG, false));
+    READER.acquire(store, A, ALICE);
+    result(FAIR.of(store).acquire(A, BOB, "", LONG, false, new Turn(HOUR, false)));
+
+    List<Object> grants =
+        together(
+            store,
+            i ->
+                readers.acquire(
+                    A,
+                    token(i),
+                    "",
+                    LONG,
+                    false,
+                    new Turn(i == 7 ? LONG : HOUR.plus(HOUR), false)));
+
+    assertThat(grants.remove(7)).isInstanceOf(Busy.class);
+    assertThat(grants).hasOnlyElementsOfType(Granted.class);
+    assertThat(server.commandAsLong("HEXISTS", "lock:a:queue", token(7))).isOne();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"PLAIN", "READER"})
+  void failingExtensionDoesNotAffectItsBatch(LockType type) {
+    together(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    server.command("DEL", "lock:7", "lock:8");
+    server.command("RPUSH", "lock:8", "element");
+    long before = calls(server, "evalsha");
+
+    List<Object> extended = together(store, i -> type.of(store).extend(key(i), token(i), HOUR));
+
+    assertThat(calls(server, "evalsha") - before).isEqualTo(5);
+    assertThat(extended.remove(8)).isEqualTo(Reason.MISUSE);
+    assertThat(extended.remove(7)).isEqualTo(false);
+    assertThat(extended).containsOnly(true);
+    assertThat(server.commandAsLong("PTTL", "lock:9")).isGreaterThan(LONG.toMillis());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void extensionsSucceedBehindAProxyThatRejectsOrMisroutesBatches(boolean rejects) {
+    together(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
+    AtomicInteger batches = new AtomicInteger();
+    CommandProxy.Rule rule =
+        command -> {
+          int keys = command.get(0).startsWith("EVAL") ? Integer.parseInt(command.get(2)) : 0;
+          if (keys <= 1) {
+            return Optional.empty();
+          }
+          batches.incrementAndGet();
+          return Optional.of(
+              rejects
+                  ? "-CROSSSLOT Keys in request don't hash to the same slot"
+                  : "*" + keys + "\r\n:0".repeat(keys));
+        };
+    try (CommandProxy proxy = CommandProxy.before(server, () -> rule)) {
+      RedisLockStore proxied = storeOn(RedisURI.create(proxy.uri()));
+      for (int round = 0; round < 2; round++) {
+        assertThat(together(proxied, i -> proxied.extend(key(i), ALICE, HOUR))).containsOnly(true);
+        assertThat(batches).hasValue(2);
+      }
+    }
+  }
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.LockType.FAIR;
+import static io.monolock.redis.LockType.PERMIT;
+import static io.monolock.redis.LockType.PLAIN;
+import static io.monolock.redis.LockType.READER;
+import static io.monolock.redis.LockType.token;
+import static io.monolock.redis.LockType.turn;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.Grant.Busy;
+import io.monolock.store.Grant.Granted;
+import io.monolock.store.WaiterToken;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** The order and the cost of long queues, measured in commands and wake-ups. */
+@ExtendWith(RedisExtension.class)
+class LongQueueTest extends StoreOnRedis {
+
+  private final RedisServer server;
+  private final RedisLockStore store;
+
+  LongQueueTest(RedisServer server) {
+    this.server = server;
+    this.store = storeOn(server);
+  }
+
+  private static final String QUEUE = "lock:a:queue";
+  private static final String OVERFLOW = "lock:a:queue:overflow";
+
+  private void fill(LockType type, int waiters) {
+    acquire(store, A, ALICE);
+    type.enqueue(store, A, 0);
+    result(
+        Flux.range(0, waiters)
+            .flatMap(i -> type.of(store).acquire(A, token(i), "", LONG, false, turn(i)))
+            .then());
+  }
+
+  /**
+   * Repeats a scenario during which the machine was slow enough for entries to be renewed or
+   * expire.
+   */
+  private void withinEntryTtl(Runnable scenario) {
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .pollInSameThread()
+        .until(
+            () -> {
+              server.command("FLUSHALL");
+              long start = System.nanoTime();
+              try {
+                scenario.run();
+                return true;
+              } catch (AssertionError e) {
+                if (System.nanoTime() - start < TimeUnit.SECONDS.toNanos(1)) {
+                  throw e;
+                }
+                return false;
+              }
+            });
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"FAIR", "PERMIT", "READER"})
+  void workPerAttemptDoesNotDependOnTheLength(LockType type) {
+    withinEntryTtl(
+        () -> {
+          fill(type, 300);
+          long before = calls(server, ".*");
+
+          assertThat(type.enqueue(store, A, 300)).isInstanceOf(Busy.class);
+
+          assertThat(calls(server, ".*") - before).isLessThan(16);
+          assertThat(server.commandAsLong("HLEN", QUEUE))
+              .as("entries that an attempt reads")
+              .isLessThanOrEqualTo(17);
+          assertThat(result(store.list("lock:").single()).queued()).hasValue(301);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void randomAttemptsAreGrantedExactlyInFifoOrder(int seed) {
+    withinEntryTtl(
+        () -> {
+          Random random = new Random(seed);
+          Map<Integer, LockType> queued = new TreeMap<>();
+          List<LockType> types = List.of(FAIR, PERMIT, READER);
+          acquire(store, A, ALICE);
+          for (int i = 0; i < 70; i++) {
+            int number = i + random.nextInt(20);
+            queued.put(number, types.get(random.nextInt(4) == 0 ? random.nextInt(3) : seed % 3));
+            queued.get(number).enqueue(store, A, number);
+          }
+          assertThat(server.commandAsLong("EXISTS", OVERFLOW)).isOne();
+          PLAIN.release(store, A, ALICE);
+          while (!queued.isEmpty()) {
+            step(queued, random);
+          }
+          assertThat(server.command("KEYS", "*")).isEqualTo(List.of());
+        });
+  }
+
+  /** One waiter leaves, or makes an attempt on the free key. */
+  private void step(Map<Integer, LockType> queued, Random random) {
+    int index = random.nextInt(random.nextInt(3) == 0 ? queued.size() : Math.min(2, queued.size()));
+    int number = List.copyOf(queued.keySet()).get(index);
+    LockType type = queued.get(number);
+    if (random.nextInt(8) == 0) {
+      result(queued.remove(number).of(store).leave(A, token(number)));
+      return;
+    }
+    boolean isNext =
+        queued.values().stream()
+            .limit(index)
+            .noneMatch(
+                earlier ->
+                    type == FAIR || earlier == FAIR || (type == PERMIT && earlier == PERMIT));
+    assertThat(type.enqueue(store, A, number) instanceof Granted)
+        .as("%d in %s", number, queued)
+        .isEqualTo(isNext);
+    if (isNext) {
+      queued.remove(number).release(store, A, token(number));
+    }
+  }
+
+  @Test
+  void expiredOverflowEntriesAreSkipped() {
+    fill(FAIR, 40);
+    for (int i = 0; i < 39; i++) {
+      server.command("HDEL", QUEUE, token(i));
+      server.command("ZADD", OVERFLOW, "XX", "INCR", "-3000", "e:" + token(i));
+    }
+    PLAIN.release(store, A, ALICE);
+
+    assertThat(FAIR.enqueue(store, A, 39)).isInstanceOf(Granted.class);
+    assertThat(server.commandAsLong("EXISTS", QUEUE, OVERFLOW)).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {QUEUE, OVERFLOW})
+  void waitersRegainTheirPositionsAfterAnEviction(String evicted) {
+    withinEntryTtl(
+        () -> {
+          fill(FAIR, 22);
+          server.command("DEL", evicted);
+          fill(FAIR, 22);
+          PLAIN.release(store, A, ALICE);
+
+          for (int i = 0; i < 21; i++) {
+            assertThat(FAIR.enqueue(store, A, i + 1)).isInstanceOf(Busy.class);
+            assertThat(FAIR.enqueue(store, A, i)).isInstanceOf(Granted.class);
+            FAIR.release(store, A, token(i));
+          }
+        });
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"FAIR", "PERMIT"})
+  void releaseWakesOnlyTheFirstWaiterAndItsGrantOnlyTheSecond(LockType type) {
+    withinEntryTtl(
+        () -> {
+          RedisLockStore waiting = storeOn(server);
+          Set<Integer> woken = ConcurrentHashMap.newKeySet();
+          Disposable waiters =
+              Flux.range(0, 10)
+                  .flatMap(
+                      i ->
+                          waiting
+                              .wakeUps(A)
+                              .contextWrite(WaiterToken.context(token(i)))
+                              .map(keys -> i))
+                  .subscribe(woken::add);
+          await().until(() -> woken.size() == 10);
+          acquire(store, A, ALICE);
+          // The first call of the script that tracks a ticket takes two round trips.
+          receivePushes(waiting);
+          IntStream.range(0, 10).forEach(i -> type.enqueue(waiting, A, i));
+          woken.clear();
+
+          PLAIN.release(store, A, ALICE);
+          receivePushes(waiting);
+          assertThat(woken).containsExactly(0);
+
+          assertThat(type.enqueue(waiting, A, 0)).isInstanceOf(Granted.class);
+          result(type.of(store).leave(A, token(5)));
+          receivePushes(waiting);
+          assertThat(woken).containsExactlyInAnyOrder(0, 1, 6);
+          waiters.dispose();
+        });
+  }
+
+  /** A round trip on the tracked connection, whose reply follows all earlier pushes. */
+  private static void receivePushes(RedisLockStore store) {
+    result(store.scripts.track("lock:none"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false,false", "false,true", "true,false", "true,true"})
+  void manyKeySetsOrTokensCostAFewScriptsEach(boolean ownTokens, boolean fair) {
+    int callers = 150;
+    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(TIMEOUT).build();
+    LockOptions options = LockOptions.of(LONG).waitAtMost(LONG).permits(fair ? 1 : 5).fair(fair);
+    acquire(store, A, ALICE);
+    long before = calls(server, "evalsha");
+    CompletableFuture<Long> served =
+        Flux.range(0, callers)
+            .flatMap(
+                i ->
+                    ownTokens
+                        ? locker.withLock("lock:a", options.token(token(i)), Mono.just(i))
+                        : locker.withLock(List.of("lock:a", "user:" + i), options, Mono.just(i)))
+            .count()
+            .toFuture();
+    await().until(() -> server.commandAsLong("EXISTS", QUEUE) == 1);
+
+    PLAIN.release(store, A, ALICE);
+
+    assertThat(served).succeedsWithin(LONG).isEqualTo((long) callers);
+    assertThat(calls(server, "evalsha") - before).isLessThan(20L * callers);
+    result(locker.close());
+  }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.store;
+
+import static io.monolock.store.LockStoreContract.ALICE;
+import static io.monolock.store.LockStoreContract.ALICE_TOO;
+import static io.monolock.store.LockStoreContract.BOB;
+import static io.monolock.store.LockStoreContract.LONG;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The tests of {@link LockStore#list}, for a store without a key prefix that supports all modes.
+ */
+public interface ListingContract {
+
+  /** Returns the store under test, which is empty at the start of each test. */
+  LockStore store();
+
+  private List<LockInfo> list(String prefix) {
+    return store().list(prefix).collectList().block(LONG);
+  }
+
+  private void lock(String key) {
+    store().acquire(LockKeys.of(key), ALICE, "writer", LONG, true).block(LONG);
+  }
+
+  @Test
+  default void listingDescribesLocksWithoutTokensOrAuxiliaryKeys() {
+    LockKeys pool = LockKeys.of("lock:pool");
+    LockStore permits = store().in(new Mode(2, false));
+    lock("lock:order");
+    permits.acquire(pool, ALICE, "first", LONG.multipliedBy(2), false).block(LONG);
+    permits.acquire(pool, ALICE_TOO, "second", LONG, false).block(LONG);
+    permits.acquire(pool, BOB, "", LONG, false, new Turn(LONG, false)).block(LONG);
+
+    List<LockInfo> locks = list("lock:");
+
+    assertThat(
+            locks.stream()
+                .map(
+                    lock ->
+                        "%s %s %s %d"
+                            .formatted(
+                                lock.key(),
+                                lock.mode(),
+                                lock.holders().stream()
+                                    .map(holder -> holder.metadata().orElseThrow())
+                                    .toList(),
+                                lock.queued().orElseThrow())))
+        .containsExactlyInAnyOrder(
+            "lock:order EXCLUSIVE [writer] 0", "lock:pool SHARED [first, second] 1");
+    assertThat(locks).allSatisfy(lock -> assertThat(lock.remaining().orElseThrow()).isPositive());
+    assertThat(locks.toString()).doesNotContain(ALICE, ALICE_TOO, BOB);
+  }
+
+  @Test
+  default void listingTreatsThePrefixAsLiteralText() {
+    List<String> keys =
+        Stream.of("a", "*", "?", "[a]", "\\", "\u00fc", "x:fence")
+            .map(text -> "lock:" + text)
+            .toList();
+    keys.forEach(this::lock);
+
+    for (String key : keys) {
+      assertThat(list(key)).extracting(LockInfo::key).containsExactly(key);
+    }
+  }
+
+  @Test
+  default void listingRejectsAnEmptyPrefix() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> store().list(""))
+        .withMessageContaining("prefix must not be empty");
+  }
+}
