@@ -19,6 +19,7 @@ final class Experiment implements AutoCloseable {
   /** The time without faults before the clients are closed, in which they reconnect. */
   private static final long CALM_MILLIS = 2_500;
 
+  private static final Duration LONGEST_STARTUP = Duration.ofSeconds(60);
   private static final Duration LONGEST_PEACE = Duration.ofSeconds(10);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
@@ -54,6 +55,7 @@ final class Experiment implements AutoCloseable {
   private ChaosResult run() throws InterruptedException {
     startClients();
     FaultInjector injector = new FaultInjector(servers, clients, settings.seed(), out);
+    awaitFirstLock();
     RunProgress progress = new RunProgress();
     leaveInPeace(progress);
     injector.run(progress::isOver);
@@ -109,11 +111,18 @@ final class Experiment implements AutoCloseable {
     return checker().finished(history, left, System.nanoTime());
   }
 
-  /** At first nothing fails for a while, and callers are served in the order of arrival. */
-  private void leaveInPeace(RunProgress progress) throws InterruptedException {
-    while (!progress.isOver() && history.held().isEmpty()) {
+  /** The run's time starts here, so that slowly starting clients do not use it up. */
+  private void awaitFirstLock() throws InterruptedException {
+    while (history.held().isEmpty()
+        && journals.stream().noneMatch(CompletableFuture::isDone)
+        && System.nanoTime() - start < LONGEST_STARTUP.toNanos()) {
       Thread.sleep(5);
     }
+  }
+
+  /** At first nothing fails for a while, and callers are served in the order of arrival. */
+  private void leaveInPeace(RunProgress progress) throws InterruptedException {
+
     long end = System.nanoTime() + LONGEST_PEACE.toNanos();
     while (!progress.isOver() && System.nanoTime() - end < 0) {
       Thread.sleep(5);
@@ -154,7 +163,7 @@ final class Experiment implements AutoCloseable {
   /** Decides when the run is over; checks for violations from time to time. */
   private final class RunProgress {
 
-    private final long end = start + Duration.ofSeconds(settings.seconds()).toNanos();
+    private final long end = System.nanoTime() + Duration.ofSeconds(settings.seconds()).toNanos();
     private long nextCheck = start + CHECK_INTERVAL.toNanos();
     private Findings findings = Findings.NONE;
 

@@ -44,7 +44,7 @@ class ChaosTest {
 
   @Test
   void noGuaranteeIsBrokenInSomeSeconds() {
-    assertNoGuaranteeIsBroken("--seconds=5");
+    assertNoGuaranteeIsBroken("--seconds=3");
   }
 
   private void assertNoGuaranteeIsBroken(String... options) {
@@ -93,7 +93,7 @@ class ChaosTest {
   @Tag("thorough")
   void noGuaranteeIsBrokenByAPlannedSentinelFailover() {
     // This seed starts with the planned failover.
-    assertThat(run("--seconds=25", "--topology=sentinel", "--seed=1"))
+    assertThat(run("--seconds=15", "--topology=sentinel", "--seed=1"))
         .as("%s%s", out, err)
         .isZero();
     assertThat(out.toString()).contains("planned failover at default timers");
