@@ -21,8 +21,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A bad network in front of a server: clients that connect to the proxy reach the server, until a
- * test lets it cut, refuse, lose, delay or hold what goes through it.
+ * A TCP proxy that injects network faults: it can close or refuse connections, and drop, delay or
+ * hold traffic.
  *
  * <pre>{@code
  * try (RedisServer server = RedisServer.start();
@@ -32,11 +32,10 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <h2>What is lost is lost</h2>
+ * <h2>Dropped traffic</h2>
  *
- * <p>Bytes that were dropped or went into the black hole do not come back, and a client that
- * matches the next reply with its oldest command would from then on match each with a wrong one.
- * When such a fault ends, the connections that lost something are therefore cut; the others stay. A
+ * <p>Dropped bytes are never delivered, so a client would match later replies with the wrong
+ * commands. When such a fault ends, the proxy therefore closes the connections that lost bytes. A
  * delay or a hold loses nothing and never changes the order of bytes.
  *
  * <h2>When a fault begins</h2>
@@ -47,9 +46,8 @@ import org.jspecify.annotations.Nullable;
  * a command was executed reads that from the server itself. Faults add up: replies can be delayed
  * while requests are dropped.
  *
- * <p>Several proxies may stand before one server. Methods block for a moment and belong in the
- * threads of tests; several threads may share a proxy. The proxy parses only where replies begin,
- * so it also works before servers of another kind, and between a primary and its replica; only
+ * <p>One server can have several proxies. Methods are thread-safe and block briefly, so call them
+ * from test threads. The proxy also works for other TCP servers and for replication links; only
  * holding replies needs RESP without TLS.
  */
 public final class FaultProxy implements AutoCloseable {
@@ -73,7 +71,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Starts a proxy before a server.
+   * Starts a proxy in front of a server.
    *
    * @param server the server; it may stop and restart
    * @return the proxy, without faults
@@ -83,7 +81,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Starts a proxy before anything that listens on a TCP port.
+   * Starts a proxy in front of any TCP server.
    *
    * @param host the name or address of the server
    * @param port its port, 1 to 65535; no server has to listen there yet
@@ -94,7 +92,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * The address that the proxy listens on.
+   * Returns the address that the proxy listens on.
    *
    * @return always {@code 127.0.0.1}
    */
@@ -103,7 +101,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * The port that the proxy listens on; it stays the same while connections are refused.
+   * Returns the port that the proxy listens on; it stays the same while connections are refused.
    *
    * @return the port, 1 to 65535
    */
@@ -112,7 +110,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * The proxy's address in the form that clients of Redis take.
+   * Returns the proxy's address as a Redis URI.
    *
    * @return a URI such as {@code redis://127.0.0.1:12345}
    */
@@ -121,7 +119,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * How many clients are connected now, in the black hole too.
+   * Returns the number of open client connections, including black-holed ones.
    *
    * @return the count, 0 or more
    */
@@ -131,7 +129,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * How many connections were accepted so far, closed ones included.
+   * Returns the number of connections accepted so far, including closed ones.
    *
    * @return the count, 0 or more
    */
@@ -186,8 +184,8 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Leads new connections to another server, as a name does whose address was changed; those that
-   * are there stay with the one that they have reached.
+   * Routes new connections to another server, as a DNS change does. Open connections are
+   * unaffected.
    *
    * @param server the other server
    */
@@ -196,7 +194,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Drops what clients send: it does not reach the server.
+   * Drops requests, so that they do not reach the server.
    *
    * @param drop true to begin; false to end, which cuts the connections that lost something
    */
@@ -209,7 +207,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Drops what the server answers: it executes commands, and clients get no reply.
+   * Drops replies: the server executes commands, and clients get no reply.
    *
    * <p>A client may send a script by its hash first; then the lost reply can be {@code NOSCRIPT},
    * and nothing was executed.
@@ -240,7 +238,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Delays what clients send, from now on; bytes never overtake earlier ones that waited longer.
+   * Delays subsequent requests without reordering them.
    *
    * @param delay zero or more; zero for none
    */
@@ -250,8 +248,7 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Delays what the server answers, from now on; bytes never overtake earlier ones that waited
-   * longer.
+   * Delays subsequent replies without reordering them.
    *
    * @param delay zero or more; zero for none
    */

@@ -19,18 +19,18 @@ import java.util.stream.Stream;
  * }
  * }</pre>
  *
- * <p>They are ready in a second, with version 6.2 in two. A server that does not answer for a
- * second is taken for down; another one is the master one to three seconds after that, and within
- * six if the last fail-over was just before. Methods block until what they say is true, for 45
- * seconds at most, and then throw {@link IllegalStateException} with what is missing.
+ * <p>Startup takes one second, or two with Redis 6.2. A server is considered down after one second
+ * without a reply. Promotion takes another one to three seconds, or up to six right after a
+ * previous failover. Methods block for up to 45 seconds, then throw an {@link
+ * IllegalStateException} that names the unmet condition.
  *
  * <h2>Behind proxies</h2>
  *
- * <p>Clients, sentinels and servers know each other by the addresses of the proxies only. So the
- * sentinels take a master whose proxy is cut for down, though it still runs and takes writes of
- * clients that connect to it directly.
+ * <p>Clients, sentinels and servers know each other by the addresses of the proxies only. A master
+ * whose proxy is cut is therefore considered down, although it still accepts writes over direct
+ * connections.
  *
- * <h2>What is easily overlooked</h2>
+ * <h2>Pitfalls</h2>
  *
  * <ul>
  *   <li>A master that is started again before a replica was promoted comes back without data, and
@@ -38,9 +38,9 @@ import java.util.stream.Stream;
  *   <li>A former master that comes back is a master, until the sentinels make it a replica some
  *       seconds later.
  *   <li>Replication is asynchronous: a promoted replica may lack the last writes.
- *   <li>Sentinels look at replicas every ten seconds by default. From version 7 on they are set to
- *       do so more often; with version 6.2, all takes ten to thirty seconds to settle. A sentinel
- *       that a test restarts by itself has the default again; {@link #restart} sets it.
+ *   <li>Sentinels poll replicas every ten seconds by default. This fixture shortens the intervals
+ *       on Redis 7 and later; on 6.2, settling takes ten to thirty seconds. Restart a Sentinel with
+ *       {@link #restart} to keep the short intervals.
  * </ul>
  */
 public final class RedisSentinels implements AutoCloseable {
@@ -91,7 +91,8 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Starts servers of a kind and their sentinels, and waits until all know each other.
+   * Starts servers with the given settings and their sentinels, and waits until all know each
+   * other.
    *
    * @param kind the settings of each server; its port must be the default
    * @return the running servers
@@ -113,8 +114,8 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Starts servers of a kind and their sentinels, each process behind a proxy of its own, and waits
-   * until all know each other.
+   * Starts servers with the given settings and their sentinels, each process behind a proxy of its
+   * own, and waits until all know each other.
    *
    * @param kind the settings of each server; its port must be the default
    * @return the running servers
@@ -197,7 +198,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The name of the master in the sentinels.
+   * Returns the master name that the Sentinels monitor.
    *
    * @return always {@code monolock}
    */
@@ -206,7 +207,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The addresses of the sentinels and the name of the master, in the form that Lettuce takes.
+   * Returns a Lettuce URI with all Sentinels and the master name.
    *
    * @return a URI such as {@code redis-sentinel://127.0.0.1:12345,127.0.0.1:12346#monolock}
    */
@@ -217,7 +218,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The master and the replicas, in an order that stays.
+   * Returns the master and the replicas in a stable order.
    *
    * @return three nodes, first the initial master, running or not
    */
@@ -226,8 +227,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The sentinels, in an order that stays. They can be killed and restarted as other servers; they
-   * keep their state.
+   * Returns the Sentinels in a stable order. They keep their state across restarts.
    *
    * @return three nodes, running or not
    */
@@ -236,7 +236,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The addresses of the master and the replicas, or of their proxies if there are any.
+   * Returns the addresses of the master and the replicas, or of their proxies if there are any.
    *
    * @return one URI such as {@code redis://127.0.0.1:12345} for each of {@link #nodes()}
    */
@@ -245,7 +245,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The node that most sentinels call the master.
+   * Returns the node that most Sentinels report as the master.
    *
    * @return the node, which may have failed and is not replaced yet
    * @throws IllegalStateException if two of the sentinels do not agree
@@ -261,7 +261,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * The nodes that are not the {@linkplain #master() master}.
+   * Returns the nodes that are not the {@linkplain #master() master}.
    *
    * @return two nodes, running or not
    */
@@ -271,7 +271,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Kills the master, as a crash does; does not wait for a fail-over.
+   * Kills the master, as a crash does; does not wait for a failover.
    *
    * @return the node that was killed
    */
@@ -376,7 +376,7 @@ public final class RedisSentinels implements AutoCloseable {
     awaitSettled();
   }
 
-  /** Ends all servers, sentinels and proxies. Closing again does nothing. */
+  /** Stops all servers, sentinels and proxies. Closing again does nothing. */
   @Override
   public void close() {
     sentinels.close();

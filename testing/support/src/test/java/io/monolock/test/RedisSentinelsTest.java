@@ -84,6 +84,7 @@ class RedisSentinelsTest {
   }
 
   @Test
+  @Tag("thorough")
   void aForcedFailOverKeepsAllRunning() {
     ServerNode former = sentinels.master();
     former.server().command("SET", "key", "value");
