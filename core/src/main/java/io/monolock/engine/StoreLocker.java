@@ -11,6 +11,7 @@ import io.monolock.engine.handle.AttachRequest;
 import io.monolock.engine.handle.LockHandle;
 import io.monolock.engine.handle.LockScope;
 import io.monolock.engine.lease.Acquisition;
+import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.queue.AcquireRequest;
 import io.monolock.engine.queue.WaitQueues;
@@ -45,6 +46,7 @@ final class StoreLocker implements ReactiveLocker {
   private final LeaseRegistry leases;
   private final Shutdown shutdown;
   private final Administration administration;
+  private final Function<Hold, Lock> handleFactory;
   private final LockOptions defaults;
   private final int maxRequestBytes;
 
@@ -59,6 +61,7 @@ final class StoreLocker implements ReactiveLocker {
     this.leases = queues.leases();
     this.shutdown = shutdown;
     this.administration = new Administration(engine, queues, shutdown.finished());
+    this.handleFactory = hold -> LockHandle.open(engine, hold);
     this.defaults = defaults;
     this.maxRequestBytes = maxRequestBytes;
   }
@@ -113,7 +116,7 @@ final class StoreLocker implements ReactiveLocker {
                     newAcquisition(lockKeys, options, subscriber),
                     store,
                     emptyIfBusy,
-                    hold -> LockHandle.open(engine, hold),
+                    handleFactory,
                     subscriber)));
   }
 

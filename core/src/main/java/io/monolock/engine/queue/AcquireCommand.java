@@ -33,6 +33,9 @@ final class AcquireCommand extends LeaseCommand<Grant> {
   /** Receives the outcome of an attempt. */
   interface Handler {
 
+    /** Called before each of the other methods, and if the attempt is withdrawn unsent. */
+    default void onAnyOutcome() {}
+
     /** Returns whether the queue took the grant. */
     boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken);
 
@@ -132,6 +135,9 @@ final class AcquireCommand extends LeaseCommand<Grant> {
   /** Gives up the attempt and its lease. The lease releases whatever the attempt has acquired. */
   void abandon() {
     boolean withdrawn = withdraw();
+    if (withdrawn) {
+      handler.onAnyOutcome();
+    }
     leaveStoreQueue();
     lease().removeRequester(queue);
     if (withdrawn && source != null) {
@@ -211,6 +217,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
+    handler.onAnyOutcome();
     if (response instanceof Grant.Busy busy) {
       handler.onRefused(this, busy);
     } else if (response instanceof Grant.Granted grant) {
@@ -225,6 +232,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onFailure(StoreFailure failure) {
+    handler.onAnyOutcome();
     handler.onFailure(this, failure);
   }
 

@@ -289,6 +289,7 @@ public final class AcquireRequest implements Subscription {
     }
     queue = null;
     engine.timers().cancel(timeout);
+    timeout = null;
     if (retryDriver != null) {
       engine.lock().afterUnlock(retryDriver::cancel);
       retryDriver = null;
@@ -417,7 +418,7 @@ public final class AcquireRequest implements Subscription {
     if (failure != null) {
       return storeError(failure);
     }
-    boolean neverAttempted = attempts == 0 && !current.isHeadAttemptInFlight();
+    boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     return neverAttempted
         ? notAcquired(null)
         : storeError(Failures.timeout(engine.commandTimeout()));

@@ -128,9 +128,7 @@ final class AttemptSchedule {
     refusedAt = now;
     long doubled = Math.max(MIN_WAKE_UP_GAP, Math.min(2 * wakeUpGap, MAX_WAKE_UP_GAP));
     wakeUpGap = queueGap == 0 ? doubled : queueGap;
-    attemptBy(
-        Nanos.sum(now, woken ? Math.min(wakeUpGap, Math.max(maxDelay, MAX_WAKE_UP_GAP)) : maxDelay),
-        woken && subscriptionRepeat);
+    attemptBy(Nanos.sum(now, woken ? wakeUpGap : maxDelay), woken && subscriptionRepeat);
   }
 
   void onGranted() {

@@ -25,6 +25,10 @@ record LastResponse(
     return new LastResponse(true, holderTtl, now, null);
   }
 
+  boolean isNone() {
+    return !isBusy && failure == null;
+  }
+
   LastResponse withFailure(long now, StoreFailure newFailure) {
     boolean stillApplies =
         isBusy ? !Duration.ZERO.equals(retryAfter(now)) : Failures.isErrorReply(failure);

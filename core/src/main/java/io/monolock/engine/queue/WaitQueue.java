@@ -136,8 +136,9 @@ final class WaitQueue {
     return contended && !waiters.isEmpty();
   }
 
-  boolean isHeadAttemptInFlight() {
-    return schedule.isInFlight();
+  /** Returns whether the head attempt is in flight, or delayed by other attempts in flight. */
+  boolean isAwaitingStore() {
+    return schedule.isInFlight() || throttle().isParked(this);
   }
 
   LastResponse lastResponse() {
@@ -311,7 +312,7 @@ final class WaitQueue {
   // Sending attempts
 
   /** Sends the attempts that are due, and sets the timer for the next. Safe to call at any time. */
-  private void sendDueAttempts() {
+  void sendDueAttempts() {
     AcquireRequest head = head();
     if (head == null || engine.isClosed()) {
       return;
@@ -324,6 +325,9 @@ final class WaitQueue {
       return;
     }
     if (concurrentAttempts.isEmpty() && schedule.isDue(now)) {
+      if (!singleAttempt && !throttle().admitOrPark(this)) {
+        return;
+      }
       if (!schedule.isSubscriptionRepeat()) {
         head.countAttempt();
       }
@@ -333,6 +337,10 @@ final class WaitQueue {
     if (concurrentAttempts.isEmpty()) {
       setAttemptTimer();
     }
+  }
+
+  private AttemptThrottle throttle() {
+    return queues.throttle(lastResponse.isNone());
   }
 
   private void fillWindow() {
@@ -608,6 +616,12 @@ final class WaitQueue {
   private final class HeadAttemptHandler implements AcquireCommand.Handler {
 
     private final long sequence = queues.nextSequence();
+    private final Runnable acknowledgment = throttle().onAttemptStarted();
+
+    @Override
+    public void onAnyOutcome() {
+      acknowledgment.run();
+    }
 
     @Override
     public boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken) {

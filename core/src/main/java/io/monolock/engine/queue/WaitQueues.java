@@ -32,6 +32,10 @@ public final class WaitQueues implements LeaseListener {
   private final LeaseRegistry leases;
   private final OverlapArbiter arbiter;
 
+  // Separate throttles, so that retries for busy keys do not delay requests for free keys.
+  private final AttemptThrottle firstAttempts;
+  private final AttemptThrottle retries;
+
   /** All queues except private ones, which are reachable through their request. */
   private final Map<LockKeys, WaitQueue> queues = new HashMap<>();
 
@@ -48,6 +52,8 @@ public final class WaitQueues implements LeaseListener {
     this.fairStore = fairViewOf(engine.store());
     this.leases = new LeaseRegistry(engine, this);
     this.arbiter = new OverlapArbiter(engine.timers(), this::singleKeyQueue);
+    this.firstAttempts = new AttemptThrottle(engine.timers());
+    this.retries = new AttemptThrottle(engine.timers());
   }
 
   private static @Nullable LockStore fairViewOf(LockStore store) {
@@ -82,6 +88,10 @@ public final class WaitQueues implements LeaseListener {
     return arbiter;
   }
 
+  AttemptThrottle throttle(boolean firstAttempt) {
+    return firstAttempt ? firstAttempts : retries;
+  }
+
   /** Returns the view of the store for fair exclusive locks, or null if it has none. */
   @Nullable LockStore fairStore() {
     return fairStore;
@@ -109,6 +119,8 @@ public final class WaitQueues implements LeaseListener {
   void remove(WaitQueue queue) {
     queues.remove(queue.keys(), queue);
     arbiter.remove(queue);
+    firstAttempts.remove(queue);
+    retries.remove(queue);
   }
 
   /** Returns whether a single attempt must be refused locally because waiters come first. */

@@ -54,7 +54,9 @@ final class FewCommands extends Rule {
   @Override
   void asked(Call call) {
     if (call.wantsLock() || call.kind == Call.Kind.TRY_ACQUIRE) {
-      moment(call.instance.process(), call.keys).joined++;
+      // A single attempt is sent a second time if the store is unreachable.
+      boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
+      moment(call.instance.process(), call.keys).joined += single ? 2 : 1;
     }
   }
 

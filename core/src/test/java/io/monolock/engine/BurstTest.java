@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.store.InVirtualTime.SignalProbe;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Acquisitions of many different keys at once do not flood the store. */
+class BurstTest {
+
+  private static final int WINDOW = 1_024;
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
+
+  private final VirtualLocker v = new VirtualLocker();
+
+  private List<SignalProbe<Lock>> burst(String prefix, int size) {
+    return IntStream.range(0, size)
+        .mapToObj(i -> v.run(v.locker.acquire(prefix + i, OPTIONS)))
+        .toList();
+  }
+
+  @Test
+  void attemptsBeyondTheWindowAreSentAsResponsesArrive() {
+    HeldBack responses = HeldBack.answer();
+    v.store.always(ACQUIRE, responses);
+    List<SignalProbe<Lock>> callers = burst("key", WINDOW + 200);
+    assertThat(v.store.count(ACQUIRE)).isEqualTo(WINDOW);
+
+    responses.letThrough();
+    v.pass(Duration.ZERO);
+
+    assertThat(callers).allMatch(caller -> caller.value().isValid());
+  }
+
+  @Test
+  void silentNodeDoesNotBlockOtherKeys() {
+    for (String prefix : List.of("a", "b")) {
+      v.store.always(ACQUIRE, ScriptedStore.swallowed());
+      burst(prefix, WINDOW - 1);
+      v.store.heal(ACQUIRE);
+
+      assertThat(v.run(v.locker.acquire(prefix, OPTIONS)).values).hasSize(1);
+    }
+  }
+
+  @Test
+  void fullWindowIsAStoreErrorForWaitersAndDoesNotDelaySingleAttempts() {
+    v.store.always(ACQUIRE, ScriptedStore.swallowed());
+    burst("key", WINDOW);
+    v.store.heal(ACQUIRE);
+    SignalProbe<Lock> waiter =
+        v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+
+    v.pass(Duration.ofSeconds(1));
+
+    assertThat(waiter.error).isInstanceOf(LockStoreException.class);
+    assertThat(v.run(v.locker.tryAcquire("b", OPTIONS)).values).hasSize(1);
+  }
+}
