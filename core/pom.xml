@@ -117,6 +117,9 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
+        <configuration>
+          <excludePackageNames>io.monolock.engine:io.monolock.engine.*</excludePackageNames>
+        </configuration>
       </plugin>
       <!--
         The contract of a LockStore, and what the tests of stores and of lockers share. Other modules depend on it,

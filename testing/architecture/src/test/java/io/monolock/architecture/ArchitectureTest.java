@@ -12,6 +12,7 @@ import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nam
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.conditions.ArchConditions.have;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -33,6 +34,7 @@ import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.StoreLockerBuilder;
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
 import java.util.List;
@@ -56,11 +58,11 @@ class ArchitectureTest {
     private static final Pattern FOLDER =
         Pattern.compile(
             ".*/(core|quorum|micrometer|reactor-adapter|kotlin-coroutines-(adapter|test)"
-                + "|spring-boot-starter)/target/classes/.*");
+                + "|blocking-adapter|spring-boot-starter)/target/classes/.*");
     private static final Pattern JAR =
         Pattern.compile(
             ".*/monolock-(core|quorum|micrometer|reactor-adapter|kotlin-coroutines-(adapter|test)"
-                + "|spring-boot-starter)-\\d[^/!]*(?<!-tests)\\.jar!/.*");
+                + "|blocking-adapter|spring-boot-starter)-\\d[^/!]*(?<!-tests)\\.jar!/.*");
 
     @Override
     public boolean includes(Location location) {
@@ -71,12 +73,15 @@ class ArchitectureTest {
   private static final String ALL = "io.monolock..";
   private static final String API = "io.monolock";
   private static final String ENGINE = "io.monolock.engine";
+  private static final String WHOLE_ENGINE = ENGINE + "..";
+  private static final String ENGINE_INTERNALS = ENGINE + ".*";
   private static final String STORE = "io.monolock.store";
   private static final String MEMORY = "io.monolock.memory";
   private static final String REDIS = "io.monolock.redis";
   private static final String QUORUM = "io.monolock.quorum";
   private static final String MICROMETER = "io.monolock.micrometer";
   private static final String REACTOR = "io.monolock.reactor";
+  private static final String BLOCKING = "io.monolock.blocking";
   private static final String COROUTINES = "io.monolock.coroutines";
   private static final String COROUTINES_TEST = "io.monolock.coroutines.test";
   private static final String SPRING = "io.monolock.spring..";
@@ -85,12 +90,17 @@ class ArchitectureTest {
       List.of(
           API,
           ENGINE,
+          ENGINE + ".handle",
+          ENGINE + ".queue",
+          ENGINE + ".lease",
+          ENGINE + ".runtime",
           STORE,
           MEMORY,
           REDIS,
           QUORUM,
           MICROMETER,
           REACTOR,
+          BLOCKING,
           COROUTINES,
           COROUTINES_TEST,
           "io.monolock.spring",
@@ -136,7 +146,42 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule engineUsesOnlyTheApiAndTheStoreInterface =
-      packageUsesOnly(ENGINE, resideInAnyPackage(API, STORE));
+      packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE));
+
+  @ArchTest
+  static void engineLayersDependOnlyOnLowerOnes(JavaClasses classes) {
+    List<String> layers =
+        Stream.of("", ".handle", ".queue", ".lease", ".runtime").map(ENGINE::concat).toList();
+    for (int i = 1; i < layers.size(); i++) {
+      noClasses()
+          .that()
+          .resideInAPackage(layers.get(i))
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(layers.subList(0, i).toArray(String[]::new))
+          .check(classes);
+    }
+  }
+
+  @ArchTest
+  static final ArchRule engineInternalsStayInTheEngine =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage(WHOLE_ENGINE)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(ENGINE_INTERNALS);
+
+  @ArchTest
+  static final ArchRule mutableEngineFieldsArePrivate =
+      fields()
+          .that()
+          .areDeclaredInClassesThat()
+          .resideInAPackage(WHOLE_ENGINE)
+          .and()
+          .areNotFinal()
+          .should()
+          .bePrivate();
 
   @ArchTest
   static final ArchRule memoryUsesOnlyTheStoreInterface =
@@ -164,16 +209,25 @@ class ArchitectureTest {
   static final ArchRule reactorAdapterUsesOnlyTheApiAndValuesOfTheStoreInterface =
       packageUsesOnly(
           REACTOR,
-          resideInAPackage(API).or(equivalentTo(Holder.class)).or(equivalentTo(LockKeys.class)));
+          resideInAPackage(API)
+              .or(equivalentTo(Holder.class))
+              .or(equivalentTo(LockInfo.class))
+              .or(equivalentTo(LockKeys.class)));
+
+  @ArchTest
+  static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
+      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(COROUTINES, resideInAnyPackage(API, REACTOR));
+      packageUsesOnly(
+          COROUTINES, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockInfo.class)));
 
   @ArchTest
   static final ArchRule starterUsesOnlyWhatItConfigures =
       packageUsesOnly(
-          SPRING, resideInAnyPackage(API, STORE, MEMORY, REDIS, MICROMETER, REACTOR, COROUTINES));
+          SPRING,
+          resideInAnyPackage(API, STORE, MEMORY, REDIS, MICROMETER, REACTOR, BLOCKING, COROUTINES));
 
   @ArchTest
   static final ArchRule coroutinesInTestsUseOnlyTheApiAndTheMemory =
@@ -210,6 +264,11 @@ class ArchitectureTest {
   @ArchTest
   static final ArchRule noClassBlocks =
       noClasses()
+          .that()
+          .doNotHaveFullyQualifiedName(BLOCKING + ".Awaiter")
+          .and()
+          // Spring runs synchronous endpoint operations on threads that may block
+          .doNotHaveFullyQualifiedName("io.monolock.spring.actuate.LocksWebExtension")
           .should()
           .callMethodWhere(
               target(nameMatching("block(First|Last|Optional)?|toIterable|toStream"))
@@ -248,7 +307,7 @@ class ArchitectureTest {
   static final ArchRule apiAndEngineReadNoWallClock =
       noClasses()
           .that()
-          .resideInAnyPackage(API, ENGINE)
+          .resideInAnyPackage(API, WHOLE_ENGINE)
           .should()
           .callMethod(System.class, "currentTimeMillis")
           .orShould()
@@ -261,8 +320,11 @@ class ArchitectureTest {
   static final ArchRule noClassKeepsAnythingInAThread =
       noClasses()
           .that()
-          // signals that wait until the one is over that their thread runs, so that none recurses
-          .doNotHaveFullyQualifiedName("io.monolock.engine.SignalExecutor")
+          // queues nested actions to avoid recursion
+          .doNotHaveFullyQualifiedName(ENGINE + ".runtime.Trampoline")
+          .and()
+          // blocking code has no Reactor context to carry its locks
+          .doNotHaveFullyQualifiedName(BLOCKING + ".BlockingLock")
           .should()
           .dependOnClassesThat()
           .areAssignableTo(ThreadLocal.class);
@@ -276,6 +338,8 @@ class ArchitectureTest {
           .arePublic()
           .and()
           .areNotInterfaces()
+          .and()
+          .resideOutsideOfPackage(ENGINE_INTERNALS)
           .and()
           // which is there to be extended
           .doNotHaveSimpleName("DelegatingLockStore")
@@ -351,6 +415,8 @@ class ArchitectureTest {
             "Grant$Granted",
             "Holder",
             "Incarnation",
+            "LockInfo",
+            "LockInfo$HoldMode",
             "LockKeys",
             "LockStore",
             "Mode",
@@ -359,7 +425,8 @@ class ArchitectureTest {
             "StoreProblem",
             "StoreProblem$Reason",
             "Transfer",
-            "Turn");
+            "Turn",
+            "WaiterToken");
     assertThat(publicTypes(classes, MEMORY)).containsExactly("InMemoryLockStore");
     assertThat(publicTypes(classes, REDIS))
         .containsExactlyInAnyOrder("RedisLockStore", "RedisLockStore$Builder");
@@ -393,6 +460,7 @@ class ArchitectureTest {
             "Leadership$Status",
             "LockOperators",
             "LockWrapper",
+            "ManualScope",
             "ReentrantLocker");
   }
 

@@ -102,6 +102,7 @@ class ReleaseTest {
         .anyMatch(name -> name.matches(".*\\.(java|kt)"));
     assertThat(entries(file(artifact, "-javadoc.jar")))
         .contains("index.html")
+        .noneMatch(name -> name.contains("io/monolock/engine/"))
         .anyMatch(name -> name.matches("(.*/)?io/monolock/.*\\.html"));
   }
 
