@@ -74,7 +74,7 @@ class AmbiguityTest extends LockerBehindProxy {
         .ignoreExceptions()
         .until(() -> locker.acquire("warm-up", ONCE).flatMap(Lock::release).block(LIMIT));
     proxy.dropReplies(true);
-    CompletableFuture<Lock> lock = locker.acquire("key", ONCE).toFuture();
+    CompletableFuture<Lock> lock = locker.acquire("key", NO_RETRY).toFuture();
     awaitTaken("key");
     proxy.dropReplies(false);
 

@@ -259,7 +259,7 @@ class HostileLettuceTest extends LockerUnderFault {
   void whatWasUnderWayIsInDoubt(Setup setup) {
     ReactiveLocker locker = locker(setup, LONG_TIMEOUT);
     proxy.dropReplies(true);
-    CompletableFuture<Lock> acquiring = locker.tryAcquire("key", OPTIONS).toFuture();
+    CompletableFuture<Lock> acquiring = locker.acquire("key", NO_RETRY).toFuture();
     await().until(() -> exists(server, "key"));
     proxy.dropReplies(false);
 

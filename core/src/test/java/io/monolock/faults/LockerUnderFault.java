@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 /** Lockers as users build them, on real servers that get into real trouble. */
 abstract class LockerUnderFault {
@@ -41,6 +42,9 @@ abstract class LockerUnderFault {
   static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(60));
 
   static final LockOptions ONCE = OPTIONS.waitAtMost(Duration.ZERO);
+
+  /** Unlike {@link #ONCE}, is not resent after a connection failure. */
+  static final LockOptions NO_RETRY = OPTIONS.retry(Retry.max(0));
 
   /** What the lockers have reported. */
   final RecordedEvents events = new RecordedEvents();

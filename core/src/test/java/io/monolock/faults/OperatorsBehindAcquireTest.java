@@ -183,10 +183,7 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
         expire("key");
         assertThat(taker.taken).isEmpty();
         await().until(() -> !warnings(log).isEmpty());
-        assertThat(warnings(log))
-            .singleElement()
-            .asString()
-            .contains("[key]", "an operator lost it");
+        assertThat(warnings(log)).singleElement().asString().contains("[key]", "may have leaked");
       }
     }
   }
@@ -222,13 +219,25 @@ class OperatorsBehindAcquireTest extends LockerBehindProxy {
 
       await()
           .untilAsserted(
-              () -> assertThat(warned(log)).containsExactlyInAnyOrderElementsOf(events.lostKeys()));
+              () -> {
+                clock.skip(
+                    LATER); // suppressed warnings are counted at the end of the rate limit's window
+                assertThat(warned(log)).doesNotHaveDuplicates().isSubsetOf(events.lostKeys());
+                assertThat(events.lostKeys()).hasSize(warned(log).size() + suppressed(log));
+              });
     }
+  }
+
+  private static int suppressed(CapturedLog log) {
+    return log.lines("Suppressed").stream()
+        .mapToInt(line -> Integer.parseInt(line.replaceAll(".*Suppressed (\\d+).*", "$1")))
+        .sum();
   }
 
   private static List<String> warned(CapturedLog log) {
     return log.lines("WARN").stream()
-        .map(line -> line.replaceAll(".*the lock on \\[(.*?)\\] reached its deadline.*", "$1"))
+        .filter(line -> !line.contains("Suppressed"))
+        .map(line -> line.replaceAll(".*Lock on \\[(.*?)\\] expired without.*", "$1"))
         .toList();
   }
 
