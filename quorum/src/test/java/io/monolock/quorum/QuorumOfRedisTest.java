@@ -2,9 +2,12 @@
 package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.Holder;
+import io.monolock.store.LockInfo;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.SharingContract;
@@ -54,12 +57,26 @@ class QuorumOfRedisTest implements LockStoreContract, SharingContract {
   @Test
   void dataOfAnApplicationIsNoLock() {
     for (RedisServer server : redis.servers) {
-      server.command("HSET", "data", "order", "42");
+      server.command("RPUSH", "data", "order", "42");
       server.command("PEXPIRE", "data", "60000");
     }
     Holder holder = store.inspect("data").block(Duration.ofSeconds(10));
     assertThat(holder.remaining()).isPresent();
     assertThat(holder.isLock()).isFalse();
+  }
+
+  @Test
+  void listingOmitsTheMembersOwnKeysAndRejectsAnEmptyPrefix() {
+    Duration limit = Duration.ofSeconds(30);
+    store
+        .acquire(
+            LockKeys.of("monolock:job"), VirtualQuorum.ALICE, "pod-a", Duration.ofHours(1), true)
+        .block(limit);
+
+    assertThat(store.list("monolock:").collectList().block(limit))
+        .extracting(LockInfo::key)
+        .containsExactly("monolock:job");
+    assertThatIllegalArgumentException().isThrownBy(() -> store.list(""));
   }
 
   /** A member that is not needed for the answer may still be about to extend the keys. */
