@@ -2,7 +2,6 @@
 package io.monolock.redis;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -84,14 +83,14 @@ final class Batcher<R, T> {
     }
     Disposable unused =
         Mono.defer(() -> sendAll.apply(batch.stream().map(Call::request).toList()))
-            // An error is passed as a value, which a cancelled sink drops silently.
-            .onErrorResume(e -> Mono.just(Collections.nCopies(batch.size(), Mono.error(e))))
             .contextWrite(first.sink.contextView())
             .subscribe(
                 outcomes -> {
                   for (int i = 0; i < batch.size(); i++) {
                     batch.get(i).sink.success(outcomes.get(i));
                   }
-                });
+                },
+                // An error is passed as a value, which a cancelled sink drops silently.
+                error -> batch.forEach(call -> call.sink.success(Mono.error(error))));
   }
 }

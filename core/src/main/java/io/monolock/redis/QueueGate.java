@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class QueueGate {
 
-  static final int MAX_AHEAD = 16;
+  static final int MAX_AHEAD = 8;
 
   /** As in Redis, a waiter that makes no attempt for this long is forgotten. */
   private static final Duration ENTRY_TTL = Duration.ofSeconds(3);

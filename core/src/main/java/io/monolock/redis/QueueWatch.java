@@ -58,17 +58,16 @@ record QueueWatch(
   /** A script must declare its keys, so reading the ticket takes a call of its own. */
   private void watch(String ticket, Runnable ifMissing) {
     if (attempt.listenToUnread(ticket)) {
+      Runnable fallBack =
+          () -> {
+            attempt.ignore(ticket);
+            ifMissing.run();
+          };
       Disposable unused =
           scripts
               .track(ticket)
-              .onErrorReturn(false)
-              .subscribe(
-                  exists -> {
-                    if (!exists) {
-                      attempt.ignore(ticket);
-                      ifMissing.run();
-                    }
-                  });
+              .filter(exists -> !exists)
+              .subscribe(missing -> fallBack.run(), error -> fallBack.run());
     }
   }
 }

@@ -7,11 +7,11 @@ import io.monolock.store.WaiterToken;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -44,8 +44,8 @@ final class WakeUps {
   /** The attempts that a subscriber makes; a null token stands for any token. */
   private record Owner(LockKeys keys, @Nullable String token) {}
 
-  /** Concurrent, so that a store without waiters does not take the monitor. */
-  private final Map<Owner, Set<Waiter>> bySet = new ConcurrentHashMap<>();
+  /** In the order of subscription, so that waking all waiters starts with the oldest. */
+  private final Map<Owner, Set<Waiter>> bySet = new LinkedHashMap<>();
 
   private final Map<String, Set<Waiter>> byKey = new HashMap<>();
   private final AtomicBoolean lacksTracking = new AtomicBoolean();
@@ -54,6 +54,9 @@ final class WakeUps {
   private final long[] lastPush = new long[1_024];
 
   private long pushes;
+
+  /** Lets a store without waiters skip the monitor. */
+  private volatile boolean hasWaiters;
 
   /**
    * Emits the keys when they may be free. A slow subscriber gets one element for all that it
@@ -70,6 +73,7 @@ final class WakeUps {
               new Waiter(new Owner(keys, WaiterToken.from(sink.contextView())), names, sink);
           synchronized (this) {
             add(bySet, waiter.owner, waiter);
+            hasWaiters = true;
             waiter.listenToLockKeys();
           }
           if (isTracked.getAsBoolean()) {
@@ -82,7 +86,7 @@ final class WakeUps {
 
   /** Registers an attempt that is about to be sent; returns null if no subscriber makes it. */
   @Nullable Attempt attempt(LockKeys keys, String token) {
-    if (bySet.isEmpty()) {
+    if (!hasWaiters) {
       return null;
     }
     synchronized (this) {
@@ -326,6 +330,7 @@ final class WakeUps {
       synchronized (WakeUps.this) {
         state = State.CANCELLED;
         remove(bySet, owner, this);
+        hasWaiters = !bySet.isEmpty();
         ignoreAll();
       }
     }

@@ -17,7 +17,7 @@ if #KEYS == 1 and style == FIRST_ATTEMPT and redis.call('SET', KEYS[1], value, '
   return GRANTED
 end
 
--- include lock clock reply fence
+-- include lock clock reply
 if not Clock.isTtl(ttl) then
   return redis.error_reply(Clock.INVALID_TTL)
 elseif #KEYS > 1 then
@@ -45,6 +45,7 @@ end
 
 local fencingToken, failure
 if fenced then
+  -- include fence
   fencingToken, failure = Fence.issue(count, token, owned == count)
   if failure then
     return failure

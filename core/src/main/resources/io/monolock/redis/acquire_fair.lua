@@ -21,7 +21,7 @@ do
   end
 end
 
--- include lock clock reply fence share overflow queue attempt
+-- include lock clock reply share overflow queue attempt
 local attempt, failure = Attempt.parse(ARGV)
 if failure then
   return failure
@@ -55,6 +55,7 @@ end
 
 local fencingToken
 if attempt.fenced then
+  -- include fence
   fencingToken, failure = Fence.issue(count, token, owned == count, attempt.micros)
   if failure then
     return failure

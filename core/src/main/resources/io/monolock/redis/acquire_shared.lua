@@ -12,7 +12,7 @@
 -- ARGV[8]  if refused: '0' do not queue, '1' keep the queue entry, '2' create a new one
 -- Returns  a list; see attempt.lua
 -- include lock clock reply share holders
-local KEYS_OF_ONE_LOCK, QUEUE, UNLIMITED = 5, 4, 0
+local KEYS_OF_ONE_LOCK, LOCK, QUEUE, UNLIMITED = 5, 1, 4, 0
 
 -- Shortcut for a first attempt on one key without fencing or waiters. Loading the queue modules
 -- would double its cost.
@@ -20,21 +20,23 @@ if #KEYS == KEYS_OF_ONE_LOCK and #redis.call('HGETALL', KEYS[QUEUE]) == 0 then
   local holder = {token = ARGV[1], metadata = ARGV[2], ttl = ARGV[3]}
   local isDryRun, permits = ARGV[5] == '2', tonumber(ARGV[6])
   Lock.requireMemory()
-  local value = Lock.read(1)
+  local value = Lock.read(LOCK)
   if (not value or Lock.isShared(value)) and not isDryRun and Clock.isTtl(holder.ttl) then
-    local set = Holders.of(1, 1, value, Clock.now())
+    local set = Holders.of(LOCK, 1, value, Clock.now())
     local heldUntil = Holders.expiry(set, holder.token)
     local wait = not heldUntil and permits ~= UNLIMITED and Holders.waitForPermit(set, permits)
-    local refusal = wait and {Reply.busy(wait, 0, true), set.lock} or Holders.clear(set)
+    local refusal = wait and {Reply.busy(wait, 0, true), LOCK} or Holders.clear(set)
     if refusal then
       return refusal
     end
     Holders.add(set, {holder})
     return {Reply.granted(heldUntil)}
+  elseif value and not Lock.isShared(value) and not Lock.isOwnedBy(value, holder.token) then
+    return {Reply.busy(Lock.ttl(LOCK), 0, false), LOCK}
   end
 end
 
--- include fence overflow queue attempt
+-- include overflow queue attempt
 local attempt, failure = Attempt.parse(ARGV)
 if failure then
   return failure
@@ -77,6 +79,7 @@ for _, set in ipairs(sets) do
 end
 local fencingToken
 if attempt.fenced and not failure then
+  -- include fence
   -- Concurrent readers get the same fencing token, because its owner is the value of the lock key.
   fencingToken, failure = Fence.issue(count, sets[1].value, true, attempt.micros)
 end

@@ -7,7 +7,7 @@
 -- ARGV[4]  TTL in ms
 -- ARGV[5]  '1' to issue a fencing token
 -- Returns  a code; see reply.lua
--- include lock clock reply fence
+-- include lock clock reply
 local from, to, metadata, ttl, fenced = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5] == '1'
 local count = fenced and #KEYS / 2 or #KEYS
 
@@ -18,6 +18,7 @@ elseif not Lock.ownsAll(count, from) then
 end
 local fencingToken, failure
 if fenced then
+  -- include fence
   fencingToken, failure = Fence.issue(count, to, false)
   if failure then
     return failure

@@ -4,7 +4,7 @@
 -- ARGV[1-8]  as in acquire_fair.lua, for the next holder
 -- ARGV[9]    owner token of the current holder
 -- Returns    a list (see attempt.lua), or {0} if the current holder does not hold all keys
--- include lock clock reply fence overflow queue attempt
+-- include lock clock reply overflow queue attempt
 local attempt, failure = Attempt.parse(ARGV)
 if failure then
   return failure
@@ -28,6 +28,7 @@ end
 
 local fencingToken
 if attempt.fenced then
+  -- include fence
   fencingToken, failure = Fence.issue(attempt.count, attempt.token, false, attempt.micros)
   if failure then
     return failure

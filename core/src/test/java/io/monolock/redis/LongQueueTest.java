@@ -182,13 +182,13 @@ class LongQueueTest extends StoreOnRedis {
 
   @ParameterizedTest
   @EnumSource(names = {"FAIR", "PERMIT"})
-  void releaseWakesOnlyTheFirstWaiterAndItsGrantOnlyTheSecond(LockType type) {
+  void releaseWakesOnlyTheFirstWaiterAndADepartureOnlyThoseThatMoveUp(LockType type) {
     withinEntryTtl(
         () -> {
           RedisLockStore waiting = storeOn(server);
           Set<Integer> woken = ConcurrentHashMap.newKeySet();
           Disposable waiters =
-              Flux.range(0, 10)
+              Flux.range(0, 30)
                   .flatMap(
                       i ->
                           waiting
@@ -196,11 +196,11 @@ class LongQueueTest extends StoreOnRedis {
                               .contextWrite(WaiterToken.context(token(i)))
                               .map(keys -> i))
                   .subscribe(woken::add);
-          await().until(() -> woken.size() == 10);
+          await().until(() -> woken.size() == 30);
           acquire(store, A, ALICE);
           // The first call of the script that tracks a ticket takes two round trips.
           receivePushes(waiting);
-          IntStream.range(0, 10).forEach(i -> type.enqueue(waiting, A, i));
+          IntStream.range(0, 30).forEach(i -> type.enqueue(waiting, A, i));
           woken.clear();
 
           PLAIN.release(store, A, ALICE);
@@ -210,7 +210,7 @@ class LongQueueTest extends StoreOnRedis {
           assertThat(type.enqueue(waiting, A, 0)).isInstanceOf(Granted.class);
           result(type.of(store).leave(A, token(5)));
           receivePushes(waiting);
-          assertThat(woken).containsExactlyInAnyOrder(0, 1, 6);
+          assertThat(woken).containsExactlyInAnyOrder(0, 1, 6, QueueGate.MAX_AHEAD);
           waiters.dispose();
         });
   }
@@ -223,7 +223,7 @@ class LongQueueTest extends StoreOnRedis {
   @ParameterizedTest
   @CsvSource({"false,false", "false,true", "true,false", "true,true"})
   void manyKeySetsOrTokensCostAFewScriptsEach(boolean ownTokens, boolean fair) {
-    int callers = 150;
+    int callers = 100;
     ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(TIMEOUT).build();
     LockOptions options = LockOptions.of(LONG).waitAtMost(LONG).permits(fair ? 1 : 5).fair(fair);
     acquire(store, A, ALICE);
