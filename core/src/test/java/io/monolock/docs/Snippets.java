@@ -95,7 +95,7 @@ class Snippets {
     RedisLockStore store =
         RedisLockStore.builder(client, uri).replicas(1, Duration.ofMillis(500)).build();
 
-    ReactiveLocker locker = ReactiveLocker.create(store);
+    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
     assertThatThrownBy(() -> locker.tryAcquire("order:42", Duration.ofSeconds(30)).block(LIMIT))
         .isInstanceOf(LockStoreException.class)
         .hasMessageContaining("0 of 1 replicas");
@@ -205,8 +205,8 @@ class Snippets {
             .onErrorReturn(LockNotAcquiredException.class, "Another payment is in progress")
             .onErrorReturn(LockLostException.class, "Interrupted; check the payment status");
 
-    assertThat(locker.withLock("order:42", answer).block(LIMIT)).startsWith("Another payment");
     assertThat(answer.block(LIMIT)).isEqualTo("Paid");
+    assertThat(locker.withLock("order:42", answer).block(LIMIT)).startsWith("Another payment");
   }
 
   @Test
@@ -241,9 +241,8 @@ class Snippets {
     Mono<Report> report = locker.withLock("pdf-render", fiveAtATime, render);
 
     assertThat(report.block(LIMIT).text()).isEqualTo("rendered");
-    Flux<Lock> granted =
-        Flux.range(0, 6).concatMap(n -> locker.tryAcquire("pdf-render", fiveAtATime));
-    assertThat(granted.count().block(LIMIT)).isEqualTo(5);
+    locker.acquire("pdf-render", fiveAtATime).repeat(4).blockLast(LIMIT);
+    assertThat(locker.tryAcquire("pdf-render", fiveAtATime).blockOptional(LIMIT)).isEmpty();
   }
 
   @Test
