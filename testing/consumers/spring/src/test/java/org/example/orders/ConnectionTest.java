@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.ReactiveLocker;
 import io.monolock.test.Certificates;
+import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
 import io.monolock.test.ServerNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -66,17 +68,16 @@ class ConnectionTest {
   }
 
   @Test
-  void withAFactoryFromAUri() {
-    try (RedisServer redis = RedisServer.start()) {
-      var configuration = LettuceConnectionFactory.createRedisConfiguration(redis.uri() + "/3");
-      assertApplicationSeesLock(
-          application()
-              .initializers(
-                  context ->
-                      ((GenericApplicationContext) context)
-                          .registerBean(
-                              LettuceConnectionFactory.class,
-                              () -> new LettuceConnectionFactory(configuration))));
-    }
+  @ExtendWith(RedisExtension.class)
+  void withAFactoryFromAUri(RedisServer redis) {
+    var configuration = LettuceConnectionFactory.createRedisConfiguration(redis.uri() + "/3");
+    assertApplicationSeesLock(
+        application()
+            .initializers(
+                context ->
+                    ((GenericApplicationContext) context)
+                        .registerBean(
+                            LettuceConnectionFactory.class,
+                            () -> new LettuceConnectionFactory(configuration))));
   }
 }
