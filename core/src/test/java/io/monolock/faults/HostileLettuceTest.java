@@ -430,7 +430,7 @@ class HostileLettuceTest extends LockerUnderFault {
                       channel
                           .attr((AttributeKey) AttributeKey.valueOf("rebindAddress"))
                           .set(started));
-              return isTransientTrouble(locker.tryAcquire("key", OPTIONS));
+              return isTransientTrouble(locker.acquire("key", NO_RETRY));
             });
     assertAllIsWellAgain(locker, held);
     closeAll();
