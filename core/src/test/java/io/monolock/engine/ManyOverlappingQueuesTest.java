@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
 /** More queues want one key than the arbiter visits in one transition. */
@@ -36,6 +38,19 @@ class ManyOverlappingQueuesTest {
 
     assertThat(youngest.values).hasSize(1);
     assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 1);
+  }
+
+  /** The store may order fair waiters differently, so holding some back could idle the lock. */
+  @Test
+  void fairWaitersAreNotHeldBackForAnOlderFairWaiter() {
+    LockOptions fair = OPTIONS.fair(true);
+    v.store.next(ACQUIRE, HeldBack.call());
+    v.run(v.locker.acquire(List.of("hot", "delayed"), fair));
+
+    for (int i = 0; i < 20; i++) {
+      assertThat(v.get(v.locker.withLock(List.of("hot", "own" + i), fair, Mono.just(i))))
+          .isEqualTo(i);
+    }
   }
 
   @Test

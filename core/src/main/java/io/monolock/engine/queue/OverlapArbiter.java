@@ -33,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * for {a, b}. The protection therefore ends after one second, or when the waiter is refused
  * although no local caller holds any of its keys.
  *
+ * <p>Waiters that the store's queue orders are not held back for each other. Its order can differ
+ * from the local order, and each would then wait for the other.
+ *
  * <p>Ordinary single-key queues cannot overlap each other, and are tracked only while another kind
  * of queue wants their key. Each key indexes its queues by age, and a scan that does not finish
  * within {@link #MAX_SCAN} queues continues in a later transition.
@@ -368,7 +371,8 @@ final class OverlapArbiter {
 
     boolean isBehindStarvingWaiter() {
       for (KeyState key : keys) {
-        if (key.oldestStarvingArrival() < arrival) {
+        if (key.oldestStarvingArrival() < arrival
+            && !queue.isOrderedByStoreWith(key.starving.firstEntry().getValue().queue)) {
           return true;
         }
       }

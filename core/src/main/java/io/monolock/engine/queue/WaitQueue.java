@@ -468,6 +468,17 @@ final class WaitQueue {
 
   // The store's queue
 
+  /** Returns whether the store's queue decides the order between this head and an older head. */
+  boolean isOrderedByStoreWith(WaitQueue older) {
+    AcquireRequest head = head();
+    AcquireRequest other = older.head();
+    if (head == null || other == null || !usesStoreQueue(head) || !older.usesStoreQueue(other)) {
+      return false;
+    }
+    // In the store, readers wait only for writers, and so could starve a permit waiter.
+    return !head.isReader() || other.permits() == 1;
+  }
+
   private boolean usesStoreQueue(AcquireRequest request) {
     return position.usesStoreQueue(request.options());
   }
