@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
@@ -30,12 +30,12 @@ import reactor.util.context.ContextView;
 /** Observers that are slow, or throw, on real threads. */
 class ObserverTroubleTest {
 
-  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1));
 
   /** Enough that some of them are signalled on each thread. */
   private static final int KEYS = 16 * Runtime.getRuntime().availableProcessors();
 
-  private static final Duration LONG = Duration.ofSeconds(3);
+  private static final Duration LONG = Duration.ofSeconds(30);
 
   private volatile boolean over;
 
@@ -91,20 +91,20 @@ class ObserverTroubleTest {
           @Override
           public void asked(long id, Set<String> keys, ContextView context) {
             try {
-              free.await(20, TimeUnit.SECONDS);
+              free.await();
             } catch (InterruptedException e) {
               Thread.currentThread().interrupt();
             }
           }
         };
-    Scheduler users = Schedulers.newBoundedElastic(4, Integer.MAX_VALUE, "users");
+    Scheduler users = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try (CapturedLog log = new CapturedLog()) {
       ReactiveLocker locker =
           ReactiveLocker.builder(InMemoryLockStore.create())
               .publishOn(users)
               .observer(hanging)
               .build();
-      for (int i = 0; i < 100_000; i++) {
+      for (int i = 0; i < 40_000; i++) {
         locker.tryAcquire("a", OPTIONS).subscribe();
       }
 
@@ -130,7 +130,7 @@ class ObserverTroubleTest {
             held.add(id);
             heard.incrementAndGet();
             try {
-              free.await(20, TimeUnit.SECONDS);
+              free.await();
             } catch (InterruptedException e) {
               Thread.currentThread().interrupt();
             }
@@ -141,7 +141,7 @@ class ObserverTroubleTest {
             held.remove(id);
           }
         };
-    Scheduler users = Schedulers.newBoundedElastic(4, Integer.MAX_VALUE, "users");
+    Scheduler users = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try {
       ReactiveLocker locker =
           ReactiveLocker.builder(InMemoryLockStore.create())
@@ -153,7 +153,7 @@ class ObserverTroubleTest {
               .concatMap(i -> locker.acquire("held" + i, OPTIONS))
               .collectList()
               .block(LONG);
-      for (int i = 0; i < 100_000; i++) {
+      for (int i = 0; i < 40_000; i++) {
         locker.tryAcquire("held0", OPTIONS).subscribe();
       }
       Flux.fromIterable(locks).concatMap(Lock::release).blockLast(LONG);

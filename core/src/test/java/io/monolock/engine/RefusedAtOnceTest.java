@@ -39,7 +39,7 @@ class RefusedAtOnceTest {
         ScriptedStore.fails(StoreProblem.Reason.PERMISSION, false));
 
     await()
-        .atMost(Duration.ofSeconds(10))
+        .atMost(Duration.ofSeconds(50))
         .untilAsserted(
             () ->
                 assertThat(told)

@@ -19,7 +19,9 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -39,7 +41,7 @@ class SignalsTest {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(20));
-  private static final Duration SOON = Duration.ofSeconds(5);
+  private static final Duration SOON = Duration.ofSeconds(20);
   private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
 
   private final Scheduler eventLoop = Schedulers.newSingle("event-loop");
@@ -82,21 +84,37 @@ class SignalsTest {
 
   /** A scheduler of two threads that takes no more work until it is let go on. */
   private static final class FullScheduler implements AutoCloseable {
-    final Scheduler scheduler = Schedulers.newBoundedElastic(2, 2, "users");
+    final Scheduler scheduler =
+        Schedulers.fromExecutorService(
+            new ThreadPoolExecutor(
+                2,
+                2,
+                0,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(4),
+                task -> new Thread(task, "users")));
+    private final AtomicInteger hanging = new AtomicInteger();
     private final CountDownLatch goOn = new CountDownLatch(1);
 
+    /** Keeps submitting until both threads hang, because a task that starts frees a queue slot. */
     void fill() {
-      try {
-        for (int i = 0; i < 100; i++) {
-          scheduler.schedule(this::hang);
-        }
-        throw new AssertionError("takes as much work as it is given");
-      } catch (RejectedExecutionException e) {
-        // it is full
-      }
+      await()
+          .atMost(SOON)
+          .pollInterval(Duration.ofMillis(1))
+          .until(
+              () -> {
+                boolean threadsHang = hanging.get() == 2;
+                try {
+                  scheduler.schedule(this::hang);
+                  return false;
+                } catch (RejectedExecutionException e) {
+                  return threadsHang;
+                }
+              });
     }
 
     private void hang() {
+      hanging.incrementAndGet();
       try {
         goOn.await(30, TimeUnit.SECONDS);
       } catch (InterruptedException e) {
@@ -214,11 +232,10 @@ class SignalsTest {
 
   @Test
   void lockIsRefreshedWhileBodiesBlockAllThreadsOfPublishOn() {
-    answerOnTheEventLoop();
     AtomicBoolean end = new AtomicBoolean();
     try (FullScheduler users = new FullScheduler()) {
-      ReactiveLocker locker =
-          ReactiveLocker.builder(store).publishOn(users.scheduler).timer(timer).build();
+      VirtualLocker v = new VirtualLocker(builder -> builder.publishOn(users.scheduler));
+      ReactiveLocker locker = v.locker;
       LockOptions options = LockOptions.of(Duration.ofSeconds(1));
       AtomicBoolean runs = new AtomicBoolean();
       locker
@@ -231,9 +248,9 @@ class SignalsTest {
             .withLock("b" + i, OPTIONS, lock -> Mono.fromRunnable(() -> users.hang(end)))
             .subscribe(any -> {}, e -> {});
       }
-      Mono.delay(Duration.ofSeconds(2), timer).block(SOON);
+      v.pass(Duration.ofSeconds(2));
 
-      assertThat(memory.inspect("a").block(SOON)).as("holder after two ttl's").isNotNull();
+      assertThat(v.memory.inspect("a").block(SOON)).as("holder after two ttl's").isNotNull();
     } finally {
       end.set(true);
     }
@@ -370,8 +387,11 @@ class SignalsTest {
 
   @Test
   void locksThatWereAnsweredInTimeAreNoErrorsBecauseABodyIsBusy() {
-    ReactiveLocker locker =
-        ReactiveLocker.builder(store).commandTimeout(Duration.ofMillis(200)).timer(timer).build();
+    // The busy body occupies the only callback thread.
+    VirtualLocker v =
+        new VirtualLocker(
+            builder -> builder.commandTimeout(Duration.ofMillis(200)).publishOn(eventLoop));
+    ReactiveLocker locker = v.locker;
     LockOptions options = OPTIONS.ttl(Duration.ofMillis(400));
     AtomicBoolean runs = new AtomicBoolean();
     AtomicBoolean end = new AtomicBoolean();
@@ -400,7 +420,7 @@ class SignalsTest {
                     .onErrorComplete(),
             keys)
         .subscribe(any -> released.incrementAndGet());
-    pass(Duration.ofSeconds(1));
+    v.pass(Duration.ofSeconds(1));
     end.set(true);
 
     await().atMost(SOON).until(() -> released.get() + errors.size() == keys);

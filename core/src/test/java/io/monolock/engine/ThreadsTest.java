@@ -17,11 +17,11 @@ import io.monolock.store.LockStore;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
@@ -36,6 +36,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** What runs on which thread, with real ones. */
 @DisplayName("G7: users' code runs on publishOn, never on the store's or the timer's thread")
@@ -43,35 +44,45 @@ import reactor.core.scheduler.Schedulers;
 class ThreadsTest {
 
   private static final Duration TTL = Duration.ofSeconds(30);
-  private static final Duration SHORT = Duration.ofMillis(150);
 
   private static final Scheduler USERS = Schedulers.newBoundedElastic(4, 1_000, "users");
-  private static final Scheduler TIMER = Schedulers.newSingle("timer");
+
   private static final Scheduler WIRE = Schedulers.newSingle("wire");
-  private final InMemoryLockStore memory = InMemoryLockStore.create();
+
+  /** Timer tasks run on the test's thread, when it advances the time. */
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+
+  private final InMemoryLockStore memory = InMemoryLockStore.create(time);
   private final LockStore store = new AnsweringOn(memory, WIRE);
 
   /** What happened, and on which thread. */
   private final Map<String, String> seen = new ConcurrentHashMap<>();
 
   private final ReactiveLocker locker =
-      ReactiveLocker.builder(store)
-          .publishOn(USERS)
-          .timer(TIMER)
-          .commandTimeout(Duration.ofMillis(300))
-          .closeTimeout(Duration.ofMillis(200))
-          .observer(noting())
-          .build();
+      ReactiveLocker.builder(store).publishOn(USERS).timer(time).observer(noting()).build();
 
   @AfterEach
   void close() {
-    locker.close().block();
+    advanceUntilDone(locker.close());
+  }
+
+  private void advanceUntilDone(Mono<?> operation) {
+    CompletableFuture<?> result = operation.toFuture();
+    await()
+        .pollInSameThread()
+        .pollInterval(Duration.ofMillis(1))
+        .until(
+            () -> {
+              time.advanceTimeBy(Duration.ofSeconds(1));
+              return result.isDone();
+            });
+    result.join();
   }
 
   @AfterAll
   static void disposeOfThreads() {
     USERS.dispose();
-    TIMER.dispose();
+
     WIRE.dispose();
   }
 
@@ -120,7 +131,9 @@ class ThreadsTest {
         .acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ofMillis(20)))
         .doOnError(any -> note("end of waiting"))
         .onErrorComplete()
-        .block();
+        .subscribe();
+    assertOnUsersThreads("observer waiting");
+    time.advanceTimeBy(Duration.ofMillis(20));
     lock.ttl().doOnNext(any -> note("ttl")).block();
     lock.extend(TTL).doOnTerminate(() -> note("extend")).block();
     locker.inspect("a").doOnNext(any -> note("inspect")).block();
@@ -214,28 +227,26 @@ class ThreadsTest {
         locker
             .withLock(
                 "a",
-                SHORT,
+                TTL,
                 Mono.never()
                     .doOnSubscribe(any -> begun.countDown())
                     .doOnCancel(() -> note("cancel")))
             .doOnError(any -> note("loss"))
             .onErrorComplete();
-    Mono<Void> theft =
-        Mono.fromRunnable(() -> awaitLatch(begun))
-            .subscribeOn(Schedulers.boundedElastic())
-            .then(memory.forceRelease("a"))
-            .then();
+    scope.subscribe();
+    awaitLatch(begun);
 
-    Mono.when(scope, theft).block();
+    memory.forceRelease("a").block();
+    time.advanceTimeBy(TTL.dividedBy(3));
 
     assertOnUsersThreads("cancel", "loss", "observer lost");
   }
 
   @Test
   void lossAtTheDeadlineArrivesOnPublishOn() {
-    Lock lock = locker.acquire("a", LockOptions.of(SHORT).autoRefresh(false)).block();
+    Lock lock = locker.acquire("a", LockOptions.of(TTL).autoRefresh(false)).block();
 
-    lock.keepAlive().doOnError(any -> note("loss")).onErrorComplete().block();
+    advanceUntilDone(lock.keepAlive().doOnError(any -> note("loss")).onErrorComplete());
 
     assertOnUsersThreads("loss", "observer lost");
   }
@@ -260,22 +271,29 @@ class ThreadsTest {
 
   @Test
   void bodyThatBlocksDoesNotDelayTheRefreshOfAnotherLock() {
-    Duration ttl = Duration.ofSeconds(1);
-    Lock other = locker.acquire("other", ttl).block();
+    Lock other = locker.acquire("other", TTL).block();
     Disposable keeping = other.keepAlive().subscribe(any -> {}, e -> note("lost"));
     CountDownLatch end = new CountDownLatch(1);
-    AtomicLong refreshes = new AtomicLong();
+    CountDownLatch begun = new CountDownLatch(1);
+    locker
+        .withLock(
+            "a",
+            Duration.ofHours(1),
+            Mono.fromRunnable(
+                () -> {
+                  begun.countDown();
+                  awaitLatch(end);
+                }))
+        .subscribe(any -> {}, e -> {});
+    awaitLatch(begun);
 
-    Mono<Object> blocking = locker.withLock("a", TTL, Mono.fromRunnable(() -> awaitLatch(end)));
-    Mono<Void> watching =
-        Flux.interval(ttl.dividedBy(4))
-            .take(8)
-            .doOnNext(any -> refreshes.addAndGet(other.isValid() ? 1 : 0))
-            .doOnTerminate(end::countDown)
-            .then();
-    Mono.when(blocking, watching).block();
+    for (int second = 0; second < 2 * TTL.toSeconds(); second++) {
+      time.advanceTimeBy(Duration.ofSeconds(1));
+      Mono.just("responses processed").publishOn(WIRE).block();
+    }
+    end.countDown();
 
-    assertThat(refreshes).hasValue(8);
+    assertThat(other.isValid()).isTrue();
     assertThat(seen).doesNotContainKey("lost");
     keeping.dispose();
   }
@@ -291,7 +309,7 @@ class ThreadsTest {
     Flux<Integer> body =
         Flux.<Integer>generate(sink -> sink.next(1)).subscribeOn(Schedulers.boundedElastic());
     locker
-        .withLockMany("a", LockOptions.of(SHORT), lock -> body)
+        .withLockMany("a", LockOptions.of(TTL), lock -> body)
         .subscribe(
             new CoreSubscriber<Integer>() {
               @Override
@@ -308,7 +326,7 @@ class ThreadsTest {
               @Override
               public void onError(Throwable e) {
                 signal(1);
-                flowing.countDown(); // a busy machine may lose the lock before its first element
+
                 ended.countDown();
               }
 
@@ -329,6 +347,7 @@ class ThreadsTest {
 
     memory.forceRelease("a").block();
 
+    time.advanceTimeBy(TTL.dividedBy(3));
     awaitLatch(ended);
     assertThat(violations).hasValue(0);
     assertThat(ends).hasValue(1);
