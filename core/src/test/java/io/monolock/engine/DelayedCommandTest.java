@@ -10,8 +10,10 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -81,6 +83,73 @@ class DelayedCommandTest {
     v.pass(Duration.ofSeconds(1));
 
     assertThat(v.get(second.value().ttl())).isPositive();
+  }
+
+  @Test
+  void unansweredAcquisitionDoesNotOutliveHoldAtLeast() {
+    v.store.next(ACQUIRE, ScriptedStore.swallowed());
+    v.run(v.locker.tryWithLock("a", JOB, Mono.just(1)));
+    v.pass(Duration.ofSeconds(2));
+
+    v.get(v.memory.acquire(LockKeys.of("a"), v.store.tokens().get(0), "", JOB.ttl(), false));
+
+    assertFreedWhenMinimumHoldEnds();
+  }
+
+  @Test
+  void extensionInDoubtDoesNotEndAnotherLockersUseOfTheToken() {
+    Lock lock = v.get(v.locker.acquire("a", JOB));
+    String token = lock.token();
+    v.store.next(EXTEND, ScriptedStore.answerLost());
+    v.run(lock.extend(JOB.ttl()));
+    v.get(lock.release());
+    v.get(v.another().acquire("a", OPTIONS.token(token)));
+
+    v.pass(Duration.ofSeconds(11));
+
+    assertThat(v.isFree("a")).isFalse();
+  }
+
+  @Test
+  void unansweredAcquisitionDoesNotEndALockThatAnotherLockerAttached() {
+    v.store.next(ACQUIRE, ScriptedStore.swallowed());
+    SignalProbe<Lock> lock = v.run(v.locker.tryAcquire("a", OPTIONS));
+    v.pass(Duration.ofSeconds(2));
+    v.get(v.another().attach(List.of("a"), lock.value().token(), OPTIONS.ttl(Duration.ofHours(1))));
+
+    v.pass(Duration.ofMinutes(1));
+
+    assertThat(v.isFree("a")).isFalse();
+  }
+
+  @Test
+  void releaseOfAnotherKeyDoesNotFailAnAttach() {
+    String token = "t".repeat(22);
+    v.get(v.another().acquire("a", OPTIONS.token(token)));
+    Lock unrelated = v.get(v.locker.acquire("b", OPTIONS.token(token)));
+    HeldBack response = HeldBack.answer();
+    v.store.next(EXTEND, response);
+    SignalProbe<Lock> attached = v.run(v.locker.attach(List.of("a"), token, OPTIONS));
+
+    v.get(unrelated.release());
+    response.letThrough();
+
+    assertThat(attached.value().isValid()).isTrue();
+  }
+
+  @Test
+  void lateGrantOfAFailedAttachDoesNotEndANewerLockOfTheToken() {
+    String token = "t".repeat(22);
+    LockOptions fenced = OPTIONS.token(token).fenced(true);
+    HeldBack grant = HeldBack.answer();
+    v.store.next(EXTEND, ScriptedStore.answers(true)).next(ACQUIRE, grant);
+    v.run(v.locker.attach(List.of("a"), token, fenced));
+    v.pass(Duration.ofSeconds(2));
+    v.get(v.locker.acquire("a", fenced));
+
+    grant.letThrough();
+
+    assertThat(v.isFree("a")).isFalse();
   }
 
   private void releaseBeforeDelayedExtension(Duration delay) {

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
 
 /** The limits on waiters, awaited key sets and request size. */
@@ -92,6 +93,20 @@ class LimitsTest {
 
     assertThat(readers.subList(0, 3)).allMatch(SignalProbe::isPending);
     readers.subList(3, 200).forEach(reader -> assertRejected(reader, "maxWaiters=3"));
+  }
+
+  @Test
+  void waitersHeldBackForAStarvingWaiterAreLimited() {
+    v.get(v.another().acquire("b", OPTIONS));
+    v.store.next(ScriptedStore.StoreOperation.ACQUIRE, HeldBack.answer());
+    v.run(v.locker.acquire(List.of("a", "b"), OPTIONS));
+    for (int overtakes = 0; overtakes < 8; overtakes++) {
+      v.get(v.locker.withLock("a", OPTIONS, Mono.just(1)));
+    }
+    v.run(v.locker.acquire(List.of("a", "c"), OPTIONS));
+    v.run(v.locker.acquire(List.of("a", "d"), OPTIONS));
+
+    assertRejected(v.run(v.locker.acquire(List.of("a", "e"), OPTIONS)), "maxAwaitedKeySets=2");
   }
 
   @Test

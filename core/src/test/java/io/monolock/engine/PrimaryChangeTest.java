@@ -84,6 +84,20 @@ class PrimaryChangeTest {
   }
 
   @Test
+  void extensionThatWasInFlightIsRepeatedOnTheNewPrimary() {
+    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
+    HeldBack response = HeldBack.answer();
+    v.store.next(EXTEND, response);
+    v.run(lock.extend(Duration.ofHours(1)));
+    v.get(v.memory.release(LockKeys.of("a"), lock.token(), TTL));
+    failOver();
+
+    response.letThrough();
+
+    assertThat(v.get(lock.ttl())).isGreaterThan(lock.remaining());
+  }
+
+  @Test
   void grantThatWasInFlightIsVerifiedToo() {
     HeldBack grant = HeldBack.answer();
     v.store.next(ScriptedStore.StoreOperation.ACQUIRE, grant);

@@ -48,6 +48,13 @@ class WarningsTest {
   }
 
   @Test
+  void lossThatOnlyTheReleaseDiscoversIsLogged() {
+    v.get(v.locker.withLock("a", TTL, v.memory.forceRelease("a")));
+
+    assertThat(warnings()).singleElement().asString().contains("[a]", "TAKEN");
+  }
+
+  @Test
   void forceReleaseIsLoggedOnlyIfTheKeyWasHeld() {
     v.get(v.another().acquire("a", TTL));
 

@@ -39,7 +39,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
   private final LockStore store;
 
   private long requestedAt;
-  private int releaseCountAtRequest;
+
   private @Nullable Hold hold;
 
   /** Creates a request for the token in the acquisition's options. */
@@ -65,7 +65,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
     }
     Lease lease = leases.open(acquisition, store);
     requestedAt = engine.now();
-    releaseCountAtRequest = lease.releaseCount();
+
     submit(new VerifyCommand(lease));
   }
 
@@ -81,13 +81,14 @@ public final class AttachRequest extends ResultSubscription<Lock> {
     command.lease().submit(command);
   }
 
-  private void attach(Lease lease, OptionalLong fencingToken) {
-    Hold attached =
-        isRunning()
-            ? lease.attach(acquisition, fencingToken, requestedAt, releaseCountAtRequest)
-            : null;
+  private void attach(LeaseCommand<?> confirmation, OptionalLong fencingToken) {
+    if (!isRunning() || confirmation.isStale()) {
+      complete(null);
+      return;
+    }
+    Hold attached = confirmation.lease().attach(acquisition, fencingToken, requestedAt);
     hold = attached;
-    completeWith(() -> attached == null ? Signal.complete() : deliver(attached));
+    completeWith(() -> deliver(attached));
   }
 
   private Signal<Lock> deliver(Hold attached) {
@@ -120,10 +121,10 @@ public final class AttachRequest extends ResultSubscription<Lock> {
       if (!owned) {
         endStaleHolds();
         complete(null);
-      } else if (options.fenced()) {
+      } else if (options.fenced() && isRunning() && !isStale()) {
         submit(new FencingTokenCommand(lease()));
       } else {
-        attach(lease(), OptionalLong.empty());
+        attach(this, OptionalLong.empty());
       }
     }
 
@@ -162,7 +163,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
         lease().releaseIfUnused(keys);
         complete(null);
       } else {
-        attach(lease(), grant.fencingToken());
+        attach(this, grant.fencingToken());
       }
     }
 

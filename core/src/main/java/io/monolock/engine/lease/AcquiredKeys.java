@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * The keys that a token has acquired, or may have, and that no release is responsible for yet. Keys
- * stay grouped as they were acquired, because the store releases a group only if all its keys are
- * owned.
+ * The keys that a token has acquired, or may have, and that no caller or release is responsible for
+ * yet. Keys stay grouped as they were acquired, because the store releases a group only if all its
+ * keys are owned.
  */
 final class AcquiredKeys {
 

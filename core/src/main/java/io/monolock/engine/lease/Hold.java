@@ -146,10 +146,15 @@ public final class Hold {
   /** Records that the caller receives this valid hold, and starts to watch its deadline. */
   public void deliverTo(HoldListener listener) {
     this.listener = listener;
+    lease.onHoldDelivered(keys());
     if (!options().holdAtLeast().isZero()) {
       lease.holdAtLeastUntil(Nanos.after(grantedAt, options().holdAtLeast()));
     }
     watchDeadline();
+  }
+
+  boolean isDelivered() {
+    return listener != null;
   }
 
   /** Starts the next caller's hold on the lease of this released hold, with the same deadline. */
@@ -223,6 +228,7 @@ public final class Hold {
       deadline = newDeadline;
     }
     confirmedAt = Math.max(confirmedAt, command.requestedAt());
+    lease.verifyIfPrimaryChanged(this, command.requestedAt());
     return true;
   }
 

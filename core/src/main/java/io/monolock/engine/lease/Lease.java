@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A generated token usually has one hold, or several in sequence through local handoff. A
  * caller-supplied token can have many holds at once, and other processes may use it too. Its keys
  * are therefore cleaned up only if the store confirmed that this locker newly acquired them.
- * Otherwise they are left to expire.
+ * Otherwise they are left to expire. The same applies once application code has read a generated
+ * token.
  */
 public final class Lease {
 
@@ -61,7 +62,7 @@ public final class Lease {
   private long minimumHoldEnd = Nanos.PAST;
 
   private GrantTimes grantTimes = GrantTimes.NONE;
-  private int releaseCount;
+
   private boolean everHeld;
   private boolean tokenExposed;
 
@@ -168,7 +169,7 @@ public final class Lease {
   void onCommandFinished(LeaseCommand<?> command, boolean outcomeUnknown) {
     if (outcomeUnknown && command.kind() == Kind.ACQUIRE) {
       inDoubt = true;
-      if (generatedToken) {
+      if (!tokenExposed) {
         acquiredKeys.add(command.keys());
       }
     }
@@ -215,7 +216,7 @@ public final class Lease {
     if (commands.hasBlockedRelease(keys)) {
       return false;
     }
-    if (generatedToken || fresh) {
+    if (!tokenExposed || fresh) {
       acquiredKeys.add(keys);
     }
     if (holds.isEmpty()) {
@@ -248,29 +249,13 @@ public final class Lease {
     if (settled && (!generatedToken || registry.hasNewerLease(this)) && !acquiredKeys.isEmpty()) {
       // Only the token's current lease knows whether the keys are in use again.
       acquiredKeys.remove(keys);
-      current().releaseIfUnused(keys);
+      releaseIfUnused(keys);
     }
     advance();
   }
 
-  /** Returns the number of releases so far, to be passed to {@link #attach} later. */
-  public int releaseCount() {
-    return releaseCount;
-  }
-
-  /**
-   * Starts a hold on keys that the store has confirmed as already owned by the token.
-   *
-   * @return null if the confirmation is stale because a release has started since it was requested
-   */
-  public @Nullable Hold attach(
-      Acquisition acquisition,
-      OptionalLong fencingToken,
-      long requestedAt,
-      int releaseCountAtRequest) {
-    if (settled || releaseCount != releaseCountAtRequest) {
-      return null;
-    }
+  /** Starts a hold on keys that the store has confirmed as already owned by the token. */
+  public Hold attach(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST);
     recordExpiry(requestedAt, acquisition.options().ttl());
     registry.add(this);
@@ -280,10 +265,15 @@ public final class Lease {
   private Hold newHold(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     Hold hold = new Hold(this, acquisition, fencingToken, requestedAt);
     addHold(hold);
-    if (registry.hasPrimaryChangedSince(requestedAt)) {
-      hold.verify(); // The response may have come from the old primary.
-    }
+    verifyIfPrimaryChanged(hold, requestedAt);
     return hold;
+  }
+
+  /** Verifies a hold whose latest confirmation may have come from a former primary. */
+  void verifyIfPrimaryChanged(Hold hold, long requestedAt) {
+    if (registry.hasPrimaryChangedSince(requestedAt)) {
+      hold.verify();
+    }
   }
 
   // Holding
@@ -302,6 +292,11 @@ public final class Lease {
 
   void removeHold(Hold hold) {
     holds.remove(hold);
+  }
+
+  /** From now on the keys are released through their hold, so cleanup need not track them. */
+  void onHoldDelivered(LockKeys keys) {
+    acquiredKeys.remove(keys);
   }
 
   /** Lost keys are not cleaned up, because another process may hold them with the same token. */
@@ -382,7 +377,7 @@ public final class Lease {
       }
     }
     releases.add(release);
-    releaseCount++;
+    commands.onReleaseStarted(release.keys());
     acquiredKeys.remove(release.keys());
   }
 
@@ -411,8 +406,12 @@ public final class Lease {
   /** Handles the end of a release that went to the store. */
   void onReleaseFinished(Release release) {
     removeRelease(release);
-    if (generatedToken && (inDoubt || (extensionInDoubt && release.keptKeys()))) {
-      RepeatedRelease.schedule(this, release.keys());
+    boolean mayBeReacquired = inDoubt || commands.hasAcquisitionInFlight(release.keys());
+    // An exposed token may be in use elsewhere by the time holdAtLeast ends.
+    boolean mayBeExtended =
+        !tokenExposed && release.keptKeys() && (mayBeReacquired || extensionInDoubt);
+    if (mayBeExtended || (generatedToken && mayBeReacquired)) {
+      RepeatedRelease.schedule(this, release.keys(), mayBeExtended);
     }
     listener.onKeysFreed(release.keys(), this);
   }
@@ -429,8 +428,9 @@ public final class Lease {
 
   /** Releases keys that were acquired unintentionally, unless a caller needs them. */
   public void releaseIfUnused(LockKeys keys) {
-    acquiredKeys.add(keys);
-    advance();
+    Lease owner = current();
+    owner.acquiredKeys.add(keys);
+    owner.advance();
   }
 
   /** Sends unblocked commands, releases unused keys, and settles the lease if nothing is left. */

@@ -21,6 +21,7 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
   private final Lease lease;
   private final Kind kind;
   private final LockKeys keys;
+  private boolean stale;
 
   protected LeaseCommand(Lease lease, Kind kind, LockKeys keys, Context context) {
     super(lease.engine(), context);
@@ -39,6 +40,15 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
 
   final Kind kind() {
     return kind;
+  }
+
+  /** Returns whether a release of some of the keys has started since this command was submitted. */
+  public final boolean isStale() {
+    return stale;
+  }
+
+  final void markStale() {
+    stale = true;
   }
 
   /** Called when no earlier command of the lease blocks this command any longer. */

@@ -64,7 +64,7 @@ final class PendingCommands {
     return switch (command.kind()) {
       case RELEASE ->
           inFlight.anyMatch(other -> blocksRelease(other) && other.keys().overlaps(keys));
-      case LEAVE_QUEUE -> hasRelease(keys) || contains(inFlight, Kind.ACQUIRE, keys);
+      case LEAVE_QUEUE -> hasRelease(keys) || hasAcquisitionInFlight(keys);
       case ACQUIRE, EXTEND -> hasRelease(keys);
     };
   }
@@ -82,6 +82,16 @@ final class PendingCommands {
     return contains(blocked, Kind.RELEASE, keys);
   }
 
+  boolean hasAcquisitionInFlight(LockKeys keys) {
+    return contains(inFlight, Kind.ACQUIRE, keys);
+  }
+
+  void onReleaseStarted(LockKeys keys) {
+    if (!isEmpty()) {
+      all().filter(command -> command.keys().overlaps(keys)).forEach(LeaseCommand::markStale);
+    }
+  }
+
   boolean isWaitingForRelease(LockKeys keys) {
     return blocked.anyMatch(
         command -> command.kind() != Kind.RELEASE && command.keys().overlaps(keys));
@@ -89,9 +99,13 @@ final class PendingCommands {
 
   /** Returns the keys of the acquisitions that cleanup has to wait for. */
   Stream<LockKeys> keysBeingAcquired() {
-    return Stream.concat(blocked.toList().stream(), inFlight.toList().stream())
+    return all()
         .filter(command -> command.kind() == Kind.ACQUIRE && !command.mayBeOvertaken())
         .map(LeaseCommand::keys);
+  }
+
+  private Stream<LeaseCommand<?>> all() {
+    return Stream.concat(blocked.toList().stream(), inFlight.toList().stream());
   }
 
   private static boolean contains(SmallSet<LeaseCommand<?>> commands, Kind kind, LockKeys keys) {

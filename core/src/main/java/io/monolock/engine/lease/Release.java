@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.monolock.LockLostException;
 import io.monolock.LockStoreException;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
@@ -265,6 +267,9 @@ public final class Release {
     protected void onResponse(Boolean owned) {
       lease.onReleaseResponse(Release.this, owned);
       if (!finished) {
+        if (!owned && !possiblyFreed && holdWasValid && requireNonNull(hold).isDelivered()) {
+          engine.warnings().lockLost(keys, LockLostException.Reason.TAKEN);
+        }
         setResult(owned || possiblyFreed, null);
         lease.onReleaseFinished(Release.this);
       }

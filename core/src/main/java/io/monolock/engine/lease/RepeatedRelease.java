@@ -30,14 +30,13 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   private final Duration keepFor;
   private final boolean retries;
 
-  static void schedule(Lease lease, LockKeys keys) {
+  static void schedule(Lease lease, LockKeys keys, boolean afterMinimumHold) {
     LockOptions options = lease.lastAcquisition().options();
     sendAfter(DELAY, lease, keys, false);
     sendAfter(options.ttl().dividedBy(2), lease, keys, false);
-    Duration minimumHold = lease.remainingMinimumHold();
-    if (!minimumHold.isZero()) {
+    if (afterMinimumHold) {
       // This one deletes the keys, after which no extension can take effect.
-      sendAfter(minimumHold, lease, keys, true);
+      sendAfter(lease.remainingMinimumHold(), lease, keys, true);
     }
   }
 

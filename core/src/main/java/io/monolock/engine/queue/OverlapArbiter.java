@@ -11,11 +11,13 @@ import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -262,15 +264,24 @@ final class OverlapArbiter {
   }
 
   private List<WaitQueue> chooseNext(List<KeyState> keys) {
+    if (keys.isEmpty()) {
+      return List.of();
+    }
     List<WaitQueue> chosen = new ArrayList<>();
+    Set<Contender> visited = new HashSet<>();
     for (KeyState key : keys) {
-      reserveForOldest(key, 0).ifPresent(chosen::add);
+      reserveForOldest(key, 0, visited).ifPresent(chosen::add);
     }
     return chosen;
   }
 
-  /** Reserves an available key for the oldest queue that can use it, and returns that queue. */
-  private Optional<WaitQueue> reserveForOldest(KeyState key, long scannedUpTo) {
+  /**
+   * Reserves an available key for the oldest queue that can use it, and returns that queue.
+   *
+   * @param visited the contenders already examined for another key, which are skipped
+   */
+  private Optional<WaitQueue> reserveForOldest(
+      KeyState key, long scannedUpTo, Set<Contender> visited) {
     timers.cancel(key.pendingScan);
     long now = timers.now();
     if (!key.isAvailable(now)) {
@@ -282,7 +293,7 @@ final class OverlapArbiter {
       if (candidate == null) {
         return Optional.empty();
       }
-      if (candidate.isWorthAttempting(now)) {
+      if (visited.add(candidate) && candidate.isWorthAttempting(now)) {
         candidate.reserveKeys(now);
         return Optional.of(candidate.queue);
       }
@@ -292,7 +303,9 @@ final class OverlapArbiter {
     key.pendingScan =
         timers.after(
             Duration.ZERO,
-            () -> reserveForOldest(key, resumeAfter).ifPresent(WaitQueue::attemptNow));
+            () ->
+                reserveForOldest(key, resumeAfter, new HashSet<>())
+                    .ifPresent(WaitQueue::attemptNow));
     return Optional.empty();
   }
 

@@ -382,6 +382,7 @@ final class WaitQueue {
       return false;
     }
     contended = true;
+    requireNonNull(head()).startWaiting();
     arbiter.standBy(this);
     return true;
   }
