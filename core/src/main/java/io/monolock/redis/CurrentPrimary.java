@@ -88,7 +88,7 @@ final class CurrentPrimary {
   }
 
   private boolean isCurrent(Address target, @Nullable String serverId) {
-    return runId != null && serverId != null
+    return (runId != null && serverId != null)
         ? runId.equals(serverId)
         : !inDoubt && target.equals(address);
   }

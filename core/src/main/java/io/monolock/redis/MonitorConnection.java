@@ -3,9 +3,11 @@ package io.monolock.redis;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import reactor.core.publisher.Mono;
 
@@ -16,8 +18,21 @@ final class MonitorConnection {
 
   private final ReconnectingConnection connection;
 
-  MonitorConnection(RedisClient client, RedisURI uri) {
-    this(ConnectionFactory.of(client, uri), CompletableFuture::completedFuture);
+  /** Calls {@code onShutdown} when the client shuts down, which its resources may outlive. */
+  MonitorConnection(RedisClient client, RedisURI uri, Runnable onShutdown) {
+    this(
+        ConnectionFactory.of(client, uri),
+        new ReconnectingConnection.SetUp() {
+          @Override
+          public CompletionStage<?> prepare(StatefulRedisConnection<String, String> opened) {
+            return CompletableFuture.completedFuture(opened);
+          }
+
+          @Override
+          public void closedExternally() {
+            onShutdown.run();
+          }
+        });
   }
 
   MonitorConnection(ConnectionFactory factory, ReconnectingConnection.SetUp setUp) {

@@ -50,6 +50,9 @@ final class PipelinedConnection implements RedisConnectionStateListener {
     /** The server no longer accepts the connection's login. */
     default void onLoggedOut() {}
 
+    /** The Lettuce connection was closed directly, as it is when its client shuts down. */
+    default void onClosedExternally() {}
+
     /** Whether a denied key or command should replace the connection. */
     default boolean reconnectsAfterDenial() {
       return false;
@@ -278,7 +281,9 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   public void onRedisDisconnected(RedisChannelHandler<?, ?> lost) {
     if (lost.isClosed()) {
       // by us, or by the client because it is shut down
-      closing.set(true);
+      if (!closing.getAndSet(true)) {
+        owner.onClosedExternally();
+      }
       ended.complete(null);
     } else {
       endAsDead();

@@ -12,7 +12,7 @@ import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 
-/** Repeats topology checks until the store is closed or the client's resources are shut down. */
+/** Repeats topology checks until the store is closed or the client is shut down. */
 final class Polling {
 
   private static final Logger LOG = LoggerFactory.getLogger(Polling.class);

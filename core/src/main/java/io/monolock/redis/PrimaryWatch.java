@@ -39,9 +39,8 @@ final class PrimaryWatch {
     this.primary = primary;
     this.polling = new Polling(client);
     this.names = new HostNames(client, servers, this::onAddressChange);
-    if (servers.size() > 1) {
-      servers.forEach(uri -> monitors.put(Address.of(uri), new MonitorConnection(client, uri)));
-    }
+    servers.forEach(
+        uri -> monitors.put(Address.of(uri), new MonitorConnection(client, uri, polling::stop)));
   }
 
   /** Resolves the host names, so that the next connection is compared with the open ones. */
@@ -52,11 +51,12 @@ final class PrimaryWatch {
   /** Records the addresses under which the primary was found, and starts watching. */
   void found(Set<Address> addresses) {
     knownPrimaries = addresses;
+    if (names.isEmpty() && addresses.containsAll(monitors.keySet())) {
+      return; // nothing to watch, unless this server later turns out to be a replica
+    }
     List<Mono<Void>> checks = new ArrayList<>();
     monitors.forEach((address, monitor) -> checks.add(checkRole(address, monitor)));
-    if (!names.isEmpty() || !monitors.isEmpty()) {
-      checks.add(names.check().then(verifyIf(primary::isInDoubt)));
-    }
+    checks.add(names.check().then(verifyIf(primary::isInDoubt)));
     polling.start(checks);
   }
 

@@ -60,6 +60,9 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     /** A connection that calls went over is closed. */
     default void lost() {}
 
+    /** See {@link PipelinedConnection.Owner#onClosedExternally}. */
+    default void closedExternally() {}
+
     /** See {@link PipelinedConnection.Owner#onDead}. */
     default void foundDead(long silentSince) {}
   }
@@ -161,6 +164,11 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
   @Override
   public void onDead(long silentSince) {
     setUp.foundDead(silentSince);
+  }
+
+  @Override
+  public void onClosedExternally() {
+    setUp.closedExternally();
   }
 
   @Override

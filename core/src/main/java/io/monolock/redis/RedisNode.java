@@ -45,7 +45,8 @@ final class RedisNode implements Topology {
     this.work = connection(CompletableFuture::completedFuture);
     this.wait = connection(tracking);
     // tracked as well: nothing else tells a waiter of a release after the slot has moved
-    this.asking = connection(tracking::prepare);
+    // Only prepared: the tracking state follows the connection of waiters.
+    this.asking = connection(opened -> tracking.prepare(opened));
     this.grants = connection(Replicas::permitted);
     this.askingGrants = connection(Replicas::permitted);
   }

@@ -15,6 +15,7 @@ import io.monolock.store.StoreProblem.Reason;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
@@ -35,24 +36,22 @@ final class Sentinel {
   private final Runnable onEvent;
   private final MonitorConnection queries;
   private final MonitorConnection events;
-  private volatile boolean revealsEpoch;
+
+  /** The connection on which an ACL denied {@code SENTINEL MASTER}. */
+  private volatile @Nullable PipelinedConnection epochDenied;
 
   /**
    * Creates the connections, without opening them.
    *
    * @param onEvent called when the Sentinel's answer may have changed
+   * @param onShutdown called when the client shuts down
    */
-  Sentinel(RedisClient client, RedisURI uri, String masterName, Runnable onEvent) {
+  Sentinel(
+      RedisClient client, RedisURI uri, String masterName, Runnable onEvent, Runnable onShutdown) {
     this.masterName = masterName;
     this.address = Address.of(uri);
     this.onEvent = onEvent;
-    this.queries =
-        new MonitorConnection(
-            ConnectionFactory.of(client, uri),
-            connection -> {
-              revealsEpoch = true;
-              return CompletableFuture.completedFuture(connection);
-            });
+    this.queries = new MonitorConnection(client, uri, onShutdown);
     this.events =
         new MonitorConnection(
             () -> client.connectPubSubAsync(StringCodec.UTF8, uri).thenApply(open -> open),
@@ -89,14 +88,16 @@ final class Sentinel {
   }
 
   private CompletableFuture<Long> epoch(PipelinedConnection connection) {
-    if (!revealsEpoch) {
+    if (connection.equals(epochDenied)) {
       return CompletableFuture.completedFuture(SentinelVotes.UNKNOWN_EPOCH);
     }
     return send(connection, "MASTER")
         .thenApply(fields -> Long.valueOf("" + fields.get(fields.lastIndexOf("config-epoch") + 1)))
         .exceptionally(
             e -> {
-              revealsEpoch = ErrorMapping.ofCall(e).reason() != Reason.PERMISSION;
+              if (ErrorAnswer.isDenial(e)) {
+                epochDenied = connection;
+              }
               return SentinelVotes.UNKNOWN_EPOCH;
             });
   }

@@ -51,7 +51,9 @@ final class SentinelConnectionFactory implements ConnectionFactory {
       int index = sentinels.size();
       RedisURI settings = RedisURI.builder(each).withDatabase(0).withTimeout(timeout()).build();
       settings.setClientName(uri.getClientName());
-      sentinels.add(new Sentinel(client, settings, uri.getSentinelMasterId(), () -> askNow(index)));
+      sentinels.add(
+          new Sentinel(
+              client, settings, uri.getSentinelMasterId(), () -> askNow(index), polling::stop));
     }
   }
 

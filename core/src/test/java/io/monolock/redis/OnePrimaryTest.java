@@ -27,6 +27,7 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -162,6 +163,39 @@ class OnePrimaryTest {
 
     former.command("REPLICAOF", promoted.host(), "" + promoted.port());
     assertMoved(store);
+  }
+
+  @Test
+  @Tag("thorough")
+  void storeThatFollowedItsReplicaReturnsWhenTheReplicaIsPromoted() {
+    RedisLockStore store = storeOnReplica(lockers.client());
+
+    promoted.command("REPLICAOF", "NO", "ONE");
+
+    await().atMost(LIMIT).until(() -> changes.contains(promoted.host() + ":" + promoted.port()));
+    assertMoved(store);
+  }
+
+  @Test
+  @Tag("thorough")
+  void pollingStopsWithAClientWhoseResourcesAreShared() {
+    RedisClient client = lockers.closing(RedisClient.create(lockers.client().getResources()));
+    storeOnReplica(client);
+    Callable<Boolean> polled =
+        () -> promoted.commandAsString("CLIENT", "LIST").contains("cmd=role");
+    await().atMost(LIMIT).during(Duration.ofMillis(500)).until(polled);
+
+    client.shutdown();
+
+    await().atMost(LIMIT).during(Duration.ofSeconds(2)).until(() -> !polled.call());
+  }
+
+  private RedisLockStore storeOnReplica(RedisClient client) {
+    promoted.command("REPLICAOF", former.host(), "" + former.port());
+    RedisLockStore store = RedisLockStore.create(client, OnPair.uri(promoted));
+    get(store.warmUp());
+    OnPair.inTime(acquire(store, "first"));
+    return started(store);
   }
 
   /** Resolves every name to a port on the loopback interface, and fails while that port is 0. */

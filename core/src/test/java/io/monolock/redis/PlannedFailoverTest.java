@@ -98,7 +98,8 @@ class PlannedFailoverTest {
             lockers.client(),
             RedisURI.create(observer.uri()),
             group.masterName(),
-            events::incrementAndGet);
+            events::incrementAndGet,
+            () -> {});
     lockers.closing(() -> get(sentinel.close()));
     long epoch = get(sentinel.ask().retry(5)).epoch();
     await().atMost(LIMIT).until(() -> subscribers(observer) == 1);
