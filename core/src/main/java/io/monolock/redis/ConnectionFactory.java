@@ -59,6 +59,9 @@ interface ConnectionFactory {
     return false;
   }
 
+  /** Called when a connection was reset or silent; the factory's own may be dead as well. */
+  default void foundDead() {}
+
   /** Stops watching for failovers. */
   default Mono<Void> close() {
     return Mono.empty();

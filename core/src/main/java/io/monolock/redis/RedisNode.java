@@ -74,6 +74,7 @@ final class RedisNode implements Topology {
           public void foundDead(long silentSince) {
             // A firewall that dropped one idle connection has probably dropped the others,
             // and the retry of the failed call must not run into one of them.
+            factory.foundDead();
             all().forEach(other -> other.retireIfIdleSince(silentSince));
           }
         });

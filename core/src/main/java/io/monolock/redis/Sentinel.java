@@ -137,6 +137,12 @@ final class Sentinel {
     LOG.debug("Could not subscribe to Sentinel {}; relying on polling", address, ShownError.of(e));
   }
 
+  /** Makes the next query use new connections. */
+  void reconnect() {
+    queries.reconnect();
+    events.reconnect();
+  }
+
   Mono<Void> close() {
     return Mono.whenDelayError(queries.close(), events.close());
   }

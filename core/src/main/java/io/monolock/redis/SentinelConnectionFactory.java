@@ -5,7 +5,6 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
-import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -125,6 +124,11 @@ final class SentinelConnectionFactory implements ConnectionFactory {
   }
 
   @Override
+  public void foundDead() {
+    sentinels.forEach(Sentinel::reconnect);
+  }
+
+  @Override
   public void ledToReplica() {
     Delays.now(votes::primaryUnusable);
   }
@@ -177,8 +181,8 @@ final class SentinelConnectionFactory implements ConnectionFactory {
     }
 
     void onFailure(int sentinel, StoreFailure failure) {
-      // A slow Sentinel is polled again until the timeout of the URI.
-      if (failure.reason() == Reason.TIMEOUT || answered.contains(sentinel)) {
+      // After a timeout or a lost connection, polling asks again until the timeout of the URI.
+      if ((failure.isTransient() && failure.isInDoubt()) || answered.contains(sentinel)) {
         return;
       }
       failures.put(sentinel, failure);

@@ -14,7 +14,9 @@ import io.monolock.ReactiveLocker;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.test.FaultProxy;
+import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
+import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -85,6 +87,27 @@ class IdleConnectionTest {
 
     assertThat(grant).succeedsWithin(Duration.ofSeconds(15)).isInstanceOf(Grant.Granted.class);
     waiter.dispose();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  @Tag("thorough")
+  void singleAttemptSurvivesWhenTheSentinelConnectionsAreDeadToo(boolean reset) {
+    RedisSentinels group = lockers.closing(RedisSentinels.startBehindProxies());
+    RedisLockStore watched = RedisLockStore.create(lockers.client(), RedisURI.create(group.uri()));
+    ReactiveLocker locker = lockers.over(watched, Duration.ofSeconds(2));
+    get(watched.warmUp());
+
+    for (ServerNode sentinel : group.sentinels()) {
+      // The Sentinels lose their connections too, which must not start a failover.
+      sentinel
+          .server()
+          .command("SENTINEL", "SET", group.masterName(), "down-after-milliseconds", "60000");
+      sentinel.proxy().forgetConnections(reset);
+    }
+    group.master().proxy().forgetConnections(reset);
+
+    assertThat(get(locker.tryWithLock("job", OPTIONS, Mono.just("ran")))).isEqualTo("ran");
   }
 
   @Test
