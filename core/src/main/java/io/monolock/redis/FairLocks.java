@@ -11,6 +11,7 @@ import static io.monolock.redis.ScriptReplies.flag;
 import static io.monolock.redis.ScriptReplies.millis;
 import static io.monolock.redis.ScriptReplies.waited;
 
+import io.monolock.redis.ScriptReplies.Reply;
 import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
@@ -93,13 +94,8 @@ class FairLocks extends DelegatingLockStore {
           }
           return scripts
               .acquire(
-                  request.keys,
-                  watch(request, attempt),
-                  grants,
-                  names(request),
-                  request.fenced,
-                  args(request, ""))
-              .doOnNext(grant -> onAnswer(request, grant));
+                  request.keys, watch(request, attempt), grants, names(request), args(request, ""))
+              .map(reply -> onReply(request, reply));
         });
   }
 
@@ -163,6 +159,15 @@ class FairLocks extends DelegatingLockStore {
     return gate == null
         || request.turn == null
         || gate.admit(request.keys, request.token, request.turn, wake);
+  }
+
+  private Grant onReply(Request request, Reply reply) {
+    if (gate != null && reply.holdsSomeKeys()) {
+      gate.exempt(request.keys, request.token);
+    }
+    Grant grant = reply.grant(request.fenced);
+    onAnswer(request, grant);
+    return grant;
   }
 
   private void onAnswer(Request request, Grant grant) {

@@ -90,6 +90,13 @@ final class QueueGate {
     return admitted;
   }
 
+  /** Admits the next attempts of a token that holds some of the keys, as others may wait for it. */
+  synchronized void exempt(LockKeys keys, String token) {
+    long now = nanoTime.getAsLong();
+    forgetBefore(now - ENTRY_TTL.toNanos());
+    entries.computeIfAbsent(new Id(keys, token), id -> new Entry(id, now, sequence++, now, null));
+  }
+
   void granted(LockKeys keys, String token) {
     synchronized (this) {
       if (entries.size() > MAX_AHEAD) {

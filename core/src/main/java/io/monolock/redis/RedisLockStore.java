@@ -395,7 +395,6 @@ public final class RedisLockStore implements LockStore {
             waiter,
             GRANTS,
             names(keys, fenced),
-            fenced,
             waiting || fenced
                 ? new String[] {
                   token,
@@ -405,6 +404,7 @@ public final class RedisLockStore implements LockStore {
                   flag(waiting && scripts.replicas == null)
                 }
                 : new String[] {token, metadata, millis(ttl)})
+        .map(reply -> reply.grant(fenced))
         .flatMap(
             grant ->
                 grant instanceof Grant.Busy busy && busy.shared()

@@ -18,6 +18,7 @@ final class ScriptReplies {
   private static final long FOREVER = (1L << AHEAD_SHIFT) - 1;
   private static final int MAX_AHEAD = 1_023;
   private static final long SHARED = 1L << 46;
+  private static final long HOLDS_SOME = 1L << 47;
 
   private static volatile Millis lastMillis = new Millis(Duration.ZERO, "0");
 
@@ -64,6 +65,11 @@ final class ScriptReplies {
       return code == 0;
     }
 
+    /** Whether a FIFO attempt was refused although its token holds some of the keys. */
+    boolean holdsSomeKeys() {
+      return code < 0 && ((-1 - code) & HOLDS_SOME) != 0;
+    }
+
     Grant grant(boolean fenced) {
       if (isGranted()) {
         long number = code / 2;
@@ -78,7 +84,7 @@ final class ScriptReplies {
       return new Grant.Busy(
           remaining == FOREVER ? Optional.empty() : Optional.of(Duration.ofMillis(remaining)),
           (int) (busy >> AHEAD_SHIFT) & MAX_AHEAD,
-          busy >= SHARED);
+          (busy & SHARED) != 0);
     }
 
     /** Omits the predecessor's token. */

@@ -133,35 +133,30 @@ final class ScriptSender {
    *
    * @param waiter null unless the attempt is to use the tracked connection
    */
-  Mono<Grant> acquire(
+  Mono<Reply> acquire(
       LockKeys keys,
       @Nullable Listener waiter,
       GrantScripts scripts,
       String[] names,
-      boolean fenced,
       String... args) {
     if (replicas == null) {
       Route route = route(keys, waiter == null ? ANY : ATTEMPT);
-      BiFunction<Object, PipelinedConnection, Grant> decode =
-          (reply, over) -> report(Reply.decode(reply), waiter, true).grant(fenced);
+      BiFunction<Object, PipelinedConnection, Reply> decode =
+          (reply, over) -> report(Reply.decode(reply), waiter, true);
       return isMember
           ? new ScriptCall<>(route, scripts.acquireAsMember, MULTI, withMarker(names), args, decode)
           : new ScriptCall<>(route, scripts.acquire, scripts.type, names, args, decode);
     }
-    Mono<Grant> acquisition =
+    Mono<Reply> acquisition =
         confirmed(keys, scripts.acquire, scripts.type, names, args)
-            .map(reply -> report(reply, waiter, false).grant(fenced));
+            .map(reply -> report(reply, waiter, false));
     if (waiter == null) {
       return acquisition;
     }
     String[] dryRun = args.clone();
     dryRun[DRY_RUN_INDEX] = DRY_RUN;
     return reply(route(keys, ATTEMPT), scripts.acquire, scripts.type, names, dryRun)
-        .flatMap(
-            reply ->
-                reply.isGranted()
-                    ? acquisition
-                    : Mono.just(report(reply, waiter, true).grant(fenced)));
+        .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
   }
 
   private static Reply report(Reply reply, @Nullable Listener waiter, boolean wasTracked) {

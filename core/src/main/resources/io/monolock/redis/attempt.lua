@@ -34,7 +34,7 @@ function Attempt.parse(args)
     kind = permits == 1 and Queue.EXCLUSIVE or permits == Attempt.UNLIMITED and Queue.SHARED or Queue.PERMIT,
     count = #KEYS / (Attempt.TICKETS + (isWaiter and 1 or 0) + (fenced and 1 or 0)),
     now = now, micros = micros,
-    -- By lock key: its queue, the caller's entry in it, and whether the caller still needs the key.
+    -- The queue of each lock key, the caller's entry in each, and the keys that it does not hold yet.
     queues = {}, own = {}, needed = {}, ahead = 0,
   }
 end
@@ -69,7 +69,7 @@ end
 function Attempt.checkQueue(attempt, lock)
   local queue = attempt.queues[lock]
   local ahead, wait, nearest = Queue.position(queue, attempt)
-  attempt.needed[lock] = true
+  table.insert(attempt.needed, lock)
   attempt.othersQueued = attempt.othersQueued or Queue.hasOthers(queue, attempt.token)
   if nearest then
     Attempt.block(attempt, lock, wait)
@@ -86,7 +86,7 @@ function Attempt.refuse(attempt, shared)
   local entry = {
     token = attempt.token, kind = attempt.kind, arrival = attempt.arrival, expiry = attempt.now + Queue.ENTRY_TTL,
   }
-  for lock in pairs(attempt.isWaiter and attempt.needed or {}) do
+  for _, lock in ipairs(attempt.isWaiter and attempt.needed or {}) do
     local own, ticket = attempt.own[lock], Attempt.TICKETS * attempt.count + lock
     -- A renewal notifies the successor, so it waits until half of the entry's TTL has passed.
     if not own or own.kind ~= entry.kind or own.arrival ~= entry.arrival
@@ -96,7 +96,8 @@ function Attempt.refuse(attempt, shared)
     end
   end
   local predecessor = attempt.predecessor and attempt.predecessor.token
-  return {Reply.busy(attempt.wait, attempt.ahead, shared), attempt.blockedAt, predecessor}
+  local holdsSome = #attempt.needed < attempt.count
+  return {Reply.busy(attempt.wait, attempt.ahead, shared, holdsSome), attempt.blockedAt, predecessor}
 end
 
 -- Removes the caller from the queues, and returns the granted reply.

@@ -5,6 +5,7 @@ import static io.monolock.redis.LockType.FAIR;
 import static io.monolock.redis.LockType.READER;
 import static io.monolock.redis.LockType.token;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
 import io.monolock.store.Grant.Busy;
@@ -19,6 +20,7 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -58,10 +60,13 @@ class BatchingTest extends StoreOnRedis {
    */
   private static List<Object> together(RedisLockStore store, IntFunction<Mono<?>> call) {
     result(store.warmUp());
+    PipelinedConnection connection =
+        await().until(() -> store.scripts.connection(A), Objects::nonNull);
     CompletableFuture<Void> made = new CompletableFuture<>();
-    Delays.now(made::join);
+
     return result(
         Flux.range(0, CALLS)
+            .doFirst(() -> Delays.now(made::join))
             .doFinally(signal -> made.complete(null))
             .flatMapSequential(
                 i ->
@@ -69,7 +74,7 @@ class BatchingTest extends StoreOnRedis {
                         .cast(Object.class)
                         .onErrorResume(StoreFailure.class, e -> Mono.just(e.reason())))
             .collectList()
-            .subscribeOn(Schedulers.fromExecutor(store.scripts.connection(A)::inLoop)));
+            .subscribeOn(Schedulers.fromExecutor(connection::inLoop)));
   }
 
   @Test

@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.LockKeys;
 import io.monolock.test.RedisExtension;
@@ -9,6 +10,7 @@ import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
@@ -156,12 +158,14 @@ class FlushTest extends StoreOnRedis {
       keys[i] = LockKeys.of("key" + i);
     }
     acquire(store, keys[0], ALICE);
+    PipelinedConnection connection =
+        await().until(() -> store.scripts.connection(A), Objects::nonNull);
     long before = reads();
     int rounds = 20;
     for (int i = 0; i < rounds; i++) {
       Flux.fromArray(keys)
           .flatMap(key -> store.acquire(key, ALICE, "", LONG, false), keys.length)
-          .subscribeOn(Schedulers.fromExecutor(store.scripts.connection(A)::inLoop))
+          .subscribeOn(Schedulers.fromExecutor(connection::inLoop))
           .blockLast(TIMEOUT);
     }
     assertThat(reads() - before).isLessThan(rounds * keys.length / 4);

@@ -245,4 +245,21 @@ class LongQueueTest extends StoreOnRedis {
     assertThat(calls(server, "evalsha") - before).isLessThan(20L * callers);
     result(locker.close());
   }
+
+  @ParameterizedTest
+  @EnumSource(names = {"FAIR", "PERMIT"})
+  void holderThatAddsAKeyDoesNotWaitBehindItsOwnWaiters(LockType type) {
+    Disposable waiters = Flux.merge(store.wakeUps(A), store.wakeUps(AB)).subscribe();
+    type.acquire(store, A, token(99));
+    type.acquire(store, A, BOB);
+    acquire(store, B, BOB);
+    IntStream.range(0, 20).forEach(i -> type.enqueue(store, A, i));
+    assertThat(type.acquire(store, AB, token(99))).isInstanceOf(Busy.class);
+    assertThat(type.enqueue(store, AB, 99)).isInstanceOf(Busy.class);
+
+    PLAIN.release(store, B, BOB);
+
+    assertThat(type.enqueue(store, AB, 99)).isInstanceOf(Granted.class);
+    waiters.dispose();
+  }
 }
