@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Acquisitions of many different keys at once do not flood the store. */
 class BurstTest {
@@ -39,6 +41,34 @@ class BurstTest {
     v.pass(Duration.ZERO);
 
     assertThat(callers).allMatch(caller -> caller.value().isValid());
+  }
+
+  @Test
+  void loopingCallersDoNotOvertakeAParkedCaller() {
+    VirtualLocker busy = new VirtualLocker(builder -> builder.publishOn(Schedulers.immediate()));
+    busy.store.always(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(100), busy.time));
+    for (int i = 0; i < WINDOW; i++) {
+      busy.run(busy.locker.withLock("key" + i, OPTIONS, Mono.empty()).repeat());
+    }
+    SignalProbe<Lock> parked = busy.run(busy.locker.acquire("a", OPTIONS));
+
+    busy.pass(Duration.ofMillis(200));
+
+    assertThat(parked.values).hasSize(1);
+  }
+
+  @Test
+  void callersParkedDuringAnOutageCountAsWaiters() {
+    VirtualLocker limited = new VirtualLocker(builder -> builder.maxWaiters(10));
+    limited.store.always(ACQUIRE, ScriptedStore.swallowed());
+    for (int i = 0; i < 2 * WINDOW; i++) {
+      limited.run(limited.locker.acquire("key" + i, OPTIONS));
+    }
+    limited.pass(Duration.ofSeconds(3));
+
+    SignalProbe<Lock> late = limited.run(limited.locker.acquire("a", OPTIONS));
+
+    assertThat(late.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }
 
   @Test

@@ -822,6 +822,18 @@ class WaitLineTest {
     }
 
     @Test
+    void queueIsRetiredWhenItsHolderIsReleasedAsPartOfALargerLock() {
+      Lock first = heldHere();
+      SignalProbe<Lock> holder = waiter();
+      v.run(first.release());
+      LockOptions sameToken = OPTIONS.token(holder.value().token());
+
+      v.get(v.locker.acquire(List.of("a", "b"), sameToken).flatMap(Lock::release));
+
+      assertThat(v.lines()).isZero();
+    }
+
+    @Test
     void theLineIsGoneWithTheLastLock() {
       Lock holder = heldHere();
       SignalProbe<Lock> next = waiter();

@@ -374,6 +374,7 @@ public final class Lease {
       if (hold.keys().overlaps(release.keys())) {
         hold.onReleasedByOtherHold();
         acquiredKeys.add(hold.keys());
+        release.addEndedLock(hold.keys());
       }
     }
     releases.add(release);
@@ -413,7 +414,7 @@ public final class Lease {
     if (mayBeExtended || (generatedToken && mayBeReacquired)) {
       RepeatedRelease.schedule(this, release.keys(), mayBeExtended);
     }
-    listener.onKeysFreed(release.keys(), this);
+    release.endedLocks().forEach(keys -> listener.onKeysFreed(keys, this));
   }
 
   boolean hasCommandWaitingForRelease(LockKeys keys) {

@@ -14,6 +14,7 @@ import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -53,6 +54,11 @@ public final class Release {
   private final long startedAt;
   private final SmallSet<Callback> callbacks = new SmallSet<>();
 
+  /**
+   * The key sets of all locks that this release ends, including those of the token's other holds.
+   */
+  private final SmallSet<LockKeys> endedLocks = new SmallSet<>();
+
   private boolean started;
   private boolean transferTried;
   private boolean keptKeys;
@@ -76,6 +82,7 @@ public final class Release {
     this.hold = hold;
     this.holdWasValid = holdWasValid;
     this.startedAt = engine.now();
+    endedLocks.add(keys);
   }
 
   static Release of(Lease lease, Hold hold, boolean holdWasValid) {
@@ -95,6 +102,14 @@ public final class Release {
 
   LockKeys keys() {
     return keys;
+  }
+
+  void addEndedLock(LockKeys lockKeys) {
+    endedLocks.add(lockKeys);
+  }
+
+  List<LockKeys> endedLocks() {
+    return endedLocks.toList();
   }
 
   Optional<Hold> hold() {

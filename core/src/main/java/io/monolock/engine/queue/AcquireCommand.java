@@ -8,6 +8,7 @@ import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -34,7 +35,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
   interface Handler {
 
     /** Called before each of the other methods, and if the attempt is withdrawn unsent. */
-    default void onAnyOutcome() {}
+    default void onAnyOutcome(boolean reachedStore) {}
 
     /** Returns whether the queue took the grant. */
     boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken);
@@ -136,7 +137,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
   void abandon() {
     boolean withdrawn = withdraw();
     if (withdrawn) {
-      handler.onAnyOutcome();
+      handler.onAnyOutcome(false);
     }
     leaveStoreQueue();
     lease().removeRequester(queue);
@@ -217,7 +218,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
-    handler.onAnyOutcome();
+    handler.onAnyOutcome(true);
     if (response instanceof Grant.Busy busy) {
       handler.onRefused(this, busy);
     } else if (response instanceof Grant.Granted grant) {
@@ -232,7 +233,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onFailure(StoreFailure failure) {
-    handler.onAnyOutcome();
+    handler.onAnyOutcome(Failures.isErrorReply(failure));
     handler.onFailure(this, failure);
   }
 

@@ -5,6 +5,7 @@ import io.monolock.engine.runtime.TimerWheel;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the attempts that the wait queues of a locker have in flight together. Without it, a burst
@@ -25,7 +26,9 @@ final class AttemptThrottle {
 
   private long sent;
   private long acknowledged;
+  private boolean storeUnreachable;
   private boolean resumeScheduled;
+  private @Nullable WaitQueue resuming;
 
   AttemptThrottle(TimerWheel timers) {
     this.timers = timers;
@@ -33,10 +36,11 @@ final class AttemptThrottle {
 
   /** Returns whether the queue may attempt now. Otherwise it is resumed when there is room. */
   boolean admitOrPark(WaitQueue queue) {
-    if (!hasRoom()) {
+    boolean admitted = hasRoom() && (parked.isEmpty() || queue == resuming);
+    if (!admitted) {
       parked.add(queue);
     }
-    return hasRoom();
+    return admitted;
   }
 
   boolean isParked(WaitQueue queue) {
@@ -49,13 +53,21 @@ final class AttemptThrottle {
     }
   }
 
-  /** Counts an attempt, and returns the idempotent action that acknowledges it. */
-  Runnable onAttemptStarted() {
-    long number = ++sent;
-    return () -> {
-      acknowledged = Math.max(acknowledged, number);
-      scheduleResume();
-    };
+  /** Counts an attempt, and returns its number for {@link #acknowledge}. */
+  long onAttemptStarted() {
+    return ++sent;
+  }
+
+  /** Records the outcome of an attempt. May be called again for a late response. */
+  void acknowledge(long number, boolean reachedStore) {
+    acknowledged = Math.max(acknowledged, number);
+    storeUnreachable = !reachedStore;
+    scheduleResume();
+  }
+
+  /** Returns whether the latest attempt got no response, which indicates an outage, not a burst. */
+  boolean isStoreUnreachable() {
+    return storeUnreachable;
   }
 
   private boolean hasRoom() {
@@ -78,7 +90,9 @@ final class AttemptThrottle {
     for (int i = 0; i < MAX_QUEUES_PER_TRANSITION && canResume(); i++) {
       WaitQueue queue = parked.iterator().next();
       parked.remove(queue);
+      resuming = queue;
       queue.sendDueAttempts();
+      resuming = null;
     }
     scheduleResume();
   }

@@ -326,6 +326,9 @@ final class WaitQueue {
     }
     if (concurrentAttempts.isEmpty() && schedule.isDue(now)) {
       if (!singleAttempt && !throttle().admitOrPark(this)) {
+        if (throttle().isStoreUnreachable()) {
+          head.startWaiting();
+        }
         return;
       }
       if (!schedule.isSubscriptionRepeat()) {
@@ -628,11 +631,12 @@ final class WaitQueue {
   private final class HeadAttemptHandler implements AcquireCommand.Handler {
 
     private final long sequence = queues.nextSequence();
-    private final Runnable acknowledgment = throttle().onAttemptStarted();
+    private final AttemptThrottle throttle = throttle();
+    private final long throttleNumber = throttle.onAttemptStarted();
 
     @Override
-    public void onAnyOutcome() {
-      acknowledgment.run();
+    public void onAnyOutcome(boolean reachedStore) {
+      throttle.acknowledge(throttleNumber, reachedStore);
     }
 
     @Override
