@@ -11,6 +11,8 @@ import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
@@ -41,9 +43,10 @@ class ManyOverlappingQueuesTest {
   }
 
   /** The store may order fair waiters differently, so holding some back could idle the lock. */
-  @Test
-  void fairWaitersAreNotHeldBackForAnOlderFairWaiter() {
-    LockOptions fair = OPTIONS.fair(true);
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void fairWaitersAreNotHeldBackForAnOlderFairWaiter(boolean readers) {
+    LockOptions fair = readers ? OPTIONS.shared(true) : OPTIONS.fair(true);
     v.store.next(ACQUIRE, HeldBack.call());
     v.run(v.locker.acquire(List.of("hot", "delayed"), fair));
 

@@ -480,7 +480,7 @@ final class WaitQueue {
       return false;
     }
     // In the store, readers wait only for writers, and so could starve a permit waiter.
-    return !head.isReader() || other.permits() == 1;
+    return !head.isReader() || other.isReader() || other.permits() == 1;
   }
 
   private boolean usesStoreQueue(AcquireRequest request) {
