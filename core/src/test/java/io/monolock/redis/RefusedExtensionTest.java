@@ -12,6 +12,7 @@ import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -24,11 +25,12 @@ class RefusedExtensionTest {
   @RegisterExtension private final Lockers lockers = new Lockers();
 
   @Test
+  @Tag("thorough")
   void aRefusalThatWillNotPassIsNotCalledUnreachable() {
     RedisServer server = lockers.closing(RedisServer.start());
     ReactiveLocker locker = lockers.on(server.uri());
     get(locker.acquire("warm-up", OPTIONS));
-    Lock lock = get(locker.acquire("order:1", OPTIONS.ttl(Duration.ofSeconds(2))));
+    Lock lock = get(locker.acquire("order:1", OPTIONS.ttl(Duration.ofSeconds(5))));
 
     server.command("ACL", "SETUSER", "default", "-pexpire");
 

@@ -15,6 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -378,6 +379,7 @@ class FaultProxyTest {
   }
 
   @RepeatedTest(20)
+  @Tag("thorough")
   void closeIsQuickFreesThePortAndIsIdempotent() throws IOException {
     proxy.holdReplies();
     client.send("PING");
