@@ -409,6 +409,7 @@
               <includes>
                 <include>src/main/java/**/*.java</include>
                 <include>src/test/java/**/*.java</include>
+                <include>testing/consumers/*/src/**/*.java</include>
               </includes>
               <!-- also removes unused imports -->
               <googleJavaFormat>
@@ -422,6 +423,7 @@
               <includes>
                 <include>src/main/kotlin/**/*.kt</include>
                 <include>src/test/kotlin/**/*.kt</include>
+                <include>testing/consumers/*/src/**/*.kt</include>
               </includes>
               <!-- .mvn/jvm.config sets idea.config.path; otherwise ktlint clears it while a parallel Kotlin compilation needs it -->
               <ktlint>

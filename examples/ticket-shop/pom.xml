@@ -93,6 +93,7 @@
               </sourceDirs>
               <args combine.self="override">
                 <arg>-Xjsr305=strict</arg>
+                <arg>-Xsuppress-version-warnings</arg>
                 <arg>${kotlin.warnings}</arg>
                 <arg>-java-parameters</arg>
               </args>

@@ -66,10 +66,8 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Grants the lock if a majority grants it before the TTL runs out. Reports busy if another
-   * owner prevents a majority, with the time until enough members can be free.
+   * Grants the lock if a majority grants it before the TTL runs out. Reports busy if another owner
+   * prevents a majority, with the time until enough members can be free.
    */
   @Override
   public Mono<Grant> acquire(
@@ -81,9 +79,7 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Emits {@code true} if a majority extended the keys, or {@code false} if a majority no longer
+   * Emits {@code true} if a majority extended the keys, or {@code false} if a majority no longer
    * holds them. A minority that holds them extends them in either case.
    */
   @Override
@@ -92,10 +88,8 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Emits {@code true} if a majority released the keys. The release is retried in the background
-   * on members that do not respond.
+   * Emits {@code true} if a majority released the keys. The release is retried in the background on
+   * members that do not respond.
    */
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
@@ -103,11 +97,7 @@ abstract class QuorumCalls implements LockStore {
         .onErrorMap(StoreFailure.class, StoreFailure::inDoubt); // at a member, or there later
   }
 
-  /**
-   * {@inheritDoc}
-   *
-   * <p>Emits the time for which a majority still holds the keys.
-   */
+  /** Emits the time for which a majority still holds the keys. */
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
     return open(
@@ -117,11 +107,7 @@ abstract class QuorumCalls implements LockStore {
                 .map(times -> times.isEmpty() ? Duration.ZERO : Collections.min(times)));
   }
 
-  /**
-   * {@inheritDoc}
-   *
-   * <p>Emits {@code true} if a majority stores the fencing token.
-   */
+  /** Emits {@code true} if a majority stores the fencing token. */
   @Override
   public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
     return open(
@@ -130,9 +116,7 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Completes empty unless the key is held on a majority. During a split vote, it reports one of
+   * Completes empty unless the key is held on a majority. During a split vote, it reports one of
    * the contenders.
    */
   @Override
@@ -141,11 +125,9 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Scans a majority of the members and emits each key once, unless a majority reports it as
-   * free. The scanned key names stay in memory until the listing ends. The readers of a shared lock
-   * are those that one member knows.
+   * Scans a majority of the members and emits each key once, unless a majority reports it as free.
+   * The scanned key names stay in memory until the listing ends. The readers of a shared lock are
+   * those that one member knows.
    */
   @Override
   public Flux<LockInfo> list(String prefix) {
@@ -153,10 +135,8 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Waits for all members and requires a response from a majority. Emits {@code true} if any
-   * member held the key.
+   * Waits for all members and requires a response from a majority. Emits {@code true} if any member
+   * held the key.
    */
   @Override
   public Mono<Boolean> forceRelease(String key) {
@@ -187,10 +167,8 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Merges the wake-ups of all members, with a few milliseconds of jitter. A failure on one
-   * member does not affect the others.
+   * Merges the wake-ups of all members, with a few milliseconds of jitter. A failure on one member
+   * does not affect the others.
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
@@ -198,9 +176,7 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>The quorum is healthy if a majority is. Wake-ups are reported as working if they work on any
+   * The quorum is healthy if a majority is. Wake-ups are reported as working if they work on any
    * member of that majority.
    */
   @Override
@@ -209,21 +185,15 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Emits the warnings of all members that respond, each with the member's number. Fails unless
-   * a majority responds.
+   * Emits the warnings of all members that respond, each with the member's number. Fails unless a
+   * majority responds.
    */
   @Override
   public Flux<String> warnings() {
     return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
   }
 
-  /**
-   * {@inheritDoc}
-   *
-   * <p>Emits when any member fails over.
-   */
+  /** Emits when any member fails over. */
   @Override
   public Flux<String> primaryChanges() {
     return Flux.merge(

@@ -124,11 +124,9 @@ public final class QuorumLockStore extends QuorumCalls {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Supports exclusive and shared locks. Members have no common queue, so fair locks are
-   * rejected and overlapping readers can starve a writer. Permits are rejected because different
-   * majorities could together admit more holders than the limit.
+   * Supports exclusive and shared locks. Members have no common queue, so fair locks are rejected
+   * and overlapping readers can starve a writer. Permits are rejected because different majorities
+   * could together admit more holders than the limit.
    */
   @Override
   public LockStore in(Mode mode) {
@@ -144,9 +142,7 @@ public final class QuorumLockStore extends QuorumCalls {
   }
 
   /**
-   * {@inheritDoc}
-   *
-   * <p>Waits up to the member timeout for releases in flight, then closes all members. Unconfirmed
+   * Waits up to the member timeout for releases in flight, then closes all members. Unconfirmed
    * releases are no longer retried.
    */
   @Override

@@ -157,7 +157,7 @@ final class NestedLock implements Lock {
             isEnded() && own.isEmpty()
                 ? Mono.error(released())
                 : Flux.fromStream(lostFirst(extensions.keySet()))
-                    .concatMap(extensions::get)
+                    .concatMap(part -> Objects.requireNonNull(extensions.get(part)))
                     .then());
   }
 
