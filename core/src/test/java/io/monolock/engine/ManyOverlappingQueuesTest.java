@@ -57,6 +57,23 @@ class ManyOverlappingQueuesTest {
   }
 
   @Test
+  void releaseAsksForOneFairWaiterAndThenReachesAnOrdinaryWaiter() {
+    v.get(v.another().acquire("remote", OPTIONS));
+    Lock hot = v.get(v.locker.acquire("hot", OPTIONS));
+    for (int i = 0; i < 20; i++) {
+      v.run(v.locker.acquire(List.of("hot", "remote", "own" + i), OPTIONS.fair(true)));
+    }
+    SignalProbe<Lock> ordinary = v.run(v.locker.acquire(List.of("hot", "free"), OPTIONS));
+    v.pass(Duration.ofMillis(50));
+    long attempts = v.store.count(ACQUIRE);
+
+    v.get(hot.release());
+
+    assertThat(ordinary.values).hasSize(1);
+    assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 2);
+  }
+
+  @Test
   void wakeUpCausesOneAttemptAmongWaitersWithTheirOwnTokens() {
     v.get(v.another().acquire("hot", OPTIONS));
     for (int i = 0; i < QUEUES; i++) {

@@ -288,24 +288,31 @@ final class OverlapArbiter {
       return Optional.empty();
     }
     long cursor = scannedUpTo;
+    boolean passedStoreQueue = false;
     for (int i = 0; i < MAX_SCAN; i++) {
       Contender candidate = key.candidateAfter(cursor);
       if (candidate == null) {
         return Optional.empty();
       }
-      if (visited.add(candidate) && candidate.isWorthAttempting(now)) {
+      // Of the waiters in the store's queue, only the oldest is woken here. The store wakes the
+      // rest.
+      boolean leftToStore = passedStoreQueue && candidate.isWaitingInStore();
+      passedStoreQueue |= candidate.isWaitingInStore();
+      if (!leftToStore && visited.add(candidate) && candidate.isWorthAttempting(now)) {
         candidate.reserveKeys(now);
         return Optional.of(candidate.queue);
       }
       cursor = candidate.arrival;
     }
-    long resumeAfter = cursor;
-    key.pendingScan =
-        timers.after(
-            Duration.ZERO,
-            () ->
-                reserveForOldest(key, resumeAfter, new HashSet<>())
-                    .ifPresent(WaitQueue::attemptNow));
+    if (!passedStoreQueue) {
+      long resumeAfter = cursor;
+      key.pendingScan =
+          timers.after(
+              Duration.ZERO,
+              () ->
+                  reserveForOldest(key, resumeAfter, new HashSet<>())
+                      .ifPresent(WaitQueue::attemptNow));
+    }
     return Optional.empty();
   }
 
@@ -341,6 +348,10 @@ final class OverlapArbiter {
 
     boolean isStarving() {
       return overtakes >= MAX_OVERTAKES;
+    }
+
+    boolean isWaitingInStore() {
+      return refusedEvent != 0 && queue.isInStoreQueue();
     }
 
     void reindex() {

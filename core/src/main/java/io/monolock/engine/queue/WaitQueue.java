@@ -483,6 +483,10 @@ final class WaitQueue {
     return !head.isReader() || other.isReader() || other.permits() == 1;
   }
 
+  boolean isInStoreQueue() {
+    return headAttempt != null && headAttempt.joinsStoreQueue();
+  }
+
   private boolean usesStoreQueue(AcquireRequest request) {
     return position.usesStoreQueue(request.options());
   }
@@ -778,8 +782,8 @@ final class WaitQueue {
     private void onUnsuccessful(AcquireCommand attempt) {
       window.close();
       markWaitingAfterRefusal();
-      // Younger waiters are behind this one in the store's queue, or need the same busy key.
-      boolean conclusive = lastResponse.isBusy() && (attempt.joinsStoreQueue() || keys.size() == 1);
+      // With a single key, it is clear which key is busy, and all overlapping queues need it.
+      boolean conclusive = lastResponse.isBusy() && keys.size() == 1;
       arbiter.onRefused(WaitQueue.this, attempt.requestedAt(), conclusive);
     }
 
