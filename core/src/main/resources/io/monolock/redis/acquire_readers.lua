@@ -21,15 +21,16 @@ if failure then
   return failure
 end
 
-local set, admitted = Holders.of(LOCK, 1, value, now, micros), {}
+local set, admitted, isAdmitted = Holders.of(LOCK, 1, value, now, micros), {}, {}
 for i = 1, #replies do
   local offset = (i - 1) * ARGS_PER_READER
   local token, metadata, ttl, waited = ARGV[offset + 1], ARGV[offset + 2], ARGV[offset + 3], ARGV[offset + 4]
   local ahead = Queue.position(queue, {token = token, kind = Queue.SHARED, arrival = micros - waited})
   if ahead == 0 and Clock.isTtl(ttl) and not Queue.find(queue, token) then
-    local heldUntil = Holders.expiry(set, token)
+    local reenters = isAdmitted[token] or Holders.expiry(set, token)
+    isAdmitted[token] = true
     table.insert(admitted, {token = token, metadata = metadata, ttl = ttl})
-    replies[i] = Reply.granted(heldUntil, nil, not heldUntil and Queue.hasOthers(queue, token))
+    replies[i] = Reply.granted(reenters, nil, not reenters and Queue.hasOthers(queue, token))
   end
 end
 if #admitted > 0 then

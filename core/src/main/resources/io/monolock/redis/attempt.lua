@@ -15,8 +15,9 @@ local Attempt = {
   -- What a refusal does to the caller's queue entry.
   NO_ENTRY = '0', KEEP_ENTRY = '1', NEW_ENTRY = '2',
   DRY_RUN = '2', UNLIMITED = 0, TICKET = 'monolock:ticket',
-  -- An entry keeps its arrival time unless the caller reports one that differs by this many microseconds.
-  TOLERANCE = 1000000,
+  -- An entry keeps its arrival time unless the caller reports one that is this many microseconds later
+  -- (the clock was changed) or earlier (the attempt that created the entry was delayed).
+  MAX_LATER = 1000000, MAX_EARLIER = 5000,
 }
 
 -- Names the arguments. Returns nil and an error reply if they are invalid.
@@ -50,7 +51,8 @@ function Attempt.openQueues(attempt)
     end
     local own = Queue.find(queue, attempt.token)
     attempt.queues[lock], attempt.own[lock] = queue, own
-    if own and attempt.entry ~= Attempt.NEW_ENTRY and math.abs(own.arrival - attempt.arrival) < Attempt.TOLERANCE then
+    if own and attempt.entry ~= Attempt.NEW_ENTRY and attempt.arrival < own.arrival + Attempt.MAX_LATER
+        and attempt.arrival > own.arrival - Attempt.MAX_EARLIER then
       kept = math.min(kept or math.huge, own.arrival)
     end
   end

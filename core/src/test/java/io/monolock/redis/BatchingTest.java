@@ -164,4 +164,12 @@ class BatchingTest extends StoreOnRedis {
       }
     }
   }
+
+  @Test
+  void tokenThatOccursTwiceInABatchIsFreshOnlyOnce() {
+    List<Object> grants =
+        together(store, i -> READER.of(store).acquire(A, i == 0 ? BOB : ALICE, "", LONG, false));
+
+    assertThat(grants).filteredOn(grant -> ((Granted) grant).fresh()).hasSize(2);
+  }
 }

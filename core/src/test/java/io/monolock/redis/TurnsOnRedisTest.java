@@ -208,4 +208,15 @@ class TurnsOnRedisTest extends StoreOnRedis {
     assertThat(server.command("HGETALL", QUEUE)).hasToString("[42, 0]");
     assertThat(server.commandAsLong("PTTL", QUEUE)).isEqualTo(-1);
   }
+
+  @Test
+  void entryCreatedByADelayedAttemptMovesToTheTrueArrivalTime() {
+    acquire(store, A, ALICE);
+    place(BOB, now() - 59_100, now() + 3_000);
+
+    ask(BOB, 60);
+
+    assertThat(Long.parseLong(place(BOB).substring(0, 16)) / 1_000)
+        .isLessThanOrEqualTo(now() - 59_990);
+  }
 }
