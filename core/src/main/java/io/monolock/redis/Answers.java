@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /** Answers that come whether or not a subscriber still waits; unseen after its cancellation. */
@@ -83,10 +84,11 @@ final class Answers {
   }
 
   /** After a cancellation a failure is dropped; Reactor would report it as a dropped error. */
-  static <T> Mono<T> of(CompletableFuture<T> future) {
+  static <T> Mono<T> of(CompletableFuture<? extends @Nullable T> future) {
     return Mono.fromFuture(
             () ->
-                future.handle((value, e) -> e == null ? Mono.justOrEmpty(value) : Mono.<T>error(e)),
+                future.handle(
+                    (value, e) -> e == null ? Mono.<T>justOrEmpty(value) : Mono.<T>error(e)),
             true)
         .flatMap(Function.identity());
   }

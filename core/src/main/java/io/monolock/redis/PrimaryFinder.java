@@ -96,7 +96,7 @@ final class PrimaryFinder implements ConnectionFactory {
 
   @Override
   public CompletionStage<StatefulRedisConnection<String, String>> open() {
-    CompletableFuture<Void> checked = watch.checkNames().toFuture();
+    CompletableFuture<?> checked = watch.checkNames().toFuture();
     return checked.isDone()
         ? connect()
         : checked.thenCompose(done -> ConnectionFactory.apart(this::connect));
