@@ -36,7 +36,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
   private static final Logger LOG = LoggerFactory.getLogger(GuardedSubscriber.class);
 
   /** The context key under which nested bodies find the innermost body that owns its lock. */
-  private static final Object SCOPE_KEY = LockScope.class;
+  private static final Object SCOPE_KEY = GuardedSubscriber.class;
 
   private final LockHandle lock;
   private final boolean ownsLock;

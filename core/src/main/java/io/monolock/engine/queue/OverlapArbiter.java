@@ -294,8 +294,7 @@ final class OverlapArbiter {
       if (candidate == null) {
         return Optional.empty();
       }
-      // Of the waiters in the store's queue, only the oldest is woken here. The store wakes the
-      // rest.
+      // Wake only the oldest waiter in the store's queue. The store wakes the others.
       boolean leftToStore = passedStoreQueue && candidate.isWaitingInStore();
       passedStoreQueue |= candidate.isWaitingInStore();
       if (!leftToStore && visited.add(candidate) && candidate.isWorthAttempting(now)) {
