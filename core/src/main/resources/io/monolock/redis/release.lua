@@ -4,9 +4,18 @@
 -- ARGV[1]  owner token
 -- ARGV[2]  ms for which the keys stay locked; '0' (default) frees them now
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
--- include lock clock
+local TOKEN_LENGTH = 22
 local token, keepFor = ARGV[1], ARGV[2] ~= '0' and ARGV[2]
 
+-- Shortcut for the holder of one key. Loading the modules costs as much as the release itself.
+if #KEYS == 1 and not keepFor then
+  local value = redis.pcall('GETEX', KEYS[1])
+  if type(value) == 'string' and string.sub(value, 1, TOKEN_LENGTH) == token then
+    return redis.call('DEL', KEYS[1])
+  end
+end
+
+-- include lock clock
 if keepFor and not Clock.isTtl(keepFor) then
   return redis.error_reply(Clock.INVALID_TTL)
 elseif not Lock.ownsAll(#KEYS, token) then
