@@ -105,7 +105,7 @@
     <!-- so that -Dtest=Name works together with -am -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the second compiler pays -->
-    <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -Xshare:off</surefire.argLine>
+    <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -XX:-PrintWarnings</surefire.argLine>
     <!-- JUnit tags: slow tests run only in the thorough profile -->
     <test.groups/>
     <test.excludedGroups>thorough</test.excludedGroups>

@@ -10,8 +10,10 @@ import io.monolock.store.TurnsContract;
 import io.monolock.test.RedisCluster;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 
 /** The contract of a store, on a cluster. */
+@Tag("thorough")
 class ClusterStoreTest extends OnCluster
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 

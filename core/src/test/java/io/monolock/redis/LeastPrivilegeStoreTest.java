@@ -10,10 +10,12 @@ import io.monolock.store.TurnsContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The contract of a store, for the documented user with all rights. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class LeastPrivilegeStoreTest extends StoreOnRedis
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 

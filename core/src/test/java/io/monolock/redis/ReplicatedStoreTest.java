@@ -14,8 +14,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 
 /** The contract of a store whose grants wait for a replica. */
+@Tag("thorough")
 class ReplicatedStoreTest extends StoreOnRedis
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 

@@ -11,10 +11,12 @@ import io.monolock.store.TurnsContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The contract of a store, on the master that Sentinels name. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class SentinelStoreTest extends StoreOnRedis
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
 
