@@ -46,6 +46,20 @@ class DelayedCommandTest {
   }
 
   @Test
+  void delayedAcquisitionIsReleasedAfterAnOutage() {
+    v.store.next(ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofSeconds(2), v.time));
+    v.get(v.locker.tryWithLock("a", OPTIONS, Mono.just(1)));
+    v.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    v.pass(Duration.ofSeconds(8));
+    assertThat(v.isFree("a")).isFalse();
+
+    v.store.heal(RELEASE);
+    v.pass(Duration.ofSeconds(1));
+
+    assertThat(v.isFree("a")).isTrue();
+  }
+
+  @Test
   void finalReleaseIsRetriedAfterAnOutage() {
     releaseBeforeDelayedExtension(Duration.ofSeconds(8));
     v.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));

@@ -139,6 +139,10 @@ public final class Lease {
     return lastAcquisition;
   }
 
+  boolean isTokenExposed() {
+    return tokenExposed;
+  }
+
   boolean hasGeneratedToken() {
     return generatedToken;
   }

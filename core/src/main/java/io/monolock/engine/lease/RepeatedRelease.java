@@ -17,7 +17,8 @@ import reactor.core.publisher.Mono;
  *
  * <p>The release is repeated after one second, after half the TTL, and when {@code holdAtLeast}
  * ends. Only generated tokens are treated this way: another process may have legitimately acquired
- * the keys with a caller-supplied token in the meantime.
+ * the keys with a caller-supplied token in the meantime. For the same reason, a failed repetition
+ * is retried only if application code has not read the token.
  */
 final class RepeatedRelease extends StoreCommand<Boolean> {
 
@@ -28,19 +29,18 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   private final Lease lease;
   private final LockKeys keys;
   private final Duration keepFor;
-  private final boolean retries;
 
   static void schedule(Lease lease, LockKeys keys, boolean afterMinimumHold) {
     LockOptions options = lease.lastAcquisition().options();
-    sendAfter(DELAY, lease, keys, false);
-    sendAfter(options.ttl().dividedBy(2), lease, keys, false);
+    sendAfter(DELAY, lease, keys);
+    sendAfter(options.ttl().dividedBy(2), lease, keys);
     if (afterMinimumHold) {
       // This one deletes the keys, after which no extension can take effect.
-      sendAfter(lease.remainingMinimumHold(), lease, keys, true);
+      sendAfter(lease.remainingMinimumHold(), lease, keys);
     }
   }
 
-  private static void sendAfter(Duration delay, Lease lease, LockKeys keys, boolean retries) {
+  private static void sendAfter(Duration delay, Lease lease, LockKeys keys) {
     EngineContext engine = lease.engine();
     engine
         .timers()
@@ -48,20 +48,19 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
             delay,
             () -> {
               if (!lease.isTokenInUse()) {
-                RepeatedRelease command = new RepeatedRelease(engine, lease, keys, retries);
+                RepeatedRelease command = new RepeatedRelease(engine, lease, keys);
                 command.send();
                 command.startTimeout();
               }
             });
   }
 
-  private RepeatedRelease(EngineContext engine, Lease lease, LockKeys keys, boolean retries) {
+  private RepeatedRelease(EngineContext engine, Lease lease, LockKeys keys) {
     super(engine, lease.lastAcquisition().context());
     this.engine = engine;
     this.lease = lease;
     this.keys = keys;
     this.keepFor = lease.remainingMinimumHold();
-    this.retries = retries;
   }
 
   @Override
@@ -79,8 +78,8 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   @Override
   protected void onFailure(StoreFailure failure) {
     engine.lock().afterUnlock(() -> LOG.debug("Could not repeat the release of {}", keys, failure));
-    if (retries && failure.isTransient() && engine.now() < lease.latestExpiry()) {
-      sendAfter(DELAY, lease, keys, true);
+    if (!lease.isTokenExposed() && failure.isTransient() && engine.now() < lease.latestExpiry()) {
+      sendAfter(DELAY, lease, keys);
     }
   }
 }
