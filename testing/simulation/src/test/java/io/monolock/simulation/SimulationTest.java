@@ -50,6 +50,13 @@ class SimulationTest {
     keepsEveryPromise(SHORT + 1, LONG);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {5_380, 34_406_256, 50_002_033, 50_005_844, 50_013_989})
+  @Tag("thorough")
+  void guaranteesHoldInRareScenarios(int seed) {
+    keepsEveryPromise(seed, seed);
+  }
+
   /** The same commands and events on every JVM: this number changes only with the library. */
   @Test
   void seedsRepeat() {

@@ -25,6 +25,7 @@ final class FewCommands extends Rule {
     int asked;
     int left;
     int joined;
+    int singleAttempts;
 
     void restart() {
       asked = 0;
@@ -35,6 +36,9 @@ final class FewCommands extends Rule {
   private record Line(SimulatedProcess process, LockKeys keys) {}
 
   private final Map<Line, Moment> lines = new LinkedHashMap<>();
+
+  /** By token, the commands that a single attempt has left for its one resend. */
+  private final Map<String, Integer> resends = new LinkedHashMap<>();
 
   FewCommands(Checker checker) {
     super(checker);
@@ -47,6 +51,7 @@ final class FewCommands extends Rule {
       moment.asked = 0;
       moment.left = 0;
       moment.joined = 0;
+      moment.singleAttempts = 0;
     }
     return moment;
   }
@@ -54,9 +59,11 @@ final class FewCommands extends Rule {
   @Override
   void asked(Call call) {
     if (call.wantsLock() || call.kind == Call.Kind.TRY_ACQUIRE) {
-      // A single attempt is sent a second time if the store is unreachable.
+
       boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
-      moment(call.instance.process(), call.keys).joined += single ? 2 : 1;
+      Moment moment = moment(call.instance.process(), call.keys);
+      moment.joined++;
+      moment.singleAttempts += single ? 1 : 0;
     }
   }
 
@@ -96,6 +103,9 @@ final class FewCommands extends Rule {
         && asksForAll
         && !checker.facts(command.token()).isUsers) {
       Moment moment = moment(command.process(), command.keys());
+      if (isResend(command.token(), moment)) {
+        return;
+      }
       moment.asked++;
       int servers = checker.servers.size();
       if (moment.asked > servers * (MOST + moment.joined) && moment.left >= MOST) {
@@ -105,5 +115,16 @@ final class FewCommands extends Rule {
             moment.asked + " attempts while " + moment.left + " left " + command);
       }
     }
+  }
+
+  /** A resend follows a timeout, so it can coincide with the departure of unrelated waiters. */
+  private boolean isResend(String token, Moment moment) {
+    if (!resends.containsKey(token)) {
+      boolean single = moment.singleAttempts > 0;
+      moment.singleAttempts -= single ? 1 : 0;
+      resends.put(token, single ? checker.servers.size() : 0);
+      return false;
+    }
+    return resends.merge(token, -1, Integer::sum) >= 0;
   }
 }

@@ -166,6 +166,7 @@ final class NoIdleWaiter extends Rule {
             .allMatch(
                 facts ->
                     facts.handles.isEmpty()
+                        && !facts.denied // a vote whose release was rejected stays until it expires
                         && facts.process != null
                         && acquaintedAt.containsKey(facts.process)
                         && !facts.process.isDead()
