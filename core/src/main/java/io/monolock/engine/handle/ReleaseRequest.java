@@ -20,14 +20,21 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
   private final Release release;
   private final Duration timeout;
 
+  /** Read without the engine lock. A stale value only causes a redundant transition. */
+  private boolean started;
+
   static Mono<Boolean> mono(EngineContext engine, Hold hold, Duration timeout) {
     return new DirectMono<>(
         subscriber -> {
           Release release = engine.lock().call(hold::prepareRelease);
+          ReleaseRequest request = new ReleaseRequest(engine, release, timeout, subscriber);
           try {
-            subscriber.onSubscribe(new ReleaseRequest(engine, release, timeout, subscriber));
+            subscriber.onSubscribe(request);
           } finally {
-            engine.lock().run(release::start); // Subscribing releases the lock even without demand.
+            // Subscribing releases the lock even without demand.
+            if (!request.started) {
+              engine.lock().run(release::start);
+            }
           }
         });
   }
@@ -46,6 +53,7 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
   protected void start() {
     release.addCallback(this);
     release.start();
+    started = true;
     setTimeout(
         timeout,
         () -> {

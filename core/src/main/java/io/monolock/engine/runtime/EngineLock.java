@@ -30,11 +30,19 @@ public final class EngineLock {
 
   /** Runs a transition and then its deferred actions. A nested call joins the outer transition. */
   public void run(Runnable transition) {
-    call(
-        () -> {
+    List<Runnable> actions = null;
+    try {
+      synchronized (monitor) {
+        depth++;
+        try {
           transition.run();
-          return true;
-        });
+        } finally {
+          actions = exit();
+        }
+      }
+    } finally {
+      runAll(actions);
+    }
   }
 
   /** Like {@link #run}, but returns the result of the transition. */
@@ -46,16 +54,11 @@ public final class EngineLock {
         try {
           return transition.get();
         } finally {
-          if (--depth == 0) {
-            actions = deferred;
-            deferred = null;
-          }
+          actions = exit();
         }
       }
     } finally {
-      if (actions != null) {
-        actions.forEach(EngineLock::runDeferred);
-      }
+      runAll(actions);
     }
   }
 
@@ -75,6 +78,22 @@ public final class EngineLock {
 
   public boolean isHeldByCurrentThread() {
     return Thread.holdsLock(monitor);
+  }
+
+  /** Leaves a transition, and returns the deferred actions if it was the outermost one. */
+  private @Nullable List<Runnable> exit() {
+    if (--depth > 0) {
+      return null;
+    }
+    List<Runnable> actions = deferred;
+    deferred = null;
+    return actions;
+  }
+
+  private static void runAll(@Nullable List<Runnable> actions) {
+    for (int i = 0; actions != null && i < actions.size(); i++) {
+      runDeferred(actions.get(i));
+    }
   }
 
   private static void runDeferred(Runnable action) {
