@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 final class Bench implements AutoCloseable {
 
   /** How long a new JVM runs at full load before it is measured. */
-  static final Duration JIT_WARM_UP = Duration.ofSeconds(9);
+  static final Duration JIT_WARM_UP = Duration.ofSeconds(25);
 
   /** How long callers run before each window, so that queues reach their steady state. */
   static final Duration RAMP_UP = Duration.ofMillis(400);

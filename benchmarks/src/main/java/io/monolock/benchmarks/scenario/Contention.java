@@ -23,6 +23,7 @@ import java.util.function.DoubleFunction;
 final class Contention implements Scenario {
 
   private static final Duration ONE_WAY_DELAY = Duration.ofNanos(500_000);
+  private static final Duration INITIAL_WARM_UP = Duration.ofSeconds(9);
   private static final Duration WARM_UP_PER_ROW = Duration.ofSeconds(2);
   private static final Duration WINDOW = Duration.ofMillis(2_500);
   private static final String ROUND_TRIP = "round trip";
@@ -32,7 +33,7 @@ final class Contention implements Scenario {
     try (LatencyProxy proxy = new LatencyProxy(bench.server())) {
       List<Client> libraries = bench.clients(proxy.uri(), WITH_LOCK, REDISSON);
       // The measured load is too light to get the code compiled, so the warm-up runs at full speed.
-      bench.warmUp(libraries, Bench.JIT_WARM_UP, Workloads.FREE_KEYS, 64);
+      bench.warmUp(libraries, INITIAL_WARM_UP, Workloads.FREE_KEYS, 64);
       for (ContentionPattern row : bench.settings().rows()) {
         bench.warmUp(libraries, WARM_UP_PER_ROW, Workloads.CONTENTION, row, Duration.ZERO);
       }
