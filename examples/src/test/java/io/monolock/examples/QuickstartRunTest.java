@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.test.RedisServer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -13,6 +14,9 @@ import org.junit.jupiter.api.Timeout;
 /** Small shows, sold on a real Redis server. */
 @Timeout(60)
 class QuickstartRunTest {
+
+  /** Lettuce logs in on the common pool, which may have only one thread. */
+  private static final Executor OWN_THREAD = task -> new Thread(task).start();
 
   @Test
   void sellsEverySeatOnceUnderTheLock() {
@@ -67,7 +71,8 @@ class QuickstartRunTest {
     try (RedisServer redis = RedisServer.start()) {
       CompletableFuture<Screen> run =
           CompletableFuture.supplyAsync(
-              () -> Screen.of("--redis=" + redis.uri(), "--seats=20", "--hold=20ms", "--ttl=1m"));
+              () -> Screen.of("--redis=" + redis.uri(), "--seats=20", "--hold=20ms", "--ttl=1m"),
+              OWN_THREAD);
       while (!run.isDone()) {
         redis.command("DEL", "show:42"); // takes the lock from its holder
       }
@@ -83,7 +88,7 @@ class QuickstartRunTest {
     try (RedisServer redis = RedisServer.start()) {
       CompletableFuture<Screen> run =
           CompletableFuture.supplyAsync(
-              () -> Screen.of("--redis=" + redis.uri(), "--seats=1000", "--hold=10ms"));
+              () -> Screen.of("--redis=" + redis.uri(), "--seats=1000", "--hold=10ms"), OWN_THREAD);
       while (redis.commandAsLong("EXISTS", "show:42:seats-left") == 0) {
         Thread.onSpinWait();
       }
