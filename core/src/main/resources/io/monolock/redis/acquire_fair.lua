@@ -50,6 +50,10 @@ end
 if attempt.wait then
   return Attempt.refuse(attempt, shared)
 elseif attempt.isDryRun then
+  -- Tracks the free keys, which another client may take before the real attempt.
+  for lock = 1, count do
+    redis.call('PTTL', KEYS[lock])
+  end
   return {Reply.granted()}
 end
 
