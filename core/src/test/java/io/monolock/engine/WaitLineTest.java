@@ -27,6 +27,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
@@ -793,6 +794,7 @@ class WaitLineTest {
     @Test
     @Tag("thorough")
     @DisplayName("B34, B115: a million keys leave nothing behind")
+    @Timeout(600)
     void aMillionKeysLeaveNothingBehind() {
       StoreLocker locker = (StoreLocker) v.another();
       for (int i = 0; i < 1_000_000; i++) {

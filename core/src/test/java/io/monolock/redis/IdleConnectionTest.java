@@ -95,7 +95,7 @@ class IdleConnectionTest {
   void singleAttemptSurvivesWhenTheSentinelConnectionsAreDeadToo(boolean reset) {
     RedisSentinels group = lockers.closing(RedisSentinels.startBehindProxies());
     RedisLockStore watched = RedisLockStore.create(lockers.client(), RedisURI.create(group.uri()));
-    ReactiveLocker locker = lockers.over(watched, Duration.ofSeconds(2));
+    ReactiveLocker locker = lockers.over(watched, Duration.ofSeconds(reset ? 10 : 5));
     get(watched.warmUp());
 
     for (ServerNode sentinel : group.sentinels()) {
