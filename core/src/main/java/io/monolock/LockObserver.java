@@ -91,7 +91,8 @@ public interface LockObserver {
   default void refreshFailed(long id, Set<String> keys, Throwable reason) {}
 
   /**
-   * Called when a lock expires or loses a key before it is released.
+   * Called once when a lock expires or loses a key before it is released. If only the release
+   * detects the loss, this call follows {@link #released}.
    *
    * @param id the acquisition ID
    * @param keys the keys, sorted

@@ -121,7 +121,8 @@ public final class BlockingLocker {
    * @return the body's result
    * @throws E if the body throws it
    * @throws LockNotAcquiredException if the lock is still busy when the wait ends
-   * @throws LockLostException if the lock was lost before the body returned
+   * @throws LockLostException if a loss was detected before the body returned; one that only the
+   *     release detects is logged and reported to the observer
    */
   public <T extends @Nullable Object, E extends Throwable> T withLock(
       Collection<String> keys, LockOptions options, Body<T, E> body) throws E {
@@ -172,7 +173,7 @@ public final class BlockingLocker {
    * @param <E> the checked exception of the body
    * @return the body's result; empty if the lock is busy or the body returns null
    * @throws E if the body throws it
-   * @throws LockLostException if the lock was lost before the body returned
+   * @throws LockLostException if a loss was detected before the body returned
    */
   public <T, E extends Throwable> Optional<T> tryWithLock(
       Collection<String> keys, LockOptions options, Body<@Nullable T, E> body) throws E {

@@ -47,7 +47,7 @@ public final class MicrometerLockObserver implements LockObserver {
   private final LockObservations observations;
   private final Map<Long, TrackedLock> locks = new ConcurrentHashMap<>();
 
-  /** Of acquisitions that ended without a lock: one may still be granted. */
+  /** The meters of ended acquisitions for which an abandonment or a loss can still follow. */
   private final Map<Long, GroupMeters> ended = Collections.synchronizedMap(new Latest());
 
   private MicrometerLockObserver(KeyGroups groups, LockObservations observations) {
@@ -124,7 +124,7 @@ public final class MicrometerLockObserver implements LockObserver {
   @Override
   public void lost(long id, Set<String> keys, LockLostException.Reason reason) {
     TrackedLock lock = locks.remove(id);
-    meters(lock, keys).lost(reason);
+    (lock != null ? lock.meters : metersOfEnded(id, keys)).lost(reason);
     if (lock != null) {
       lock.lost(reason);
     }
@@ -135,13 +135,20 @@ public final class MicrometerLockObserver implements LockObserver {
     TrackedLock lock = locks.remove(id);
     if (lock != null) {
       lock.released(held, wasOurs);
+      if (!wasOurs) {
+        ended.put(id, lock.meters);
+      }
     }
   }
 
   @Override
   public void abandoned(long id, Set<String> keys) {
+    metersOfEnded(id, keys).abandoned();
+  }
+
+  private GroupMeters metersOfEnded(long id, Set<String> keys) {
     GroupMeters meters = ended.remove(id);
-    (meters != null ? meters : meters(null, keys)).abandoned();
+    return meters != null ? meters : meters(null, keys);
   }
 
   private GroupMeters meters(@Nullable TrackedLock lock, Set<String> keys) {

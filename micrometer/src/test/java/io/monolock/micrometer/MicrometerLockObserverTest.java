@@ -232,6 +232,19 @@ class MicrometerLockObserverTest {
   }
 
   @Test
+  void lossThatOnlyTheReleaseFindsIsCountedOnceInItsMode() {
+    Lock lock = requireNonNull(m.get(m.locker.acquire("a", OPTIONS.shared(true))));
+    m.run(m.locker.forceRelease("a"));
+
+    m.run(lock.release());
+    m.run(lock.release());
+
+    assertThat(m.value("monolock.lost", "reason", "taken", "mode", "shared")).isEqualTo(1);
+    assertThat(m.value("monolock.lost")).isEqualTo(1);
+    assertNothingIsOpen();
+  }
+
+  @Test
   void failedRefreshIsCountedByReason() {
     m.store.onExtend = fails(StoreProblem.Reason.SERVER_STATE, true);
     Disposable body = m.run(m.locker.withLock("a", TTL, Mono.never()));

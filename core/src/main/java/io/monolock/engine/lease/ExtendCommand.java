@@ -52,6 +52,6 @@ public abstract class ExtendCommand extends LeaseCommand<Boolean> {
    */
   @Override
   protected final boolean mayBeOvertaken() {
-    return subscribed && lease().remainingMinimumHold().isZero();
+    return subscribed && lease().remainingMinimumHold(keys()).isZero();
   }
 }

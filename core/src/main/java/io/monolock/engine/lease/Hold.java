@@ -148,13 +148,9 @@ public final class Hold {
     this.listener = listener;
     lease.onHoldDelivered(keys());
     if (!options().holdAtLeast().isZero()) {
-      lease.holdAtLeastUntil(Nanos.after(grantedAt, options().holdAtLeast()));
+      lease.holdAtLeastUntil(keys(), Nanos.after(grantedAt, options().holdAtLeast()));
     }
     watchDeadline();
-  }
-
-  boolean isDelivered() {
-    return listener != null;
   }
 
   /** Starts the next caller's hold on the lease of this released hold, with the same deadline. */
@@ -282,15 +278,17 @@ public final class Hold {
 
   private void lose(Reason reason) {
     if (!hasEnded()) {
-      if (listener != null) {
-        reportLoss(reason);
-      }
+      reportLoss(reason);
       end(reason);
       lease.onKeysLost(keys());
     }
   }
 
-  private void reportLoss(Reason reason) {
+  /** Logs a loss and notifies the observer, unless no caller ever received the hold. */
+  void reportLoss(Reason reason) {
+    if (listener == null) {
+      return;
+    }
     if (reason == Reason.EXPIRED && renewal == null && !extended) {
       engine.warnings().lockLeaked(keys());
     } else {
@@ -322,7 +320,8 @@ public final class Hold {
   /** Ends the hold and returns its release, which the caller must then start. */
   public Release prepareRelease() {
     if (release == null) {
-      boolean wasValid = isValid();
+      expireIfDue(); // The deadline's timer may be late.
+      boolean wasValid = !hasEnded();
       end(Reason.RELEASED);
       boolean tokenMayBeReused = !lease.hasGeneratedToken() || exposedToken != null;
       Lease owner = tokenMayBeReused ? lease.current() : lease;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-
 import io.monolock.engine.lease.LeaseCommand.Kind;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Nanos;
@@ -12,6 +9,7 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
@@ -58,8 +56,8 @@ public final class Lease {
   /** When the keys expire if every command took effect. */
   private long latestExpiry = Nanos.PAST;
 
-  /** When {@code holdAtLeast} ends. */
-  private long minimumHoldEnd = Nanos.PAST;
+  /** Null unless a hold has {@code holdAtLeast}. */
+  private @Nullable MinimumHolds minimumHolds;
 
   private GrantTimes grantTimes = GrantTimes.NONE;
 
@@ -318,30 +316,38 @@ public final class Lease {
     }
   }
 
-  void holdAtLeastUntil(long time) {
-    minimumHoldEnd = Math.max(minimumHoldEnd, time);
+  void holdAtLeastUntil(LockKeys keys, long time) {
+    minimumHolds().add(keys, time, engine.now());
   }
 
-  /** Returns what is left of {@code holdAtLeast}, rounded up to whole milliseconds. */
-  Duration remainingMinimumHold() {
-    if (minimumHoldEnd == Nanos.PAST) {
-      return Duration.ZERO;
+  private MinimumHolds minimumHolds() {
+    if (minimumHolds == null) {
+      minimumHolds = new MinimumHolds();
     }
-    long remaining = Math.max(0, minimumHoldEnd - engine.now());
-    return Duration.ofMillis(NANOSECONDS.toMillis(remaining + MILLISECONDS.toNanos(1) - 1));
+    return minimumHolds;
+  }
+
+  /** See {@link MinimumHolds#remaining}. */
+  Duration remainingMinimumHold(LockKeys keys) {
+    return minimumHolds == null ? Duration.ZERO : minimumHolds.remaining(keys, engine.now());
+  }
+
+  /** See {@link MinimumHolds#endingSooner}. */
+  Collection<List<String>> keysWithShorterMinimumHold(LockKeys keys) {
+    return minimumHolds == null ? List.of() : minimumHolds.endingSooner(keys, engine.now());
   }
 
   // Releasing
 
   /** Returns whether released keys may go directly to another token. */
-  boolean isTransferable() {
-    return holds.isEmpty() && !inDoubt && remainingMinimumHold().isZero();
+  boolean isTransferable(LockKeys keys) {
+    return holds.isEmpty() && !inDoubt && remainingMinimumHold(keys).isZero();
   }
 
   /** Returns whether another caller may take over the token without asking the store. */
-  boolean isReusable() {
+  boolean isReusable(LockKeys keys) {
     return !tokenExposed
-        && isTransferable()
+        && isTransferable(keys)
         && commands.isEmpty()
         && !registry.wasInvalidatedSince(grantTimes.requestedAt());
   }
@@ -353,7 +359,9 @@ public final class Lease {
     }
     Lease current = registry.forToken(token, lastAcquisition, store);
     current.latestExpiry = Math.max(current.latestExpiry, latestExpiry);
-    current.holdAtLeastUntil(minimumHoldEnd);
+    if (minimumHolds != null) {
+      current.minimumHolds().addAll(minimumHolds);
+    }
     registry.add(current);
     return current;
   }
@@ -398,6 +406,7 @@ public final class Lease {
           other.onFreedByOtherRelease();
         }
       }
+      release.keptTooLong().forEach(keys -> acquiredKeys.add(LockKeys.of(keys)));
     } else if (engine.now() < latestExpiry) {
       acquiredKeys.addHalves(release.keys());
     }

@@ -14,6 +14,7 @@ import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,7 @@ public final class Release {
   private boolean started;
   private boolean transferTried;
   private boolean keptKeys;
+  private Collection<List<String>> keptTooLong = List.of();
 
   /** Whether an earlier command may have freed the keys, in which case "not owned" is a success. */
   private boolean possiblyFreed;
@@ -121,6 +123,11 @@ public final class Release {
     return keptKeys;
   }
 
+  /** Returns the keys that need another release, because a command keeps all for the same time. */
+  Collection<List<String>> keptTooLong() {
+    return keptTooLong;
+  }
+
   /** Registers a callback, which is called at once if the release has finished. */
   public void addCallback(Callback callback) {
     if (finished) {
@@ -162,7 +169,7 @@ public final class Release {
   private boolean canHandOff(Hold hold) {
     return holdWasValid
         && !hold.isRefreshFailing()
-        && lease.isReusable()
+        && lease.isReusable(keys)
         && listener.canHandOff(hold);
   }
 
@@ -261,12 +268,13 @@ public final class Release {
 
     @Override
     protected void onUnblocked() {
-      transfer = !transferTried && lease.isTransferable() && listener.tryTransfer(this);
+      transfer = !transferTried && lease.isTransferable(keys) && listener.tryTransfer(this);
       if (transfer) {
         transferTried = true;
         markInFlight();
       } else {
-        keepFor = lease.remainingMinimumHold();
+        keepFor = lease.remainingMinimumHold(keys);
+        keptTooLong = lease.keysWithShorterMinimumHold(keys);
         keptKeys |= !keepFor.isZero();
         send();
       }
@@ -282,10 +290,10 @@ public final class Release {
     protected void onResponse(Boolean owned) {
       lease.onReleaseResponse(Release.this, owned);
       if (!finished) {
-        if (!owned && !possiblyFreed && holdWasValid && requireNonNull(hold).isDelivered()) {
-          engine.warnings().lockLost(keys, LockLostException.Reason.TAKEN);
-        }
         setResult(owned || possiblyFreed, null);
+        if (!wasOwned && holdWasValid) {
+          requireNonNull(hold).reportLoss(LockLostException.Reason.TAKEN);
+        }
         lease.onReleaseFinished(Release.this);
       }
     }

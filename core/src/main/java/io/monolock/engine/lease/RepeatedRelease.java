@@ -36,7 +36,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
     sendAfter(options.ttl().dividedBy(2), lease, keys);
     if (afterMinimumHold) {
       // This one deletes the keys, after which no extension can take effect.
-      sendAfter(lease.remainingMinimumHold(), lease, keys);
+      sendAfter(lease.remainingMinimumHold(keys), lease, keys);
     }
   }
 
@@ -60,7 +60,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
     this.engine = engine;
     this.lease = lease;
     this.keys = keys;
-    this.keepFor = lease.remainingMinimumHold();
+    this.keepFor = lease.remainingMinimumHold(keys);
   }
 
   @Override
