@@ -163,6 +163,7 @@
               <includes>
                 <include>io/monolock/store/InVirtualTime*.class</include>
                 <include>io/monolock/store/*Contract*.class</include>
+                <include>io/monolock/store/PublisherMethods*.class</include>
                 <include>io/monolock/redis/CancelStorm.class</include>
                 <include>io/monolock/redis/CancelStorm$*.class</include>
                 <include>io/monolock/redis/CancelStormOnSeveral.class</include>

@@ -206,4 +206,22 @@ public interface Lock {
         lock -> whileHeld(body),
         lock -> release().timeout(Duration.ofSeconds(1)).onErrorComplete());
   }
+
+  /**
+   * Runs a body like {@link #releaseAfter(Mono)}, for work that a cancellation cannot stop, such as
+   * a blocking call. However the body ends, the lock stays held and refreshed until the work has
+   * stopped. If the locker is closed first, the keys are left to expire. An error is signalled
+   * without waiting for the work.
+   *
+   * <p>The default implementation ignores {@code stopped}. A handle that wraps another one should
+   * forward this method.
+   *
+   * @param body the work's result; its cancellation should tell the work to stop
+   * @param stopped ends when the work is not running and can no longer start
+   * @param <T> the type of the body's value
+   * @return the result that {@code withLock} would signal
+   */
+  default <T> Mono<T> releaseAfter(Mono<T> body, Mono<Void> stopped) {
+    return releaseAfter(body);
+  }
 }

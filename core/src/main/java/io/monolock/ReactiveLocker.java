@@ -99,8 +99,9 @@ public interface ReactiveLocker {
    * store error is signalled as {@link LockStoreException} and never as an empty result.
    *
    * <p>If the connection is dead or the store does not respond, the request is resent once with the
-   * same token. The call can therefore take twice the {@link Builder#commandTimeout}, plus the time
-   * spent connecting.
+   * same token. If it is refused while this locker is still releasing one of the keys, for example
+   * after a cancellation, it is repeated after that release. The call can therefore take twice the
+   * {@link Builder#commandTimeout}, plus the time spent connecting.
    *
    * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as
    * described for {@link #acquire(Collection, LockOptions)}.
@@ -1060,13 +1061,31 @@ public interface ReactiveLocker {
   }
 
   /**
+   * Announces that the application has begun to shut down, so that leaders resign while other work
+   * finishes. Locking is unaffected until {@link #close}. The Spring Boot starter calls this
+   * method. By default it does nothing; a locker that wraps another one should forward it.
+   */
+  default void announceShutdown() {}
+
+  /**
+   * Signals {@link #announceShutdown}, on which work without a natural end should stop. A locker
+   * that wraps another one should forward this method.
+   *
+   * @return a {@code Mono} that completes once a shutdown has been announced; by default never
+   */
+  default Mono<Void> shutdownAnnounced() {
+    return Mono.never();
+  }
+
+  /**
    * Shuts down this locker and closes its store. Shutdown starts on the first subscription and
    * cannot be cancelled; later subscriptions wait for the same shutdown.
    *
    * <p>Waiters and new calls fail with {@link LockerClosedException}. Running bodies are cancelled
    * and their subscribers receive the same error, except that bodies with {@link
    * LockOptions#finishOnCancel(boolean)} get until the {@link Builder#closeTimeout} to finish. All
-   * locks are then released.
+   * locks are then released, except those of blocking code or coroutines that are still running at
+   * the close timeout: these are left to expire.
    *
    * @return a {@code Mono} that completes after shutdown, within the close timeout plus one second
    *     for final releases and one command timeout for closing the store

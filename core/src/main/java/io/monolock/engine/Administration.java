@@ -63,14 +63,15 @@ final class Administration {
                 error -> Failures.forCaller("list locks", Set.of(), Failures.fromStore(error)));
     Mono<LockInfo> closedError = Mono.error(() -> new LockerClosedException(Set.of()));
     return Flux.defer(
-        () -> {
-          Flux<LockInfo> locks =
-              isClosed()
-                  ? closedError.flux()
-                  : scan.takeUntilOther(
-                      Flux.merge(watchConnection(), lockerClosed.then(closedError)));
-          return locks.publishOn(engine.callbacks().schedulerForSubscriber(), LIST_PREFETCH);
-        });
+            () -> {
+              Flux<LockInfo> locks =
+                  isClosed()
+                      ? closedError.flux()
+                      : scan.takeUntilOther(
+                          Flux.merge(watchConnection(), lockerClosed.then(closedError)));
+              return locks.publishOn(engine.callbacks().schedulerForSubscriber(), LIST_PREFETCH);
+            })
+        .onErrorStop();
   }
 
   /**

@@ -23,7 +23,8 @@ import reactor.core.scheduler.Schedulers;
  * <ol>
  *   <li>Fail the waiters, abort the scopes and release all other locks. Bodies with {@code
  *       finishOnCancel} may continue until the close timeout.
- *   <li>Abort those bodies too, and wait briefly for the last releases.
+ *   <li>Abort those bodies too, and wait briefly for the last releases. The keys of work that
+ *       cannot be stopped are left to expire.
  *   <li>Close the store and stop the timers.
  * </ol>
  *
@@ -42,6 +43,7 @@ final class Shutdown {
   private final LeaseRegistry leases;
   private final Duration closeTimeout;
   private final @Nullable Scheduler ownedTimer;
+  private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
 
@@ -60,6 +62,14 @@ final class Shutdown {
     this.leases = queues.leases();
     this.closeTimeout = closeTimeout;
     this.ownedTimer = ownedTimer;
+  }
+
+  void announce() {
+    announced.tryEmitEmpty();
+  }
+
+  Mono<Void> announced() {
+    return announced.asMono();
   }
 
   /** Completes when the locker is closed. */

@@ -186,6 +186,16 @@ final class StoreLocker implements ReactiveLocker {
   }
 
   @Override
+  public void announceShutdown() {
+    shutdown.announce();
+  }
+
+  @Override
+  public Mono<Void> shutdownAnnounced() {
+    return shutdown.announced();
+  }
+
+  @Override
   public Mono<Void> close() {
     return Mono.defer(
         () -> {

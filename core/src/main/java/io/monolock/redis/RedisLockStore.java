@@ -348,7 +348,7 @@ public final class RedisLockStore implements LockStore {
    * @return a {@code Mono} that completes when the connections are open
    */
   public Mono<Void> warmUp() {
-    return topology.warmUp(scripts.replicas != null);
+    return topology.warmUp(scripts.replicas != null).onErrorStop();
   }
 
   @Override
@@ -501,7 +501,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Flux<LockInfo> list(String prefix) {
-    return new Listing(topology, inspection, this.prefix).list(prefix);
+    return new Listing(topology, inspection, this.prefix).list(prefix).onErrorStop();
   }
 
   @Override
@@ -558,7 +558,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Mono<StoreHealth> health() {
-    return Answers.within(LONGEST_CHECK, topology.health(), topology::overdue);
+    return Answers.within(LONGEST_CHECK, topology.health(), topology::overdue).onErrorStop();
   }
 
   @Override
@@ -568,7 +568,7 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Flux<String> warnings() {
-    return topology.warnings();
+    return topology.warnings().onErrorStop();
   }
 
   @Override
@@ -578,7 +578,7 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Mono<Void> close() {
-    return topology.close();
+    return topology.close().onErrorStop();
   }
 
   private String[] names(LockKeys keys, boolean fenced) {

@@ -58,6 +58,19 @@ public interface LockStoreContract {
    */
   LockStore store();
 
+  /** A closed store fails most calls, so each method's error path is compared. */
+  @Test
+  default void errorsAreNotDroppedByADownstreamOnErrorContinue() {
+    store().close().block();
+
+    PublisherMethods.assertImmuneToOnErrorContinue(
+        LockStore.class,
+        () -> new PublisherMethods.Subject(store(), call -> call.blockLast(LONG)),
+        // These need not end.
+        "wakeUps",
+        "primaryChanges");
+  }
+
   private <T> T result(Mono<T> call) {
     return call.single().block(Duration.ofSeconds(20));
   }

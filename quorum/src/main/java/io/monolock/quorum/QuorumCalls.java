@@ -131,7 +131,7 @@ abstract class QuorumCalls implements LockStore {
    */
   @Override
   public Flux<LockInfo> list(String prefix) {
-    return open(Mono::empty).thenMany(inspection.list(prefix));
+    return open(Mono::empty).thenMany(inspection.list(prefix)).onErrorStop();
   }
 
   /**
@@ -196,8 +196,8 @@ abstract class QuorumCalls implements LockStore {
   /** Emits when any member fails over. */
   @Override
   public Flux<String> primaryChanges() {
-    return Flux.merge(
-        quorum.members.stream().map(member -> member.store.primaryChanges()).toList());
+    return Flux.merge(quorum.members.stream().map(member -> member.store.primaryChanges()).toList())
+        .onErrorStop();
   }
 
   @Override

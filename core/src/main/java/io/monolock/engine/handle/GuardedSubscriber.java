@@ -43,6 +43,10 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
   private final @Nullable Function<? super Lock, ? extends Publisher<T>> body;
   private final CoreSubscriber<? super T> downstream;
   private final Context context;
+
+  /** The lock of the enclosing scope, if this body owns its lock and is nested. */
+  private final @Nullable LockHandle parent;
+
   private final Executor callbacks;
   private final SignalSerializer<T> signals;
   private final DeferredSubscription upstream = new DeferredSubscription();
@@ -90,9 +94,14 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
     this.signals = new SignalSerializer<>(downstream, this::onDownstreamThrew);
     Context outer = downstream.currentContext();
     this.context = ownsLock ? outer.put(SCOPE_KEY, this) : outer;
+    GuardedSubscriber<?> enclosing = ownsLock ? enclosingScope() : null;
+    this.parent = enclosing == null ? null : enclosing.lock;
   }
 
   private void start() {
+    if (parent != null) {
+      parent.addNestedScope(lock);
+    }
     downstream.onSubscribe(this);
     lock.addBody(this);
     if (loss() != null) {
@@ -303,6 +312,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
 
   private void markStopped() {
     stopped = true;
+    if (parent != null) {
+      parent.removeNestedScope(lock);
+    }
     lock.removeBody(this);
   }
 

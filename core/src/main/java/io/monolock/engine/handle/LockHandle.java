@@ -18,6 +18,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -43,6 +44,9 @@ public final class LockHandle implements Lock, HoldListener {
   private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
   private @Nullable GuardedSubscriber<?> owningBody;
   private Sinks.@Nullable Empty<Void> bodiesStopped;
+
+  /** The locks of the running scopes that are directly nested in this lock's scope. */
+  private @Nullable Set<LockHandle> nestedScopes;
 
   private LockHandle(EngineContext engine, Hold hold) {
     this.engine = engine;
@@ -141,6 +145,13 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   @Override
+  public <T> Mono<T> releaseAfter(Mono<T> body, Mono<Void> stopped) {
+    requireNonNull(body, "body");
+    requireNonNull(stopped, "stopped");
+    return LockScope.untilStopped(this, body, stopped);
+  }
+
+  @Override
   public String toString() {
     return "Lock[keys=%s, token=%s, remaining=%s]"
         .formatted(hold.keys(), hold.lease().token().substring(0, 4) + "...", remaining());
@@ -185,6 +196,36 @@ public final class LockHandle implements Lock, HoldListener {
 
   void releaseInBackground() {
     engine.lock().run(hold::release);
+  }
+
+  void addNestedScope(LockHandle nested) {
+    engine
+        .lock()
+        .run(
+            () -> {
+              if (nestedScopes == null) {
+                nestedScopes = new LinkedHashSet<>();
+              }
+              nestedScopes.add(nested);
+            });
+  }
+
+  void removeNestedScope(LockHandle nested) {
+    engine.lock().run(() -> requireNonNull(nestedScopes).remove(nested));
+  }
+
+  /** Announces the releases that cancelling this lock's scope causes, including nested ones. */
+  void announceRelease() {
+    if (!finishesOnCancel()) {
+      engine
+          .lock()
+          .call(
+              () -> {
+                hold.announceRelease();
+                return nestedScopes == null ? List.<LockHandle>of() : List.copyOf(nestedScopes);
+              })
+          .forEach(LockHandle::announceRelease);
+    }
   }
 
   /** Makes a scope's body responsible for the release. Returns false if the locker is closed. */

@@ -6,6 +6,7 @@ import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
@@ -21,6 +22,36 @@ public final class LockScope {
 
   public static <T> Mono<T> mono(
       Mono<Lock> acquisition, Function<? super Lock, ? extends Publisher<T>> body) {
+    return mono(acquisition, body, LockScope::close, LockScope::close, LockScope::closeCancelled);
+  }
+
+  /** Implements {@link Lock#releaseAfter(Mono, Mono)}. */
+  static <T> Mono<T> untilStopped(LockHandle handle, Mono<T> body, Mono<Void> stopped) {
+    return Mono.defer(
+        () -> {
+          CompletableFuture<?> workEnd = stopped.onErrorComplete().toFuture();
+          Mono<Void> lateClose =
+              Mono.fromFuture(workEnd, true)
+                  .then()
+                  .or(handle.<Void>keepAlive().onErrorComplete())
+                  .then(Mono.defer(() -> close(handle)));
+          Mono<Void> closeInBackground =
+              Mono.fromRunnable(() -> lateClose.subscribe(null, neverFails -> {}));
+          return mono(
+              Mono.just(handle),
+              lock -> body,
+              lock -> workEnd.isDone() ? close(lock) : lateClose,
+              lock -> workEnd.isDone() ? close(lock) : closeInBackground,
+              lock -> workEnd.isDone() ? closeCancelled(lock) : lateClose);
+        });
+  }
+
+  private static <T> Mono<T> mono(
+      Mono<Lock> acquisition,
+      Function<? super Lock, ? extends Publisher<T>> body,
+      Function<Lock, Mono<Void>> onComplete,
+      Function<Lock, Mono<Void>> onError,
+      Function<Lock, Mono<Void>> onCancel) {
     return FatalErrorSubscriber.wrap(
         Mono.usingWhen(
             acquisition,
@@ -28,9 +59,9 @@ public final class LockScope {
                 new DirectMono<T>(
                     subscriber ->
                         GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
-            LockScope::close,
-            (lock, error) -> close(lock),
-            LockScope::close));
+            onComplete,
+            (lock, error) -> onError.apply(lock),
+            onCancel));
   }
 
   public static <T> Flux<T> flux(
@@ -42,7 +73,13 @@ public final class LockScope {
                 subscriber -> GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
         LockScope::close,
         (lock, error) -> close(lock),
-        LockScope::close);
+        LockScope::closeCancelled);
+  }
+
+  /** The cancellation reaches the body on another thread, but the caller may ask again at once. */
+  private static Mono<Void> closeCancelled(Lock lock) {
+    ((LockHandle) lock).announceRelease();
+    return close(lock);
   }
 
   /** Releases the lock once the body and all work nested in it have stopped. Never fails. */

@@ -52,6 +52,7 @@ public final class Hold {
   private @Nullable Release release;
   private @Nullable String exposedToken;
   private boolean extended;
+  private boolean releaseAnnounced;
 
   Hold(Lease lease, Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     this.engine = lease.engine();
@@ -311,6 +312,18 @@ public final class Hold {
   }
 
   // Release
+
+  /** Records that the release follows as soon as a cancellation has reached the caller's work. */
+  public void announceRelease() {
+    if (!hasEnded()) {
+      releaseAnnounced = true;
+      lease.announceRelease(keys());
+    }
+  }
+
+  boolean isReleaseAnnounced() {
+    return releaseAnnounced;
+  }
 
   /** Ends the hold and releases its keys in the background. Idempotent. */
   public void release() {

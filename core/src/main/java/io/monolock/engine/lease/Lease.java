@@ -46,6 +46,7 @@ public final class Lease {
   private final SmallSet<Object> requesters = new SmallSet<>();
   private final SmallSet<Hold> holds = new SmallSet<>();
   private final SmallSet<Release> releases = new SmallSet<>();
+  private final SmallSet<PendingReleases.Entry> announcements = new SmallSet<>();
 
   /** The latest acquisition that was attempted. Supplies the TTL and context for cleanup. */
   private Acquisition lastAcquisition;
@@ -178,6 +179,7 @@ public final class Lease {
     extensionInDoubt |= outcomeUnknown && command.kind() == Kind.EXTEND;
     commands.remove(command);
     advance();
+    endAnnouncements(command.keys());
   }
 
   void recordExpiry(long requestedAt, Duration ttl) {
@@ -197,6 +199,9 @@ public final class Lease {
     if (unusedGrant != null) {
       engine.observer().abandoned(unusedGrant.id(), unusedGrant.keys());
       unusedGrant = null;
+    }
+    if (requesters.isEmpty()) {
+      commands.keysOfAttempts().forEach(this::announceRelease);
     }
     advance();
   }
@@ -397,6 +402,7 @@ public final class Lease {
   void removeRelease(Release release) {
     releases.remove(release);
     advance();
+    endAnnouncements(release.keys());
   }
 
   void onReleaseResponse(Release release, boolean wasOwned) {
@@ -438,6 +444,33 @@ public final class Lease {
     return releases.anyMatch(release -> release.keys().overlaps(keys));
   }
 
+  /** Lists the keys in the {@link PendingReleases} until the lease has given them up. */
+  void announceRelease(LockKeys keys) {
+    if (!announcements.anyMatch(entry -> entry.keys().equals(keys))) {
+      announcements.add(registry.pendingReleases().add(keys));
+    }
+  }
+
+  private void endAnnouncements(LockKeys affected) {
+    for (PendingReleases.Entry entry : announcements.toList()) {
+      if (entry.keys().overlaps(affected) && !isGivingUp(entry.keys())) {
+        endAnnouncement(entry);
+      }
+    }
+  }
+
+  private void endAnnouncement(PendingReleases.Entry entry) {
+    if (announcements.remove(entry)) {
+      registry.pendingReleases().remove(entry);
+    }
+  }
+
+  private boolean isGivingUp(LockKeys keys) {
+    return isReleasing(keys)
+        || holds.anyMatch(hold -> hold.isReleaseAnnounced() && hold.keys().overlaps(keys))
+        || (requesters.isEmpty() && commands.hasAttempt(keys));
+  }
+
   // Cleanup
 
   /** Releases keys that were acquired unintentionally, unless a caller needs them. */
@@ -457,6 +490,7 @@ public final class Lease {
     if (!settled && !isInUse() && commands.isEmpty()) {
       settled = true;
       registry.remove(this);
+      announcements.toList().forEach(this::endAnnouncement);
     }
   }
 

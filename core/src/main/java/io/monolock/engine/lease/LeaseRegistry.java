@@ -38,6 +38,7 @@ public final class LeaseRegistry {
   /** The leases whose token is known to application code. */
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
+  private final PendingReleases pendingReleases = new PendingReleases();
   private long invalidatedAt = Nanos.PAST;
   private long primaryChangedAt = Nanos.PAST;
   private boolean releasesAbandoned;
@@ -54,6 +55,10 @@ public final class LeaseRegistry {
 
   LeaseListener listener() {
     return listener;
+  }
+
+  public PendingReleases pendingReleases() {
+    return pendingReleases;
   }
 
   public int size() {

@@ -5,6 +5,7 @@ import io.monolock.engine.lease.LeaseCommand.Kind;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.store.LockKeys;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -102,6 +103,21 @@ final class PendingCommands {
     return all()
         .filter(command -> command.kind() == Kind.ACQUIRE && !command.mayBeOvertaken())
         .map(LeaseCommand::keys);
+  }
+
+  /** Returns the keys of the commands that can still create or remove a grant or a queue entry. */
+  Stream<LockKeys> keysOfAttempts() {
+    return all().filter(PendingCommands::isAttempt).map(LeaseCommand::keys);
+  }
+
+  boolean hasAttempt(LockKeys keys) {
+    Predicate<LeaseCommand<?>> matches =
+        command -> isAttempt(command) && command.keys().overlaps(keys);
+    return blocked.anyMatch(matches) || inFlight.anyMatch(matches);
+  }
+
+  private static boolean isAttempt(LeaseCommand<?> command) {
+    return command.kind() == Kind.ACQUIRE || command.kind() == Kind.LEAVE_QUEUE;
   }
 
   private Stream<LeaseCommand<?>> all() {

@@ -160,6 +160,7 @@ public final class Release {
       lease.removeRelease(this);
       return;
     }
+    lease.announceRelease(keys);
     submitCommand();
     if (lease.areReleasesAbandoned()) {
       engine.lock().afterUnlock(() -> engine.lock().run(this::abandon));

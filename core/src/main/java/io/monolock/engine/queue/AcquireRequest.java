@@ -11,6 +11,7 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
+import io.monolock.engine.lease.PendingReleases;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
@@ -65,6 +66,9 @@ public final class AcquireRequest implements Subscription {
 
   /** Whether the request counts toward the {@link WaitLimits}. */
   private boolean admitted;
+
+  /** For a single attempt, the mark of this locker's releases that were pending at its start. */
+  private long earlierReleases = PendingReleases.NONE;
 
   private @Nullable WaitQueue queue;
   private @Nullable Hold hold;
@@ -187,6 +191,9 @@ public final class AcquireRequest implements Subscription {
     if (state == State.NEW) {
       startedAt = engine.now();
       arrival = queues.nextSequence();
+      if (isSingleAttempt()) {
+        earlierReleases = queues.leases().pendingReleases().mark(keys());
+      }
       queues.register(this);
       engine.observer().asked(id(), keys(), options(), acquisition.context());
       enqueue();
@@ -237,7 +244,31 @@ public final class AcquireRequest implements Subscription {
   }
 
   void onRefused(@Nullable Duration retryAfter) {
-    retryOrFail(() -> notAcquired(retryAfter));
+    if (earlierReleases == PendingReleases.NONE) {
+      retryOrFail(() -> notAcquired(retryAfter));
+    } else {
+      repeatAfterEarlierReleases(retryAfter);
+    }
+  }
+
+  /** The refusal stands only if these releases outlast the time limit of a single attempt. */
+  private void repeatAfterEarlierReleases(@Nullable Duration retryAfter) {
+    long mark = earlierReleases;
+    earlierReleases = PendingReleases.NONE;
+    leaveQueue();
+    long limit = Nanos.after(startedAt, engine.commandTimeout().multipliedBy(2));
+    timeout = engine.timers().at(limit, () -> giveUp(notAcquired(retryAfter)));
+    queues
+        .leases()
+        .pendingReleases()
+        .whenFinished(
+            keys(),
+            mark,
+            () -> {
+              if (state == State.QUEUED) {
+                enqueue();
+              }
+            });
   }
 
   void onStoreFailure(StoreFailure failure) {
@@ -401,9 +432,15 @@ public final class AcquireRequest implements Subscription {
       engine.observer().abandoned(id(), keys());
       hold.abandon();
       hold = null;
-    } else if (queue != null) {
-      WaitQueue left = queue;
-      stopWaiting();
+    } else {
+      leaveQueue();
+    }
+  }
+
+  private void leaveQueue() {
+    WaitQueue left = queue;
+    stopWaiting();
+    if (left != null) {
       left.remove(this);
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import io.monolock.engine.runtime.Contexts;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -60,7 +61,7 @@ final class RetryDriver implements CoreSubscriber<Object> {
       Consumer<@Nullable Throwable> onExhausted) {
     this.retry = retry;
     this.scheduler = scheduler;
-    this.context = context;
+    this.context = Contexts.withErrorStop(context);
     this.onRetry = onRetry;
     this.onExhausted = onExhausted;
   }

@@ -49,7 +49,7 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
 
   protected StoreCommand(EngineContext engine, Context context) {
     this.engine = engine;
-    this.context = context;
+    this.context = Contexts.withErrorStop(context);
   }
 
   /** Assembles the store call. */
