@@ -39,17 +39,21 @@ public final class BlockingLock implements AutoCloseable {
   /** The locks of the bodies that a thread is running, innermost first. */
   private static final ThreadLocal<@Nullable Frame> BODIES = new ThreadLocal<>();
 
+  private static final ThreadLocal<Interrupter> INTERRUPTER =
+      ThreadLocal.withInitial(Interrupter::new);
+
   private record Frame(BlockingLock lock, @Nullable Frame outer) {}
 
   private final Lock lock;
-  private final Interrupter interrupter;
+  private final Interrupter.Trigger interrupter;
   private final ManualScope scope;
   private final AtomicBoolean closed = new AtomicBoolean();
 
   BlockingLock(ReactiveLocker locker, Lock lock, ContextView caller, boolean interruptOnLoss) {
     this.lock = lock;
-    this.interrupter = new Interrupter(interruptOnLoss);
-    this.scope = ManualScope.open(locker, lock, caller, interrupter::interrupt);
+    this.interrupter =
+        (interruptOnLoss ? INTERRUPTER.get() : new Interrupter()).newTrigger(interruptOnLoss);
+    this.scope = ManualScope.open(locker, lock, caller, interrupter::onLoss);
   }
 
   /**
@@ -68,7 +72,7 @@ public final class BlockingLock implements AutoCloseable {
    * before a commit. Locks that their body released early are ignored.
    *
    * @throws LockLostException if one of the locks was lost
-   * @throws LockerClosedException if a closing locker released one of the locks
+   * @throws LockerClosedException if a closing locker gave up one of the locks
    */
   public static void ensureNoneLost() {
     for (Frame frame = BODIES.get(); frame != null; frame = frame.outer()) {
@@ -152,7 +156,7 @@ public final class BlockingLock implements AutoCloseable {
    * one second continues in the background and is not reported here. Further calls do nothing.
    *
    * @throws LockLostException if the lock was lost, so that part of the work was unprotected
-   * @throws LockerClosedException if a closing locker had already released the lock
+   * @throws LockerClosedException if a closing locker had already given up the lock
    * @throws IllegalStateException on a non-blocking thread; the lock is still released in the
    *     background
    */

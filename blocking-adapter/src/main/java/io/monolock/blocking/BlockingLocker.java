@@ -13,7 +13,10 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
@@ -29,8 +32,8 @@ import reactor.util.context.ContextView;
  * <p>The body runs on the calling thread, so transactions, the MDC and the security context work as
  * usual. The lock is refreshed in the background. Blocking code cannot be cancelled, so {@link
  * LockOptions#finishOnCancel} is always on: a closing locker waits for the body for up to its
- * {@code closeTimeout}. A nested call on the same key waits for the outer one unless the locker is
- * a {@link ReentrantLocker}.
+ * {@code closeTimeout}, and then lets the lock expire. A nested call on the same key waits for the
+ * outer one unless the locker is a {@link ReentrantLocker}.
  *
  * <p>Every method that acquires a lock can throw:
  *
@@ -84,10 +87,10 @@ public final class BlockingLocker {
   }
 
   /**
-   * Returns a view that interrupts the acquiring thread when its lock is lost, or is released by a
+   * Returns a view that interrupts the acquiring thread when its lock is lost, or is given up by a
    * closing locker. The interrupt status is cleared when that thread leaves the body or closes the
-   * handle. If an interrupted body throws, {@code withLock} throws the loss with the body's
-   * exception suppressed.
+   * handle, unless another of its open locks is lost too. If an interrupted body throws, {@code
+   * withLock} throws the loss with the body's exception suppressed.
    *
    * @param enabled whether to interrupt; off by default, because an interrupt closes NIO channels
    *     and some JDBC connections
@@ -218,6 +221,27 @@ public final class BlockingLocker {
   }
 
   /**
+   * Runs a body like {@link #withLock(Collection, LockOptions, Body)}, under the lock that a {@code
+   * Mono} acquires. It is a building block for adapters; applications use {@code withLock}.
+   *
+   * @param keys the keys of the lock, for error messages
+   * @param acquisition emits a lock of {@linkplain #reactive this locker} that has {@link
+   *     LockOptions#finishOnCancel}; it is cancelled if the thread is interrupted
+   * @param body the work to protect
+   * @param <T> the type of the result
+   * @param <E> the checked exception of the body
+   * @return the body's result
+   * @throws E if the body throws it
+   */
+  public <T extends @Nullable Object, E extends Throwable> T withLockFrom(
+      Collection<String> keys, Mono<Lock> acquisition, Body<T, E> body) throws E {
+    requireArgument(keys, "keys");
+    requireArgument(acquisition, "acquisition");
+    requireArgument(body, "body");
+    return await(keys, acquisition, BlockingLocker::discard).orElseThrow().runAndRelease(body);
+  }
+
+  /**
    * Waits for the lock and returns a handle for use in try-with-resources.
    *
    * @param keys 1 to 1,024 keys, acquired atomically
@@ -290,28 +314,40 @@ public final class BlockingLocker {
       LockOptions options,
       BiFunction<Collection<String>, LockOptions, Mono<Lock>> acquire) {
     requireArgument(options, "options");
+    // Keys with a caller-supplied token are left to expire, because others may hold them too.
+    return await(
+        keys,
+        acquire.apply(keys, options.finishOnCancel(true)),
+        options.token().isEmpty() ? BlockingLocker::discard : lock -> {});
+  }
+
+  private Optional<BlockingLock> await(
+      Collection<String> keys, Mono<Lock> acquisition, Consumer<Lock> onUndelivered) {
     Awaiter.requireBlockingThread();
-    ContextView caller = BlockingLock.current().map(BlockingLock::context).orElse(Context.empty());
-    Mono<Lock> acquisition =
-        acquire.apply(keys, options.finishOnCancel(true)).contextWrite(caller).contextCapture();
     if (Thread.currentThread().isInterrupted()) {
       throw new LockInterruptedException(keys);
     }
+    ContextView caller = BlockingLock.current().map(BlockingLock::context).orElse(Context.empty());
+    // The thread may wake up long after the grant, for example if it is virtual. The scope reports
+    // a loss.
+    Disposable.Swap refresh = Disposables.swap();
+    Mono<Lock> refreshed =
+        acquisition.doOnNext(
+            lock -> refresh.update(lock.keepAlive().onErrorComplete().subscribe(null, none -> {})));
     try {
-      return Awaiter.subscribeTo(acquisition)
-          .awaitInterruptibly(lock -> discard(lock, options))
+      return Awaiter.subscribeTo(refreshed.contextWrite(caller).contextCapture())
+          .awaitInterruptibly(onUndelivered)
           .map(lock -> new BlockingLock(locker, lock, caller, interruptOnLoss));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new LockInterruptedException(keys);
+    } finally {
+      refresh.dispose();
     }
   }
 
-  /** Keys with a caller-supplied token are left to expire, because others may hold them too. */
-  private static void discard(Lock lock, LockOptions options) {
-    if (options.token().isEmpty()) {
-      lock.release().subscribe(null, retriedByLocker -> {});
-    }
+  private static void discard(Lock lock) {
+    lock.release().subscribe(null, retriedByLocker -> {});
   }
 
   private static void requireArgument(@Nullable Object value, String name) {

@@ -1,50 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Interrupts the thread that created it at most once, and never after {@link #disarm} returns. */
+/**
+ * Interrupts one thread for the losses of its locks.
+ *
+ * <p>The locks share the thread's single interrupt status, so each loss is recorded as state.
+ * Closing a lost lock clears the interrupt, so that it cannot reach the thread's next task, and
+ * sets it again if another open lock is lost.
+ */
 final class Interrupter {
 
   private enum State {
     ARMED,
     INTERRUPTING,
-    INTERRUPTED,
+    LOST,
     DISARMED
   }
 
   private final Thread thread = Thread.currentThread();
-  private final AtomicReference<State> state;
+  private final AtomicInteger openLosses = new AtomicInteger();
 
-  Interrupter(boolean armed) {
-    state = new AtomicReference<>(armed ? State.ARMED : State.DISARMED);
+  /** Whether the last interrupt came from here. The application's own is never cleared. */
+  private final AtomicBoolean sent = new AtomicBoolean();
+
+  /** Returns the trigger for one lock. An unarmed one does nothing. */
+  Trigger newTrigger(boolean armed) {
+    return new Trigger(armed);
   }
 
-  /** Does nothing if another interrupt is pending, because disarming would then clear that one. */
-  void interrupt() {
-    if (!thread.isInterrupted() && state.compareAndSet(State.ARMED, State.INTERRUPTING)) {
-      try {
-        thread.interrupt();
-      } finally {
-        state.set(State.INTERRUPTED);
-      }
+  private void interrupt() {
+    if (!thread.isInterrupted()) {
+      sent.set(true);
+      thread.interrupt();
     }
   }
 
-  /**
-   * Clears an interrupt that was sent from here, so that it cannot reach the thread's next task.
-   */
-  void disarm() {
-    state.compareAndSet(State.ARMED, State.DISARMED);
-    while (state.get() == State.INTERRUPTING) {
-      Thread.onSpinWait(); // a mutex would make the locker's non-blocking thread wait instead
+  /** Returns whether the thread had been interrupted from here. */
+  private boolean onLostLockClosed() {
+    boolean wasLast = openLosses.decrementAndGet() == 0;
+    if (!thread.equals(Thread.currentThread())) {
+      return wasLast ? sent.getAndSet(false) : sent.get();
     }
-    if (hasInterrupted() && thread.equals(Thread.currentThread())) {
+    boolean wasSent = sent.getAndSet(false);
+    if (wasSent) {
       Thread.interrupted();
     }
+    if (openLosses.get() > 0) {
+      interrupt();
+    }
+    return wasSent;
   }
 
-  boolean hasInterrupted() {
-    return state.get() == State.INTERRUPTED;
+  /** Reports the loss of one lock at most once, and never after {@link #disarm} returns. */
+  final class Trigger {
+
+    private final AtomicReference<State> state;
+    private volatile boolean interrupted;
+
+    private Trigger(boolean armed) {
+      state = new AtomicReference<>(armed ? State.ARMED : State.DISARMED);
+    }
+
+    void onLoss() {
+      if (state.compareAndSet(State.ARMED, State.INTERRUPTING)) {
+        try {
+          openLosses.incrementAndGet();
+          interrupt();
+        } finally {
+          state.set(State.LOST);
+        }
+      }
+    }
+
+    void disarm() {
+      state.compareAndSet(State.ARMED, State.DISARMED);
+      while (state.get() == State.INTERRUPTING) {
+        Thread.onSpinWait(); // a mutex would make the locker's non-blocking thread wait instead
+      }
+      if (state.compareAndSet(State.LOST, State.DISARMED)) {
+        interrupted = onLostLockClosed();
+      }
+    }
+
+    /** Returns, after {@link #disarm}, whether the lock was lost and its thread interrupted. */
+    boolean hasInterrupted() {
+      return interrupted;
+    }
   }
 }

@@ -12,15 +12,21 @@ import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.ReentrantLocker;
+import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.LockStore;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.StepVerifier;
@@ -35,7 +41,7 @@ class BlockingLockerTest {
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final LockStore store = InMemoryLockStore.create(time);
   private final ReactiveLocker locker =
-      ReactiveLocker.builder(store).timer(time).publishOn(time).build();
+      ReactiveLocker.builder(withoutClose(store)).timer(time).publishOn(time).build();
   private final BlockingLocker blocking = BlockingLocker.of(locker);
   private final BlockingLocker reentrant = BlockingLocker.of(ReentrantLocker.wrap(locker));
 
@@ -43,6 +49,16 @@ class BlockingLockerTest {
   void threadIsLeftClean() {
     assertThat(Thread.interrupted()).isFalse();
     assertThat(BlockingLock.current()).isEmpty();
+  }
+
+  /** Keeps the store readable after the locker has closed. */
+  private static LockStore withoutClose(LockStore store) {
+    return new DelegatingLockStore(store) {
+      @Override
+      public Mono<Void> close() {
+        return Mono.empty();
+      }
+    };
   }
 
   private boolean isHeld(String key) {
@@ -164,6 +180,74 @@ class BlockingLockerTest {
                         }))
         .isInstanceOf(LockLostException.class)
         .hasSuppressedException(failure);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"item, job", "job, item"})
+  void closingALostNestedLockKeepsTheInterruptOfALostOuterLock(String first, String second) {
+    BlockingLocker interrupting = blocking.interruptOnLoss(true);
+    BlockingLock job = interrupting.acquire("job");
+    BlockingLock item = interrupting.acquire("item");
+    lose(first);
+    lose(second);
+
+    assertThatThrownBy(item::close).isInstanceOf(LockLostException.class);
+    boolean interruptedForTheJob = Thread.currentThread().isInterrupted();
+    assertThatThrownBy(job::close).isInstanceOf(LockLostException.class);
+
+    assertThat(interruptedForTheJob).isTrue();
+  }
+
+  @Test
+  void outerLossInterruptsAgainAfterANestedBodyConsumedTheInterrupt() {
+    BlockingLocker interrupting = blocking.interruptOnLoss(true);
+    BlockingLock job = interrupting.acquire("job");
+
+    assertThatThrownBy(
+            () ->
+                interrupting.withLock(
+                    "item",
+                    item -> {
+                      lose("job");
+                      lose("item");
+                      return new CompletableFuture<>().get();
+                    }))
+        .isInstanceOf(LockLostException.class);
+    boolean interruptedForTheJob = Thread.currentThread().isInterrupted();
+    assertThatThrownBy(job::close).isInstanceOf(LockLostException.class);
+
+    assertThat(interruptedForTheJob).isTrue();
+  }
+
+  @Test
+  void closingALostLockKeepsTheApplicationsOwnInterrupt() {
+    BlockingLock lock = blocking.interruptOnLoss(true).acquire("a");
+    Thread.currentThread().interrupt();
+    lose("a");
+
+    assertThatThrownBy(lock::close).isInstanceOf(LockLostException.class);
+
+    assertThat(Thread.interrupted()).isTrue();
+  }
+
+  @Test
+  void lockIsRefreshedBetweenTheGrantAndTheStartOfTheBody() {
+    // The time passes after the lock is emitted and before the calling thread continues.
+    InvocationHandler wakesLate =
+        (proxy, method, args) ->
+            Mono.<Object>fromDirect(
+                subscriber -> {
+                  locker.acquire("a", NO_WAIT).subscribe(subscriber);
+                  time.advanceTimeBy(TTL.multipliedBy(3));
+                });
+    Class<?>[] types = {ReactiveLocker.class};
+    var late = (ReactiveLocker) Proxy.newProxyInstance(types[0].getClassLoader(), types, wakesLate);
+
+    assertThat(
+            BlockingLocker.of(late)
+                .<Boolean, RuntimeException>withLock("a", NO_WAIT, BlockingLock::isValid))
+        .isTrue();
+    assertThat(time.now(TimeUnit.SECONDS)).isEqualTo(3 * TTL.toSeconds());
   }
 
   @Test
@@ -300,6 +384,7 @@ class BlockingLockerTest {
 
     time.advanceTimeBy(Duration.ofSeconds(2));
     assertThat(closed).isCompleted();
+    assertThat(isHeld("b")).isTrue();
     assertThatThrownBy(slow::close).isInstanceOf(LockerClosedException.class);
   }
 }

@@ -10,6 +10,7 @@ import kotlinx.coroutines.reactor.ReactorContext
 import kotlinx.coroutines.suspendCancellableCoroutine
 import org.reactivestreams.Subscription
 import reactor.core.CoreSubscriber
+import reactor.core.Disposables
 import reactor.core.publisher.Mono
 import reactor.util.context.Context
 import java.util.concurrent.CompletableFuture
@@ -30,6 +31,26 @@ internal suspend fun Mono<Lock>.awaitLock(options: LockOptions): Lock? =
 /** Awaits a waiting acquisition, which either emits a lock or fails. */
 internal suspend fun Mono<Lock>.awaitGranted(options: LockOptions): Lock =
   checkNotNull(awaitLock(options)) { "ReactiveLocker.acquire completed without a lock" }
+
+/**
+ * Awaits an acquisition for a scope. The lock is refreshed from the grant on, because a busy
+ * dispatcher may resume the coroutine much later.
+ */
+internal suspend fun <L : Lock?> Mono<Lock>.refreshedUntilResumed(
+  await: suspend Mono<Lock>.() -> L,
+): L {
+  val refresh = Disposables.swap()
+  try {
+    // the scope reports a loss
+    return doOnNext {
+      refresh.update(
+        it.keepAlive<Any>().onErrorComplete().subscribe({}, {}),
+      )
+    }.await()
+  } finally {
+    refresh.dispose()
+  }
+}
 
 internal suspend fun reactorContext(): Context =
   currentCoroutineContext()[ReactorContext]?.context ?: Context.empty()

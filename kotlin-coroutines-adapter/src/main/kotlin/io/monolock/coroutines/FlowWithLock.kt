@@ -63,7 +63,8 @@ public fun <T> Flow<T>.withLock(
   val upstream = this
   val acquisition = locker.acquire(keys, options) // throws for bad input, before any collection
   return flow {
-    val scope = LockScope(locker, acquisition.awaitGranted(options), reactorContext())
+    val lock = acquisition.refreshedUntilResumed { awaitGranted(options) }
+    val scope = LockScope(locker, lock, reactorContext())
     // nothing is added to the context here, as elements have to be emitted in the collector's
     scope.run(EmptyCoroutineContext) {
       upstream.flowOn(scope.context).collect { element ->

@@ -26,13 +26,20 @@ public class KeyMutex internal constructor(
 
   /** Waits for the lock and runs [block] under it. See [SuspendingLocker.withLock]. */
   public suspend fun <T> withLock(block: suspend CoroutineScope.(Lock) -> T): T =
-    locker.runAndRelease(acquisition.awaitGranted(options), options, block)
+    locker.runAndRelease(
+      acquisition.refreshedUntilResumed { awaitGranted(options) },
+      options,
+      block,
+    )
 
   /**
    * Runs [block] under the lock, or returns null if it is busy. See [SuspendingLocker.tryWithLock].
    */
   public suspend fun <T : Any> tryWithLock(block: suspend CoroutineScope.(Lock) -> T): T? =
-    attempt.awaitLock(options)?.let { locker.runAndRelease(it, options, block) }
+    attempt
+      .refreshedUntilResumed {
+        awaitLock(options)
+      }?.let { locker.runAndRelease(it, options, block) }
 
   override fun toString(): String = "KeyMutex($keys)"
 }

@@ -169,7 +169,14 @@ public class SuspendingLocker internal constructor(
     keys: Collection<String>,
     options: LockOptions = reactive.defaults(),
     block: suspend CoroutineScope.(Lock) -> T,
-  ): T = reactive.runAndRelease(acquire(keys, options), options, block)
+  ): T =
+    reactive.runAndRelease(
+      reactive.acquire(keys, options).refreshedUntilResumed {
+        awaitGranted(options)
+      },
+      options,
+      block,
+    )
 
   /** Runs [block] under a lock on one key, with a TTL. See [withLock]. */
   public suspend fun <T> withLock(
@@ -207,7 +214,12 @@ public class SuspendingLocker internal constructor(
     keys: Collection<String>,
     options: LockOptions = reactive.defaults(),
     block: suspend CoroutineScope.(Lock) -> T,
-  ): T? = tryAcquire(keys, options)?.let { reactive.runAndRelease(it, options, block) }
+  ): T? =
+    reactive
+      .tryAcquire(keys, options)
+      .refreshedUntilResumed {
+        awaitLock(options)
+      }?.let { reactive.runAndRelease(it, options, block) }
 
   /** Runs [block] if the lock on one key is free, with a TTL. See [tryWithLock]. */
   public suspend fun <T : Any> tryWithLock(

@@ -71,11 +71,13 @@ final class ElectionAttempt {
   Retry retryAfterPause(Scheduler timer) {
     return Retry.from(
         signals ->
-            signals.concatMap(
-                signal ->
-                    mayRetry(signal.failure())
-                        ? Mono.delay(pauseAfter((LockException) signal.failure()), timer)
-                        : Mono.error(signal.failure()).hide())); // else a fatal one is thrown
+            signals
+                .concatMap(
+                    signal ->
+                        mayRetry(signal.failure())
+                            ? Mono.delay(pauseAfter((LockException) signal.failure()), timer)
+                            : Mono.error(signal.failure()).hide()) // else a fatal one is thrown
+                .onErrorStop());
   }
 
   @SuppressWarnings("ReferenceEquality") // the work's own error, not one like it

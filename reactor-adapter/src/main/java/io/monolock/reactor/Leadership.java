@@ -12,6 +12,7 @@ import io.monolock.ReactiveLocker;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import org.reactivestreams.Publisher;
@@ -127,7 +128,8 @@ public final class Leadership {
    *
    * <p>Transient store errors are retried with a real-time backoff of up to 5 seconds, logged once
    * and reported by {@link #changes()}. The result fails with a permanent {@link
-   * LockStoreException}, with {@link LockerClosedException}, or with {@link IllegalStateException}
+   * LockStoreException}, with {@link LockerClosedException} when the locker closes or a shutdown is
+   * {@linkplain ReactiveLocker#announceShutdown announced}, or with {@link IllegalStateException}
    * if this {@code Leadership} already has a subscriber.
    *
    * <p>Cancellation leaves the election, cancels the work and releases the lock in the background.
@@ -149,11 +151,20 @@ public final class Leadership {
 
   private <T> Flux<T> contend(
       ElectionAttempt attempt, Function<? super Lock, ? extends Publisher<T>> work) {
+    AtomicBoolean resigned = new AtomicBoolean();
     LockOptions untilElected =
         options.waitAtMost(LONGEST_WAIT).retry(attempt.reporting(options.retry()));
     return locker
         .withLockMany(key, untilElected, lock -> lock.whileHeldMany(lead(attempt, lock, work)))
-        .retryWhen(attempt.retryAfterPause(timer));
+        .retryWhen(attempt.retryAfterPause(timer))
+        // An error from the other publisher would not cancel the work.
+        .takeUntilOther(locker.shutdownAnnounced().doOnSuccess(none -> resigned.set(true)))
+        .concatWith(
+            Mono.defer(
+                () ->
+                    resigned.get()
+                        ? Mono.error(new LockerClosedException(Set.of(key)))
+                        : Mono.empty()));
   }
 
   private <T> Flux<T> lead(

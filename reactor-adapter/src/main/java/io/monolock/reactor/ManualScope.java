@@ -16,8 +16,10 @@ import reactor.util.context.ContextView;
  * building block for adapters; applications use {@code withLock}.
  *
  * <p>Between {@link #open} and {@link #close}, a placeholder runs as the body of {@link
- * Lock#releaseAfter}. The locker therefore applies its usual rules for refresh, loss, nesting and
- * shutdown, whatever kind of work the scope protects. Instances are thread-safe.
+ * Lock#releaseAfter(Mono, Mono)}. The locker therefore applies its usual rules for refresh, loss,
+ * nesting and shutdown, whatever kind of work the scope protects. A closing locker aborts the scope
+ * but does not release its lock, which expires unless the scope is closed in time. Instances are
+ * thread-safe.
  */
 public final class ManualScope {
 
@@ -49,7 +51,8 @@ public final class ManualScope {
       ReactiveLocker locker, Lock lock, ContextView caller, Runnable onAbort) {
     ManualScope scope = new ManualScope(lock, caller, onAbort);
     lock.releaseAfter(
-            Mono.deferContextual(scope::placeholder).contextWrite(CurrentLock.with(locker, lock)))
+            Mono.deferContextual(scope::placeholder).contextWrite(CurrentLock.with(locker, lock)),
+            scope.workEnded.asMono())
         .subscribe(null, scope::onError, scope.outcome::tryEmitEmpty, Context.of(caller));
     return scope;
   }

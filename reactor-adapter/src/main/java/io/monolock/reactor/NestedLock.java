@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -126,6 +127,7 @@ final class NestedLock implements Lock {
                 ? Mono.just(Duration.ZERO)
                 : Flux.fromIterable(parts)
                     .concatMap(part -> part.lock().ttl())
+                    .onErrorStop()
                     .collectList()
                     .map(ttls -> shortest(ttls.stream())));
   }
@@ -158,6 +160,7 @@ final class NestedLock implements Lock {
                 ? Mono.error(released())
                 : Flux.fromStream(lostFirst(extensions.keySet()))
                     .concatMap(part -> Objects.requireNonNull(extensions.get(part)))
+                    .onErrorStop()
                     .then());
   }
 
@@ -221,13 +224,24 @@ final class NestedLock implements Lock {
 
   @Override
   public <T> Mono<T> releaseAfter(Mono<T> body) {
+    return scope(body, Lock::releaseAfter);
+  }
+
+  @Override
+  public <T> Mono<T> releaseAfter(Mono<T> body, Mono<Void> stopped) {
+    Objects.requireNonNull(stopped, "stopped");
+    return scope(body, (lock, guarded) -> lock.releaseAfter(guarded, stopped));
+  }
+
+  private <T> Mono<T> scope(Mono<T> body, BiFunction<Lock, Mono<T>, Mono<T>> scopeOfOwnPart) {
     Objects.requireNonNull(body, "body");
     Mono<T> scoped = Mono.using(() -> this, lock -> body, NestedLock::end);
     if (own.isEmpty()) {
       return Nesting.whileHeld(parts, scoped).singleOrEmpty();
     }
     List<Part> outer = parts.subList(1, parts.size());
-    return own.get().lock().releaseAfter(Nesting.untilCancelled(outer, scoped).singleOrEmpty());
+    return scopeOfOwnPart.apply(
+        own.get().lock(), Nesting.untilCancelled(outer, scoped).singleOrEmpty());
   }
 
   private <T> Flux<T> untilEnd(Publisher<T> body) {

@@ -256,6 +256,16 @@ public final class ReentrantLocker implements ReactiveLocker {
   }
 
   @Override
+  public void announceShutdown() {
+    locker.announceShutdown();
+  }
+
+  @Override
+  public Mono<Void> shutdownAnnounced() {
+    return locker.shutdownAnnounced();
+  }
+
+  @Override
   public Mono<Void> close() {
     return locker.close();
   }

@@ -62,6 +62,24 @@ class LeadershipTest {
   }
 
   @Test
+  void announcedShutdownEndsTheCandidacyWhileOtherLocksStillWork() {
+    ReactiveLocker wrapped = ReentrantLocker.wrap(v.locker);
+    Leadership resigning = over(wrapped);
+    SignalProbe<Long> leader = v.run(resigning.whileLeader(ticks()));
+    Leadership other = over(v.another());
+    v.run(other.whileLeader(ticks()));
+
+    wrapped.announceShutdown();
+    v.pass(Duration.ofMillis(10));
+
+    assertThat(leader.error).isInstanceOf(LockerClosedException.class);
+    assertThat(other.isLeader()).isTrue();
+    assertThat(v.run(resigning.whileLeader(ticks())).error)
+        .isInstanceOf(LockerClosedException.class);
+    assertThat(v.run(v.locker.withLock("job", Mono.just(1))).value()).isOne();
+  }
+
+  @Test
   void workRunsOnlyOnTheInstanceThatHoldsTheLock() {
     SignalProbe<Long> first = v.run(leadership.whileLeader(ticks()));
     Leadership other = over(v.another());
