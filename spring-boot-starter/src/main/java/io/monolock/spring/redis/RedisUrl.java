@@ -15,8 +15,12 @@ import java.util.regex.Pattern;
 final class RedisUrl {
 
   private static final Pattern ADDRESS =
-      Pattern.compile("(?<host>\\[.+]|[^:,]+)(?::(?<port>\\d{1,5}))?");
-  private static final Pattern DATABASE = Pattern.compile("/?\\d{0,9}");
+      Pattern.compile("(?<host>\\[.+]|[^:,]+)(?::(?:0*(?<port>\\d{1,5}))?)?");
+  private static final Pattern DATABASE = Pattern.compile("/?|/\\+?0*\\d{1,9}");
+  private static final Pattern ENDS_WITH_PORT = Pattern.compile(".*:\\d+");
+  private static final Pattern ANY_PARAMETER = Pattern.compile("[\\w.-]+=[^&;]*");
+  private static final Pattern TEXT_PARAMETER =
+      Pattern.compile("(?i)(clientName|libraryName|libraryVersion|sentinelMasterId)=[^&;]*");
   private static final int MAX_PORT = 65_535;
 
   private RedisUrl() {}
@@ -29,16 +33,16 @@ final class RedisUrl {
     if (url.getScheme().endsWith("socket")) {
       return toRedisUri(url);
     }
-    String authority = url.getRawAuthority();
+    String authority = url.getAuthority();
     if (authority == null) {
       throw invalid("it has no host");
     }
-    if (hasAtSignAfterAuthority(url)) {
+    if (hasStrayAtSign(url)) {
       throw invalid(
           "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
               + " (and an @ after the host as %40), or set monolock.redis.password");
     }
-    if (!DATABASE.matcher(url.getRawPath()).matches()) {
+    if (!DATABASE.matcher(url.getPath()).matches()) {
       throw invalid("the database is not a number");
     }
     RedisURI uri = toRedisUri(url);
@@ -48,10 +52,18 @@ final class RedisUrl {
     return uri;
   }
 
-  /** A client name such as {@code orders@host} is the one expected use of a later at sign. */
-  private static boolean hasAtSignAfterAuthority(URI url) {
-    String query = String.valueOf(url.getRawQuery()).replaceAll("(?i)clientName=[^&;]*", "");
-    return (url.getRawPath() + query + url.getRawFragment()).contains("@");
+  /**
+   * An unencoded delimiter in the password ends the authority early, and leaves the at sign behind
+   * it. An at sign is expected there only in a master name and in the value of a parameter.
+   */
+  private static boolean hasStrayAtSign(URI url) {
+    Pattern parameter =
+        ENDS_WITH_PORT.matcher(url.getRawAuthority()).matches() ? ANY_PARAMETER : TEXT_PARAMETER;
+    String query = parameter.matcher(String.valueOf(url.getRawQuery())).replaceAll("");
+    String fragment = String.valueOf(url.getRawFragment());
+    boolean isMasterName =
+        url.getScheme().endsWith("sentinel") && !TEXT_PARAMETER.matcher(fragment).find();
+    return (url.getRawPath() + query + (isMasterName ? "" : fragment)).contains("@");
   }
 
   private static void setAddress(RedisURI uri, String hostAndPort) {

@@ -10,6 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RedisUrlTest {
 
@@ -25,6 +26,10 @@ class RedisUrlTest {
           redis://app:p@ss@cache:7000/3               | cache    | 7000 | 3 | p@ss
           redis://:p:ss@[::1]:7000                    | [::1]    | 7000 | 0 | p:ss
           redis://cache:7000?clientName=app@node&db=4 | cache    | 7000 | 4 |
+          redis://cache?libraryName=app@node          | cache    | 6379 | 0 |
+          redis://:pw@cache:7000?owner=team@example   | cache    | 7000 | 0 | pw
+          redis://cache:/%33                          | cache    | 6379 | 3 |
+          redis://my%5Fredis:007000                   | my_redis | 7000 | 0 |
           """)
   void readsAddressDatabaseAndPassword(
       String url, String host, int port, int database, String password) {
@@ -46,10 +51,25 @@ class RedisUrlTest {
   }
 
   @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "redis-sentinel://one:7001#db1@internal",
+        "redis-sentinel://one#db1%40internal",
+        "rediss-sentinel://app:p@ss@one:7001,two:7002/3#db1@internal",
+        "redis-sentinel://one?sentinelMasterId=db1@internal"
+      })
+  void masterNameMayContainAnAtSign(String url) {
+    assertThat(RedisUrl.parse(url).getSentinelMasterId()).isEqualTo("db1@internal");
+  }
+
+  @ParameterizedTest
   @CsvSource(
       delimiter = '|',
       textBlock =
           """
+          redis://secret?a=b@cache                  | %3F
+          redis-sentinel://app:1?secret@cache#main  | %3F
+          redis-sentinel://app:1#secret@cache?sentinelMasterId=main | %23
           redis://app:secret#1@cache:7000           | %23
           redis://app:123#secret@cache              | %23
           redis://app:123/secret@cache              | %2F
