@@ -1,51 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.redis;
 
-import org.springframework.aop.framework.Advised;
-import org.springframework.beans.factory.BeanFactory;
+import static java.util.Objects.requireNonNull;
+
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
-import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
-import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/**
- * Connects to the same Redis as the application's {@link RedisConnectionFactory}.
- *
- * <p>The factory is the source of the settings, because beans and customizers can override {@code
- * spring.data.redis.*}. It is injected by its interface: a bean declared with that type cannot be
- * found by its class before it is created.
- */
+/** Connects to the same Redis as the application. See {@link ApplicationRedis}. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass(RedisConnectionFactory.class)
-@ConditionalOnBean(RedisConnectionFactory.class)
 @ConditionalOnMissingBean(LockRedisClient.class)
 class ApplicationRedisConfiguration {
 
+  /**
+   * The factory is injected by its interface: a bean declared with that type cannot be found by its
+   * class before it is created. Among several without a primary, Spring selects the bean that has
+   * the parameter's name, so do not rename it.
+   */
   @Bean(destroyMethod = "shutdown")
+  @Conditional(OnFactoryOrAddress.class)
   LockRedisClient monolockRedisClient(
-      ObjectProvider<RedisConnectionFactory> factories, BeanFactory beans, Environment environment)
-      throws Exception {
-    return new LockRedisClient(access(factories.getObject(), beans), environment);
+      ObjectProvider<RedisConnectionFactory> factory,
+      ApplicationContext beans,
+      Environment environment) {
+    ApplicationRedis redis = new ApplicationRedis(new BootSettings(beans, environment));
+    return new LockRedisClient(redis.access(factory.getIfAvailable()), environment);
   }
 
-  private static RedisAccess access(Object factory, BeanFactory beans) throws Exception {
-    Object target = factory instanceof Advised proxy ? proxy.getTargetSource().getTarget() : null;
-    if (target != null) {
-      return access(target, beans);
+  /** An application with neither does not use Redis, and starts without a locker. */
+  static final class OnFactoryOrAddress extends AnyNestedCondition {
+
+    OnFactoryOrAddress() {
+      super(ConfigurationPhase.REGISTER_BEAN);
     }
-    if (factory instanceof LettuceConnectionFactory lettuce) {
-      return new LettuceSettings(lettuce).access();
+
+    @ConditionalOnBean(RedisConnectionFactory.class)
+    static final class Factory {}
+
+    @Conditional(OnAddress.class)
+    static final class Address {}
+  }
+
+  static final class OnAddress implements Condition {
+
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return new BootSettings(requireNonNull(context.getBeanFactory()), context.getEnvironment())
+          .definesExplicitAddress();
     }
-    if (factory instanceof JedisConnectionFactory jedis) {
-      return new JedisSettings(jedis, BootSslBundle.find(beans)).access();
-    }
-    throw RedisAccess.unsupported(
-        factory.getClass().getName() + " is neither a Lettuce nor a Jedis connection factory");
   }
 }

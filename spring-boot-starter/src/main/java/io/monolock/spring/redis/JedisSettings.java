@@ -1,39 +1,105 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.redis;
 
-import static java.util.Objects.requireNonNull;
-
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.StaticCredentialsProvider;
+import io.lettuce.core.resource.SocketAddressResolver;
+import java.lang.reflect.Method;
+import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration.WithAuthentication;
+import org.springframework.data.redis.connection.RedisPassword;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConverters;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+import org.springframework.util.StringUtils;
 import reactor.core.publisher.Mono;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.HostAndPortMapper;
 import redis.clients.jedis.JedisClientConfig;
 
 /** Translates the effective settings of a {@link JedisConnectionFactory} to Lettuce. */
-final class JedisSettings {
+final class JedisSettings implements FactorySettings {
+
+  private static final Logger LOG = LoggerFactory.getLogger(JedisSettings.class);
 
   private final JedisConnectionFactory factory;
+  private final JedisClientConfiguration client;
   private final JedisClientConfig config;
   private final @Nullable SslBundle bundle;
+  private final boolean sharesAuthXManager;
 
   /** Takes the SSL bundle separately because Jedis keeps only an opaque socket factory. */
   JedisSettings(JedisConnectionFactory factory, @Nullable SslBundle bundle) {
-    Reflection.requireNotOverridden(
+    this.factory = factory;
+    this.client = factory.getClientConfiguration();
+    this.bundle = bundle;
+    this.config = serverConfig();
+    // A manager that the customizer creates on each call is never started, so it has no token.
+    this.sharesAuthXManager =
+        config.getAuthXManager() != null
+            && config.getAuthXManager().equals(serverConfig().getAuthXManager());
+  }
+
+  private JedisClientConfig serverConfig() {
+    WithAuthentication login =
+        Stream.<@Nullable WithAuthentication>of(
+                factory.getClusterConfiguration(),
+                factory.getSentinelConfiguration(),
+                factory.getStandaloneConfiguration())
+            .filter(Objects::nonNull)
+            .findFirst()
+            .orElseThrow();
+    return customizedConfig(factory.getDatabase(), login.getUsername(), login.getPassword());
+  }
+
+  /** Builds the configuration as the factory does, because the factory has no getter for it. */
+  private JedisClientConfig customizedConfig(
+      int database, @Nullable String username, RedisPassword password) {
+    DefaultJedisClientConfig.Builder builder =
+        DefaultJedisClientConfig.builder()
+            .database(database)
+            .connectionTimeoutMillis(Math.toIntExact(client.getConnectTimeout().toMillis()));
+    client.getClientName().ifPresent(builder::clientName);
+    if (StringUtils.hasLength(username)) {
+      builder.user(username);
+    }
+    password.toOptional().map(String::new).ifPresent(builder::password);
+    if (factory.isUseSsl()) {
+      builder.ssl(true);
+      client.getSslSocketFactory().ifPresent(builder::sslSocketFactory);
+      client.getHostnameVerifier().ifPresent(builder::hostnameVerifier);
+      client.getSslParameters().ifPresent(builder::sslParameters);
+    }
+    client.getCustomizer().ifPresent(customizer -> customizer.customize(builder));
+    return builder.build();
+  }
+
+  @Override
+  public @Nullable String uncertainty() {
+    if (hasClientCustomizer()) {
+      return "a JedisClientBuilderCustomizer can replace any setting";
+    }
+    return FactorySettings.findOverride(
         factory,
         JedisConnectionFactory.class,
         "createRedisPool",
@@ -42,16 +108,25 @@ final class JedisSettings {
         "createRedisClient",
         "createRedisSentinelClient",
         "createRedisClusterClient");
-    this.factory = factory;
-    // Unlike the public configuration, this includes the effect of customizers.
-    this.config =
-        Reflection.field(
-            factory, JedisConnectionFactory.class, "clientConfig", JedisClientConfig.class);
-    this.bundle = bundle;
   }
 
-  RedisAccess access() {
-    rejectUntranslatableSettings();
+  /** Only newer versions of Spring Data Redis have this public getter. */
+  private boolean hasClientCustomizer() {
+    Method getter =
+        ClassUtils.getMethodIfAvailable(JedisClientConfiguration.class, "getClientCustomizer");
+    return getter != null
+        && ReflectionUtils.invokeMethod(getter, client) instanceof Optional<?> customizer
+        && customizer.isPresent();
+  }
+
+  @Override
+  public RedisAccess access() {
+    warnAboutReplacedSettings();
+    HostAndPortMapper mapper = config.getHostAndPortMapper();
+    return mapper == null ? unmappedAccess() : unmappedAccess().withResolver(resolver(mapper));
+  }
+
+  private RedisAccess unmappedAccess() {
     RedisClusterConfiguration cluster = factory.getClusterConfiguration();
     if (cluster != null) {
       return RedisAccess.toCluster(
@@ -66,29 +141,44 @@ final class JedisSettings {
     return RedisAccess.toPrimary(List.of(uri), options(), null);
   }
 
-  private void rejectUntranslatableSettings() {
-    rejectIf(config.getHostAndPortMapper() != null, "a HostAndPortMapper");
-    rejectIf(config.getHostnameVerifier() != null, "a HostnameVerifier");
-    rejectIf(config.getSslOptions() != null, "SslOptions");
-    rejectIf(config.getAuthXManager() != null, "an AuthXManager");
-    rejectIf(
-        config.getSslSocketFactory() != null && bundle == null,
-        "an SSLSocketFactory without spring.data.redis.ssl.bundle");
-    rejectIf(hasClientCustomizer(), "a JedisClientBuilderCustomizer");
+  /** A resolver also maps the addresses that Sentinels and cluster nodes report. */
+  private static SocketAddressResolver resolver(HostAndPortMapper mapper) {
+    return new SocketAddressResolver() {
+      @Override
+      public SocketAddress resolve(RedisURI uri) {
+        HostAndPort mapped = mapper.getHostAndPort(new HostAndPort(uri.getHost(), uri.getPort()));
+        return super.resolve(
+            mapped == null ? uri : RedisURI.create(mapped.getHost(), mapped.getPort()));
+      }
+    };
   }
 
-  /** Newer Spring Data Redis versions have a customizer that can replace any setting. */
-  private boolean hasClientCustomizer() {
-    String getter = "getClientCustomizer";
-    return ClassUtils.hasMethod(JedisClientConfiguration.class, getter)
-        && Reflection.call(factory.getClientConfiguration(), JedisClientConfiguration.class, getter)
-            instanceof Optional<?> customizer
-        && customizer.isPresent();
+  /** None of these settings changes the server, so a wrong replacement only fails to connect. */
+  private void warnAboutReplacedSettings() {
+    String certificates =
+        bundle != null
+            ? "use Spring Boot's Redis SSL bundle"
+            : "use the JVM's trust store unless you set spring.data.redis.ssl.bundle";
+    warnIf(config.getSslOptions() != null, "SslOptions", certificates);
+    warnIf(
+        config.getSslSocketFactory() != null && bundle == null, "SSLSocketFactory", certificates);
+    warnIf(
+        config.getHostnameVerifier() != null,
+        "HostnameVerifier",
+        "require a certificate that matches the host name");
+    warnIf(
+        config.getAuthXManager() != null && !sharesAuthXManager,
+        "AuthXManager",
+        "use the factory's username and password unless the customizer reuses one manager");
   }
 
-  private static void rejectIf(boolean used, String setting) {
+  private static void warnIf(boolean used, String setting, String replacement) {
     if (used) {
-      throw RedisAccess.unsupported("Jedis uses " + setting + ", which Lettuce cannot reuse");
+      LOG.warn(
+          "Locks cannot use the {} of the Jedis connection factory; they {}. If they fail to"
+              + " connect, set monolock.redis.url or define a LockStore bean.",
+          setting,
+          replacement);
     }
   }
 
@@ -97,22 +187,20 @@ final class JedisSettings {
   }
 
   private RedisURI sentinels(RedisSentinelConfiguration sentinels) {
-    Object sentinelConfig =
-        requireNonNull(
-            Reflection.call(
-                factory, JedisConnectionFactory.class, "createSentinelClientConfig", sentinels));
+    JedisClientConfig sentinelConfig =
+        customizedConfig(0, sentinels.getSentinelUsername(), sentinels.getSentinelPassword());
     RedisURI uri = apply(config, LettuceConverters.sentinelConfigurationToRedisURI(sentinels));
-    uri.getSentinels().forEach(node -> apply((JedisClientConfig) sentinelConfig, node));
+    uri.getSentinels().forEach(node -> apply(sentinelConfig, node));
     return uri;
   }
 
   private RedisURI apply(JedisClientConfig settings, RedisURI uri) {
     uri.setDatabase(settings.getDatabase());
-    uri.setSsl(settings.isSsl());
+    uri.setSsl(settings.isSsl() || settings.getSslOptions() != null);
     if (settings.getClientName() != null) {
       uri.setClientName(settings.getClientName());
     }
-    if (factory.getClientConfiguration().getCustomizer().isPresent()) {
+    if (client.getCustomizer().isPresent()) {
       // A custom provider may rotate its credentials. It is called synchronously, because Lettuce 7
       // blocks its event loop on an asynchronous provider anyway.
       uri.setCredentialsProvider(() -> Mono.fromSupplier(() -> credentials(settings)));
@@ -122,8 +210,9 @@ final class JedisSettings {
     return uri;
   }
 
-  private static RedisCredentials credentials(JedisClientConfig settings) {
-    var supplier = settings.getCredentialsProvider();
+  private RedisCredentials credentials(JedisClientConfig settings) {
+    Supplier<redis.clients.jedis.RedisCredentials> supplier =
+        sharesAuthXManager ? settings.getAuthXManager() : settings.getCredentialsProvider();
     if (!(supplier instanceof redis.clients.jedis.RedisCredentialsProvider provider)) {
       return copy(supplier.get());
     }
@@ -143,11 +232,13 @@ final class JedisSettings {
   }
 
   private ClientOptions options() {
+    var jedisTls = config.getSslOptions();
     SslOptions.Builder tls =
-        bundle != null && config.getSslSocketFactory() != null
+        bundle != null && (jedisTls != null || config.getSslSocketFactory() != null)
             ? Tls.builder(bundle)
             : SslOptions.builder();
-    SSLParameters parameters = config.getSslParameters();
+    SSLParameters parameters =
+        jedisTls != null ? jedisTls.getSslParameters() : config.getSslParameters();
     if (parameters != null) {
       Tls.restrict(tls, parameters.getCipherSuites(), parameters.getProtocols());
     }

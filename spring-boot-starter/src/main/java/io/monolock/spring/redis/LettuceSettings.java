@@ -4,37 +4,67 @@ package io.monolock.spring.redis;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
+import java.lang.reflect.Field;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration.StaticMasterReplicaConfiguration;
-import org.springframework.data.redis.connection.RedisConfiguration.WithAuthentication;
-import org.springframework.data.redis.connection.RedisConfiguration.WithHostAndPort;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisSocketConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConverters;
+import org.springframework.util.ReflectionUtils;
 
 /** Derives the URIs and options that a {@link LettuceConnectionFactory} connects with. */
-final class LettuceSettings {
+final class LettuceSettings implements FactorySettings {
 
   private final LettuceConnectionFactory factory;
   private final LettuceClientConfiguration client;
+  private final @Nullable RedisConfiguration configurationField;
   private final RedisConfiguration servers;
 
   LettuceSettings(LettuceConnectionFactory factory) {
-    Reflection.requireNotOverridden(
-        factory, LettuceConnectionFactory.class, "createClient", "doCreateConnectionProvider");
     this.factory = factory;
     this.client = factory.getClientConfiguration();
-    // There is no getter. For a replica list, or a configuration created from a URI,
-    // getStandaloneConfiguration() returns an unused localhost:6379.
+    this.configurationField = readConfigurationField(factory);
     this.servers =
-        Reflection.field(
-            factory, LettuceConnectionFactory.class, "configuration", RedisConfiguration.class);
+        Stream.of(
+                factory.getSentinelConfiguration(),
+                factory.getClusterConfiguration(),
+                factory.getSocketConfiguration(),
+                configurationField)
+            .filter(Objects::nonNull)
+            .findFirst()
+            .orElseGet(factory::getStandaloneConfiguration);
   }
 
-  RedisAccess access() {
+  /** No getter returns a replica list, or the username of a configuration created from a URI. */
+  private static @Nullable RedisConfiguration readConfigurationField(
+      LettuceConnectionFactory factory) {
+    Field field =
+        ReflectionUtils.findField(
+            LettuceConnectionFactory.class, "configuration", RedisConfiguration.class);
+    return field != null && field.trySetAccessible()
+        ? (RedisConfiguration) ReflectionUtils.getField(field, factory)
+        : null;
+  }
+
+  @Override
+  public @Nullable String uncertainty() {
+    if (configurationField == null) {
+      return "LettuceConnectionFactory.configuration cannot be read, and the getters omit replica"
+          + " lists and the username in a URI";
+    }
+    return FactorySettings.findOverride(
+        factory, LettuceConnectionFactory.class, "createClient", "doCreateConnectionProvider");
+  }
+
+  @Override
+  public RedisAccess access() {
     ClientOptions options = client.getClientOptions().orElseGet(ClientOptions::create);
     ClientResources resources = client.getClientResources().orElse(null);
     if (servers instanceof RedisClusterConfiguration cluster) {
@@ -56,18 +86,23 @@ final class LettuceSettings {
     if (servers instanceof RedisSentinelConfiguration sentinels) {
       return List.of(sentinels(sentinels));
     }
-    if (servers instanceof WithHostAndPort) {
-      return List.of(server(factory.getHostName(), factory.getPort()));
+    if (servers instanceof RedisSocketConfiguration socket) {
+      RedisURI uri = withLogin(RedisURI.Builder.socket(socket.getSocket()).build());
+      uri.setSsl(false); // as in Spring Data Redis
+      return List.of(uri);
     }
-    throw RedisAccess.unsupported(
-        "its " + servers.getClass().getSimpleName() + " has no host and port");
+    return List.of(server(factory.getHostName(), factory.getPort()));
   }
 
   private RedisURI server(String host, int port) {
-    RedisURI uri = RedisURI.create(host, port);
-    if (servers instanceof WithAuthentication login) {
-      Uris.authenticate(uri, login.getUsername(), factory.getPassword());
-    }
+    return withLogin(RedisURI.create(host, port));
+  }
+
+  private RedisURI withLogin(RedisURI uri) {
+    String username =
+        RedisConfiguration.getUsernameOrElse(
+            servers, () -> factory.getStandaloneConfiguration().getUsername());
+    Uris.authenticate(uri, username, factory.getPassword());
     return withServerSettings(uri);
   }
 

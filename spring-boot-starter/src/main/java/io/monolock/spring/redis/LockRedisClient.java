@@ -33,21 +33,24 @@ final class LockRedisClient {
   private static final Logger LOG = LoggerFactory.getLogger(LockRedisClient.class);
 
   private final RedisAccess access;
+  private final @Nullable ClientResources ownResources;
   private final AbstractRedisClient client;
   private final RedisLockStore store;
 
   LockRedisClient(RedisAccess access, Environment environment) {
     this.access = access;
+    this.ownResources =
+        access.resolver() == null
+            ? null
+            : ClientResources.builder().socketAddressResolver(access.resolver()).build();
+    ClientResources resources = ownResources != null ? ownResources : access.resources();
     if (access.deployment() == RedisAccess.Deployment.CLUSTER) {
-      RedisClusterClient cluster = cluster(access.uris(), access.resources());
+      RedisClusterClient cluster = cluster(access.uris(), resources);
       cluster.setOptions((ClusterClientOptions) access.options());
       this.client = cluster;
       this.store = store(RedisLockStore.builder(cluster, access.uris().get(0)), environment);
     } else {
-      RedisClient one =
-          access.resources() == null
-              ? RedisClient.create()
-              : RedisClient.create(access.resources());
+      RedisClient one = resources == null ? RedisClient.create() : RedisClient.create(resources);
       one.setOptions(access.options());
       this.client = one;
       RedisLockStore.Builder builder =
@@ -107,6 +110,13 @@ final class LockRedisClient {
 
   /** Called by Spring, which waits for it, after the locker was closed. */
   CompletableFuture<Void> shutdown() {
-    return client.shutdownAsync(0, 2, TimeUnit.SECONDS);
+    return client
+        .shutdownAsync(0, 2, TimeUnit.SECONDS)
+        .whenComplete(
+            (nothing, error) -> {
+              if (ownResources != null) {
+                var unused = ownResources.shutdown(0, 2, TimeUnit.SECONDS);
+              }
+            });
   }
 }

@@ -5,6 +5,7 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.SocketAddressResolver;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -18,19 +19,21 @@ import org.springframework.util.StringUtils;
  *     nodes of a cluster
  * @param options the client options, including TLS; {@link ClusterClientOptions} for a cluster
  * @param resources shared event loops, which their owner shuts down, or null to create new ones
+ * @param resolver redirects addresses if there are no shared resources, or null
  */
 record RedisAccess(
     Deployment deployment,
     List<RedisURI> uris,
     ClientOptions options,
-    @Nullable ClientResources resources) {
+    @Nullable ClientResources resources,
+    @Nullable SocketAddressResolver resolver) {
 
   RedisAccess {
     for (RedisURI uri : uris) {
       // The result of a misparsed URI. It may contain part of the password, so it is not printed.
       if (StringUtils.countOccurrencesOf(String.valueOf(uri.getHost()), ":") == 1) {
         throw unsupported(
-            "its host name contains a colon, which happens when a URI has an underscore in the"
+            "the host name contains a colon, which happens when a URI has an underscore in the"
                 + " host or an unencoded @ or # in the password");
       }
     }
@@ -45,7 +48,7 @@ record RedisAccess(
 
   static RedisAccess toPrimary(
       List<RedisURI> uris, ClientOptions options, @Nullable ClientResources resources) {
-    return new RedisAccess(Deployment.SINGLE_PRIMARY, uris, options, resources);
+    return new RedisAccess(Deployment.SINGLE_PRIMARY, uris, options, resources, null);
   }
 
   static RedisAccess toCluster(
@@ -60,12 +63,25 @@ record RedisAccess(
     if (maxRedirects != null && maxRedirects > 0) {
       cluster.maxRedirects(maxRedirects);
     }
-    return new RedisAccess(Deployment.CLUSTER, seeds, cluster.build(), resources);
+    return new RedisAccess(Deployment.CLUSTER, seeds, cluster.build(), resources, null);
+  }
+
+  RedisAccess withResolver(SocketAddressResolver resolver) {
+    return new RedisAccess(deployment, uris, options, null, resolver);
+  }
+
+  /** Returns whether the address is the one that Spring uses if none is set. */
+  boolean hasDefaultAddress() {
+    return deployment == Deployment.SINGLE_PRIMARY && addresses(uris).equals("localhost:6379");
+  }
+
+  boolean usesTls() {
+    return uris.get(0).isSsl();
   }
 
   static IllegalStateException unsupported(String reason) {
     return new IllegalStateException(
-        "Cannot derive the Redis connection for locks from the RedisConnectionFactory: "
+        "Cannot derive the Redis connection for locks: "
             + reason
             + ". Set monolock.redis.url or define a LockStore bean.");
   }
@@ -75,7 +91,7 @@ record RedisAccess(
   public String toString() {
     RedisURI first = uris.get(0);
     return "%s, database %d, TLS %s"
-        .formatted(servers(first), first.getDatabase(), first.isSsl() ? "on" : "off");
+        .formatted(servers(first), first.getDatabase(), usesTls() ? "on" : "off");
   }
 
   private String servers(RedisURI first) {

@@ -9,7 +9,7 @@ import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.util.ClassUtils;
 
-/** Native-image hints for the Lua scripts and for the members that {@link Reflection} reads. */
+/** Native-image hints for the Lua scripts and for the members that are read by reflection. */
 final class RedisHints implements RuntimeHintsRegistrar {
 
   private static final String CONNECTION = "org.springframework.data.redis.connection.";
@@ -23,22 +23,17 @@ final class RedisHints implements RuntimeHintsRegistrar {
         CONNECTION + "lettuce.LettuceConnectionFactory",
         type -> type.withField("configuration"));
     if (ClassUtils.isPresent("redis.clients.jedis.Jedis", classLoader)) {
-      reflection.registerTypeIfPresent(
-          classLoader,
-          CONNECTION + "jedis.JedisConnectionFactory",
-          type ->
-              type.withField("clientConfig").withMembers(MemberCategory.INVOKE_DECLARED_METHODS));
-      Stream.concat(
-              Stream.of(
-                  CONNECTION + "jedis.JedisClientConfiguration",
-                  BootSslBundle.BOOT_3_DETAILS,
-                  BootSslBundle.BOOT_4_DETAILS),
-              BootSslBundle.BOOT_3_TOPOLOGIES.stream()
-                  .map(name -> BootSslBundle.BOOT_3_DETAILS + "$" + name))
-          .forEach(
-              type ->
-                  reflection.registerTypeIfPresent(
-                      classLoader, type, MemberCategory.INVOKE_DECLARED_METHODS));
+      registerMethods(reflection, classLoader, CONNECTION + "jedis.JedisClientConfiguration");
     }
+    for (String details : BootSettings.DETAILS_TYPES) {
+      registerMethods(reflection, classLoader, details);
+      Stream.concat(BootSettings.TOPOLOGIES.stream(), Stream.of("Node"))
+          .forEach(name -> registerMethods(reflection, classLoader, details + "$" + name));
+    }
+  }
+
+  private static void registerMethods(
+      ReflectionHints reflection, @Nullable ClassLoader classLoader, String type) {
+    reflection.registerTypeIfPresent(classLoader, type, MemberCategory.INVOKE_PUBLIC_METHODS);
   }
 }

@@ -13,8 +13,7 @@ import org.springframework.core.env.Environment;
 
 /**
  * Configures a Redis {@link LockStore} unless the application defines a store. It connects to
- * {@code monolock.redis.url} if that is set, and otherwise like the application's {@code
- * RedisConnectionFactory}.
+ * {@code monolock.redis.url} if that is set, and otherwise to the application's Redis.
  */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnMissingBean(LockStore.class)

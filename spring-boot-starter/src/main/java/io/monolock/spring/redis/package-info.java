@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Derives the Redis connection for locks from properties or from the application's connection
- * factory. See {@link io.monolock.spring.redis.RedisStoreConfiguration}.
+ * Derives the Redis connection for locks from properties, the application's connection factory or
+ * Spring Boot's connection details. See {@link io.monolock.spring.redis.RedisStoreConfiguration}.
  */
 @NullMarked
 package io.monolock.spring.redis;

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
@@ -70,7 +71,8 @@ class ConnectionMatrixTest {
     CONFIGURATION_BEAN,
     FACTORY_BEAN,
     PROXIED_FACTORY,
-
+    WRAPPED_FACTORY,
+    WRAPPED_FACTORY_WITH_CONNECTION_DETAILS,
     CREDENTIALS_PROVIDER
   }
 
@@ -85,7 +87,9 @@ class ConnectionMatrixTest {
     }
 
     boolean isQuick() {
-      return topology == Topology.STANDALONE || source == Source.PROPERTIES;
+      return topology == Topology.STANDALONE
+          || source == Source.PROPERTIES
+          || (source == Source.WRAPPED_FACTORY && client == Client.LETTUCE);
     }
   }
 
@@ -194,7 +198,13 @@ class ConnectionMatrixTest {
               () ->
                   (RedisConnectionFactory)
                       new ProxyFactory(factory(given.client(), redis)).getProxy());
-
+      case WRAPPED_FACTORY ->
+          discovering
+              .withPropertyValues(springData("username=" + USER, "password=" + PASSWORD))
+              .withBean(FactoryWrapper.class);
+      case WRAPPED_FACTORY_WITH_CONNECTION_DETAILS ->
+          base.withBean(DataRedisConnectionDetails.class, redis::connectionDetails)
+              .withBean(FactoryWrapper.class);
       case CREDENTIALS_PROVIDER ->
           misleading
               .withBean(
@@ -246,6 +256,19 @@ class ConnectionMatrixTest {
     return servers instanceof RedisSentinelConfiguration sentinels
         ? new JedisConnectionFactory(sentinels, client.build())
         : new JedisConnectionFactory((RedisStandaloneConfiguration) servers, client.build());
+  }
+
+  /** Hides Spring Boot's factory behind its interfaces, as a tracing library does. */
+  static final class FactoryWrapper implements BeanPostProcessor {
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+      if (!(bean instanceof RedisConnectionFactory)) {
+        return bean;
+      }
+      ProxyFactory proxy = new ProxyFactory(bean);
+      proxy.setOpaque(true);
+      return proxy.getProxy();
+    }
   }
 
   private static final class Vault implements RedisCredentialsProviderFactory {

@@ -4,15 +4,16 @@ package io.monolock.spring.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisURI;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLSocketFactory;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisClientConfigBuilderCustomizer;
 import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
@@ -84,35 +85,26 @@ class FactorySettingsTest {
   }
 
   @Test
-  void jedisSettingsWithoutALettuceEquivalentAreRejected() {
-    Map<String, JedisClientConfigBuilderCustomizer> settings =
-        Map.of(
-            "HostAndPortMapper", config -> config.hostAndPortMapper(address -> address),
-            "HostnameVerifier", config -> config.hostnameVerifier((host, session) -> false),
-            "SslOptions",
-                config -> config.sslOptions(redis.clients.jedis.SslOptions.builder().build()),
-            "SSLSocketFactory",
-                config ->
-                    config.sslSocketFactory((SSLSocketFactory) SSLSocketFactory.getDefault()));
+  void jedisSslOptionsEnableTls() {
+    RedisURI uri =
+        jedis(config -> config.sslOptions(redis.clients.jedis.SslOptions.builder().build()))
+            .uris()
+            .get(0);
 
-    settings.forEach(
-        (name, setting) ->
-            assertThatThrownBy(() -> jedis(setting))
-                .hasMessageContainingAll(name, "monolock.redis.url"));
+    assertThat(uri.isSsl()).isTrue();
+    assertThat(uri.getSentinels()).hasSize(2).allMatch(RedisURI::isSsl);
   }
 
   @Test
-  void aFactoryThatCreatesItsOwnClientIsRejected() {
-    var factory =
-        new LettuceConnectionFactory(sentinels()) {
-          @Override
-          protected AbstractRedisClient createClient() {
-            throw new AssertionError("not started");
-          }
-        };
+  @ExtendWith(OutputCaptureExtension.class)
+  void jedisSocketFactoryWithoutABundleKeepsTlsAndWarns(CapturedOutput output) {
+    var sockets = (SSLSocketFactory) SSLSocketFactory.getDefault();
 
-    assertThatThrownBy(() -> new LettuceSettings(factory))
-        .hasMessageContaining("overrides createClient");
+    RedisURI uri = jedis(config -> config.ssl(true).sslSocketFactory(sockets)).uris().get(0);
+
+    assertThat(uri.isSsl()).isTrue();
+    assertThat(uri.isVerifyPeer()).isTrue();
+    assertThat(output).contains("cannot use the SSLSocketFactory", "spring.data.redis.ssl.bundle");
   }
 
   @Test

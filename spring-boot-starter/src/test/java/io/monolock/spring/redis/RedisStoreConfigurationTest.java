@@ -33,7 +33,6 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
-import org.springframework.data.redis.connection.RedisSocketConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /** Which Redis server the locks are kept in. */
@@ -386,22 +385,6 @@ class RedisStoreConfigurationTest {
                     .getFailure()
                     .rootCause()
                     .hasMessageContaining("monolock.redis.password"));
-  }
-
-  @Test
-  void aUnixSocketFailsTheStartAndSaysWhatToDo() {
-    withSpringData
-        .withBean(
-            RedisConnectionFactory.class,
-            () -> new LettuceConnectionFactory(new RedisSocketConfiguration("/redis.sock")))
-        .run(
-            context ->
-                assertThat(context)
-                    .getFailure()
-                    .rootCause()
-                    .hasMessageContaining("RedisSocketConfiguration has no host and port")
-                    .hasMessageContaining("monolock.redis.url")
-                    .hasMessageContaining("LockStore bean"));
   }
 
   @ParameterizedTest
