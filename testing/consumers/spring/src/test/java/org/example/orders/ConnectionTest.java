@@ -10,15 +10,22 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
 import io.monolock.test.ServerNode;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
+import redis.clients.jedis.HostAndPort;
 
 /** The locks are where the application's own Redis connection finds them. */
 class ConnectionTest {
@@ -38,13 +45,34 @@ class ConnectionTest {
     }
   }
 
+  /** The client "wrapped" is Lettuce behind a proxy that reveals only its interfaces. */
+  private static SpringApplicationBuilder applicationWith(String client, String... properties) {
+    if (!client.equals("wrapped")) {
+      return application(properties).properties("spring.data.redis.client-type=" + client);
+    }
+    return application(properties)
+        .initializers(context -> context.getBeanFactory().addBeanPostProcessor(new Wrapper()));
+  }
+
+  private static final class Wrapper implements BeanPostProcessor {
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+      if (!(bean instanceof LettuceConnectionFactory)) {
+        return bean;
+      }
+      ProxyFactory proxy = new ProxyFactory(bean);
+      proxy.setOpaque(true);
+      return proxy.getProxy();
+    }
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"lettuce", "jedis"})
+  @ValueSource(strings = {"lettuce", "jedis", "wrapped"})
   void withTlsPasswordAndDatabase(String client) {
     try (RedisServer redis = RedisServer.builder().tls().config("requirepass", "secret").start()) {
       assertApplicationSeesLock(
-          application(
-              "spring.data.redis.client-type=" + client,
+          applicationWith(
+              client,
               "spring.data.redis.url=rediss://:secret@" + redis.host() + ":" + redis.port() + "/3",
               "spring.data.redis.ssl.bundle=redis",
               "spring.ssl.bundle.pem.redis.truststore.certificate=file:"
@@ -56,10 +84,10 @@ class ConnectionTest {
   void withSentinelAndDatabase() {
     try (RedisSentinels redis = RedisSentinels.start()) {
       ServerNode sentinel = redis.sentinels().get(0);
-      for (String client : List.of("lettuce", "jedis")) {
+      for (String client : List.of("lettuce", "jedis", "wrapped")) {
         assertApplicationSeesLock(
-            application(
-                "spring.data.redis.client-type=" + client,
+            applicationWith(
+                client,
                 "spring.data.redis.database=3",
                 "spring.data.redis.sentinel.master=" + redis.masterName(),
                 "spring.data.redis.sentinel.nodes=" + sentinel.host() + ":" + sentinel.port()));
@@ -79,5 +107,25 @@ class ConnectionTest {
                         .registerBean(
                             LettuceConnectionFactory.class,
                             () -> new LettuceConnectionFactory(configuration))));
+  }
+
+  @Test
+  @ExtendWith(RedisExtension.class)
+  void withAJedisCustomizer(RedisServer redis) {
+    var address = new HostAndPort(redis.host(), redis.port());
+    var client =
+        JedisClientConfiguration.builder()
+            .readTimeout(Duration.ofSeconds(30))
+            .customize(config -> config.database(3).hostAndPortMapper(any -> address))
+            .build();
+    var unmapped = new RedisStandaloneConfiguration("cache.invalid", redis.port());
+    assertApplicationSeesLock(
+        application()
+            .initializers(
+                context ->
+                    ((GenericApplicationContext) context)
+                        .registerBean(
+                            JedisConnectionFactory.class,
+                            () -> new JedisConnectionFactory(unmapped, client))));
   }
 }
