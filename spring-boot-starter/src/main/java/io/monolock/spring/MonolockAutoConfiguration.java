@@ -6,7 +6,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.redis.RedisStoreConfiguration;
 import io.monolock.store.LockStore;
 import java.util.List;
-import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
@@ -14,6 +13,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Scope;
@@ -31,8 +31,8 @@ import org.springframework.core.env.Environment;
  * LockerBuilderCustomizer} beans. Inject the prototype {@link ReactiveLocker.Builder} bean to
  * create more lockers with the same configuration.
  *
- * <p>At shutdown, all lockers in the context are closed after the web server has stopped, followed
- * by all stores.
+ * <p>At shutdown, all lockers in the context are closed after the work that Spring lets finish,
+ * followed by all stores.
  */
 @AutoConfiguration(
     afterName = {
@@ -89,10 +89,8 @@ public final class MonolockAutoConfiguration {
     return monolockLockerBuilder.build();
   }
 
-  @Bean
-  LockerLifecycle monolockLifecycle(ListableBeanFactory beans) {
-    return new LockerLifecycle(
-        beans.getBeansOfType(ReactiveLocker.class).values(),
-        beans.getBeansOfType(LockStore.class).values());
+  @Bean(name = LockerShutdown.BEAN_NAME, destroyMethod = "close")
+  LockerShutdown monolockShutdown(ConfigurableApplicationContext context) {
+    return new LockerShutdown(context);
   }
 }

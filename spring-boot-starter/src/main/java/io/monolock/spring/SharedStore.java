@@ -13,7 +13,7 @@ import reactor.core.publisher.Mono;
 
 /**
  * A store that several lockers use: none of them closes it, as the others may still have locks in
- * it. {@link LockerLifecycle} does, after all lockers.
+ * it. {@link LockerShutdown} does, after all lockers.
  */
 final class SharedStore extends DelegatingLockStore {
 

@@ -40,6 +40,7 @@ import org.springframework.boot.data.redis.autoconfigure.DataRedisProperties;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
 import reactor.core.publisher.Mono;
@@ -221,9 +222,15 @@ class MonolockAutoConfigurationTest {
         .thenReturn(
             Mono.delay(Duration.ofMillis(50)).then(Mono.fromRunnable(() -> events.add("locker"))));
     when(store.close()).thenReturn(Mono.fromRunnable(() -> events.add("store")));
-    LockerLifecycle lifecycle = new LockerLifecycle(List.of(locker), List.of(store));
-    lifecycle.stop(() -> events.add("told"));
-    await().untilAsserted(() -> assertThat(events).containsExactly("locker", "store", "told"));
+    var context = new GenericApplicationContext();
+    // As ready-made singletons, they have no inferred destroy method.
+    context.getBeanFactory().registerSingleton("store", store);
+    context.getBeanFactory().registerSingleton("locker", locker);
+    context.refresh();
+
+    new LockerShutdown(context).close().join();
+
+    assertThat(events).containsExactly("locker", "store");
   }
 
   @Test

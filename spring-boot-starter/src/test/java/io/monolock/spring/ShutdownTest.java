@@ -23,7 +23,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.boot.web.server.context.WebServerApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -100,7 +99,6 @@ class ShutdownTest {
         () -> {
           events.add("locker closing");
           events.add(isServing(app.port()) ? "web server open" : "web server closed");
-          events.add(factory.isRunning() ? "Redis of others open" : "Redis of others closed");
         };
     ReactiveLocker locker = app.bean(ReactiveLocker.class);
 
@@ -117,7 +115,7 @@ class ShutdownTest {
       closing.join();
     }
 
-    assertThat(events).startsWith("locker closing", "web server closed", "Redis of others open");
+    assertThat(events).startsWith("locker closing", "web server closed");
     assertThat(factory.isRunning()).isFalse();
     assertThat(isHeld(server)).isFalse();
     StepVerifier.create(locker.acquire("order:42", LIMIT))
@@ -135,13 +133,6 @@ class ShutdownTest {
       await().until(() -> !isHeld(server));
       assertThat(request.getInputStream().readAllBytes()).isEmpty();
     }
-  }
-
-  @Test
-  void theLockerIsClosedRightAfterTheWebServerOfSpringBoot() {
-    assertThat(LockerLifecycle.PHASE)
-        .isLessThan(WebServerApplicationContext.START_STOP_LIFECYCLE_PHASE)
-        .isGreaterThan(new LettuceConnectionFactory().getPhase());
   }
 
   private static boolean isHeld(RedisServer server) {

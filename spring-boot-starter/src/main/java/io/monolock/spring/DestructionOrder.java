@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring;
+
+import io.monolock.LockObserver;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.LockStore;
+import java.lang.reflect.Method;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.Phased;
+import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Tells Spring about the dependencies on lockers that injection does not reveal. Spring destroys a
+ * bean after its dependents, and otherwise in the reverse order of creation.
+ */
+final class DestructionOrder {
+
+  private static final String CONNECTION_FACTORY =
+      "org.springframework.data.redis.connection.RedisConnectionFactory";
+
+  private final ConfigurableListableBeanFactory beans;
+
+  DestructionOrder(ConfigurableListableBeanFactory beans) {
+    this.beans = beans;
+  }
+
+  /** Has a bean destroyed before the lockers and stores, but after every bean that may lock. */
+  void placeBetweenLockersAndTheirUsers(String name) {
+    List<String> lockersAndStores = namesOf(ReactiveLocker.class, LockStore.class);
+    Set<String> needed = withDependencies(lockersAndStores);
+    // The starter obtains these through an ObjectProvider, which registers no dependency.
+    needed.addAll(withDependencies(namesOf(LockObserver.class, LockerBuilderCustomizer.class)));
+    needed.addAll(withDependencies(connectionFactories()));
+    Set<String> injected = new HashSet<>();
+    lockersAndStores.forEach(each -> injected.addAll(List.of(beans.getDependentBeans(each))));
+
+    String[] oldestFirst = beans.getSingletonNames();
+    for (int i = oldestFirst.length - 1; i >= 0; i--) {
+      String other = oldestFirst[i];
+      if (!needed.contains(other) && (injected.contains(other) || mayLock(other))) {
+        beans.registerDependentBean(name, other);
+      }
+    }
+    lockersAndStores.forEach(each -> beans.registerDependentBean(each, name));
+  }
+
+  /** Returns a phase that stops before any connection factory that a store was created from. */
+  OptionalInt phaseBeforeStoresLoseTheirConnection() {
+    Set<String> needed = withDependencies(namesOf(LockStore.class));
+    return connectionFactories().stream()
+        .filter(needed::contains)
+        .map(beans::getSingleton)
+        .flatMap(factory -> factory instanceof Phased phased ? Stream.of(phased) : Stream.empty())
+        .mapToInt(factory -> Math.min(factory.getPhase(), Integer.MAX_VALUE - 1) + 1)
+        .max();
+  }
+
+  private boolean mayLock(String name) {
+    Object bean = beans.getSingleton(name);
+    return bean instanceof Executor || bean instanceof TaskScheduler || hasLockedMethods(bean);
+  }
+
+  private static boolean hasLockedMethods(@Nullable Object bean) {
+    return bean instanceof Advised
+        && !MethodIntrospector.selectMethods(
+                AopUtils.getTargetClass(bean),
+                (Method method) -> AnnotatedElementUtils.findMergedAnnotation(method, Locked.class))
+            .isEmpty();
+  }
+
+  private List<String> connectionFactories() {
+    ClassLoader loader = beans.getBeanClassLoader();
+    return ClassUtils.isPresent(CONNECTION_FACTORY, loader)
+        ? namesOf(ClassUtils.resolveClassName(CONNECTION_FACTORY, loader))
+        : List.of();
+  }
+
+  private List<String> namesOf(Class<?>... types) {
+    return Stream.of(types)
+        .flatMap(type -> Stream.of(beans.getBeanNamesForType(type, true, false)))
+        .toList();
+  }
+
+  private Set<String> withDependencies(Collection<String> names) {
+    Set<String> all = new HashSet<>();
+    Deque<String> unvisited = new ArrayDeque<>(names);
+    while (!unvisited.isEmpty()) {
+      String name = unvisited.remove();
+      if (all.add(name)) {
+        unvisited.addAll(List.of(beans.getDependenciesForBean(name)));
+      }
+    }
+    return all;
+  }
+}
