@@ -25,7 +25,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  *       evaluates the keys, acquires the lock, calls the method and releases the lock when the
  *       result ends. {@link io.monolock.reactor.CurrentLock} provides the handle.
  *   <li>{@code CompletableFuture} or {@code CompletionStage}: the call starts the acquisition, the
- *       method runs on the locker's scheduler, and the lock is held until its future completes.
+ *       method runs on {@code Schedulers.boundedElastic()}, and the lock is held until its future
+ *       completes. With {@code @Async}, the executor's thread waits for the lock, runs the method
+ *       and waits for its future, which may also be a {@code Future}.
  *   <li>A plain value or {@code void}: the calling thread waits for the lock and runs the method,
  *       as with {@link io.monolock.blocking.BlockingLocker}. {@link
  *       io.monolock.blocking.BlockingLock#current} provides the handle.
@@ -36,16 +38,18 @@ import org.springframework.aot.hint.annotation.Reflective;
  * ends.
  *
  * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
- * precedes the release. A blocking transaction rolls back if the lock is known to be lost before
- * the commit. A transaction that the caller started commits after the release.
+ * precedes the release. A lock that is taken inside the caller's transaction is {@linkplain
+ * #holdUntilCommit held until that transaction completes}. A transaction rolls back if its lock is
+ * known to be lost before the commit.
  *
  * <p>Unset options use the locker's defaults ({@code monolock.*}). String attributes accept {@code
- * ${placeholders}}, and durations need a unit. The annotation also works on interface methods and
- * as a meta-annotation, once per method.
+ * ${placeholders}} and <code>#{expressions}</code>, which are evaluated once, and durations need a
+ * unit. The annotation also works on interface methods and as a meta-annotation, once per method.
  *
  * <p>Only calls through the Spring proxy are locked, not calls on {@code this}. The application
  * fails at startup if an attribute is invalid, if the result is another lazy or asynchronous type,
- * or if Spring cannot proxy the method.
+ * if Spring cannot proxy the method, or if a plain method is an initialization or destruction
+ * callback.
  */
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
 @Retention(RetentionPolicy.RUNTIME)
@@ -181,6 +185,16 @@ public @interface Locked {
    * @see io.monolock.blocking.BlockingLocker#interruptOnLoss
    */
   boolean interruptOnLoss() default false;
+
+  /**
+   * Keeps the lock until the caller's transaction completes, so that the next holder sees its
+   * writes. Later calls in that transaction reuse the lock. This applies to plain methods in a
+   * blocking transaction and to reactive methods in a reactive one, unless the method suspends the
+   * transaction. A semaphore's permit is always released when the method ends.
+   *
+   * @return one value, or none for {@code monolock.hold-until-commit}, which is on by default
+   */
+  boolean[] holdUntilCommit() default {};
 
   /** The result of a call whose lock is busy. */
   enum OnBusy {

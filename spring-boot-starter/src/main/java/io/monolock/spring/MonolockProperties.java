@@ -26,6 +26,8 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param metadata Text stored with each lock to identify its holder, such as a host name.
  * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
  * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
+ * @param holdUntilCommit Whether a Locked method that is called inside a transaction keeps its lock
+ *     until that transaction completes.
  * @param fair Whether to grant exclusive locks in FIFO order across instances.
  * @param commandTimeout Timeout for one call to the store.
  * @param keyPrefix Prefix added to every key in Redis. Not visible to callers or in meters.
@@ -54,6 +56,7 @@ record MonolockProperties(
     @DefaultValue("") String metadata,
     @DefaultValue("0s") Duration holdAtLeast,
     @DefaultValue("false") boolean finishOnCancel,
+    @DefaultValue("true") boolean holdUntilCommit,
     @DefaultValue("false") boolean fair,
     @DefaultValue("2s") Duration commandTimeout,
     @DefaultValue("") String keyPrefix,

@@ -26,6 +26,7 @@ final class PropertyNames {
           "monolock.metadata",
           "monolock.hold-at-least",
           "monolock.finish-on-cancel",
+          "monolock.hold-until-commit",
           "monolock.fair",
           "monolock.command-timeout",
           "monolock.close-timeout",

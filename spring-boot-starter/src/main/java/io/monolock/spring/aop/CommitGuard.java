@@ -37,6 +37,11 @@ final class CommitGuard
   @Override
   public void beforeCommit(TransactionExecution transaction) {
     BlockingLock.ensureNoneLost();
+    // Checks again, because callbacks that run after the synchronization may be slow or take locks.
+    TransactionLocks locks = BlockingSynchronization.locks(false);
+    if (locks != null) {
+      Futures.awaitUninterruptibly(locks.verify());
+    }
   }
 
   /** As a priority post-processor, it sees a manager before any proxy hides it. */

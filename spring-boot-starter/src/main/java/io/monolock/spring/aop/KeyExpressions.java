@@ -66,7 +66,6 @@ final class KeyExpressions {
     Set<String> variables = variablesOf(method);
     List<SpelExpression> expressions = texts.stream().map(KeyExpressions::parsed).toList();
     expressions.forEach(expression -> ExpressionCheck.check(expression, variables));
-    checkLiteral(key, variables);
     return new KeyExpressions(
         owner,
         key.isEmpty() ? expressions : List.of(new LiteralExpression(key)),
@@ -75,7 +74,8 @@ final class KeyExpressions {
   }
 
   /** An expression in the wrong place would be one key for all calls. */
-  private static void checkLiteral(String key, Set<String> variables) {
+  static void checkLiteral(String key, Method method) {
+    Set<String> variables = variablesOf(method);
     Matcher variable = VARIABLE.matcher(key);
     while (variable.find()) {
       if (variables.contains(variable.group(1))) {

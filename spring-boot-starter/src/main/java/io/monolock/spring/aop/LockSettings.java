@@ -7,20 +7,29 @@ import io.monolock.spring.Locked.OnBusy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.MergedAnnotation;
-import org.springframework.core.env.PropertyResolver;
 
 /** What an annotation sets; all else stays as the locker has it. */
 final class LockSettings {
 
+  /** Stands in for the locker's defaults in checks at startup. */
+  static final LockOptions ANY_DEFAULTS = LockOptions.of(Duration.ofSeconds(30));
+
   private final List<UnaryOperator<LockOptions>> settings;
   private final boolean asksForFencing;
+  private final @Nullable Boolean holdUntilCommit;
 
-  private LockSettings(List<UnaryOperator<LockOptions>> settings, boolean asksForFencing) {
+  private LockSettings(
+      List<UnaryOperator<LockOptions>> settings,
+      boolean asksForFencing,
+      @Nullable Boolean holdUntilCommit) {
+    this.holdUntilCommit = holdUntilCommit;
     this.settings = List.copyOf(settings);
     this.asksForFencing = asksForFencing;
   }
@@ -40,13 +49,22 @@ final class LockSettings {
         : options.fenced(false);
   }
 
+  /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
+  boolean holdsUntilCommit(LockOptions options, boolean byDefault) {
+    return !isSemaphore(options) && Objects.requireNonNullElse(holdUntilCommit, byDefault);
+  }
+
+  private static boolean isSemaphore(LockOptions options) {
+    return options.permits() > 1 && !options.shared();
+  }
+
   private static boolean canBeFenced(LockOptions options, int keys) {
     return options.permits() == 1 || (options.shared() && keys == 1);
   }
 
   /** Fails with an IllegalArgumentException that names the attribute and its value. */
-  static LockSettings parse(MergedAnnotation<Locked> locked, PropertyResolver placeholders) {
-    Parser parser = new Parser(locked, placeholders);
+  static LockSettings parse(MergedAnnotation<Locked> locked, UnaryOperator<String> resolver) {
+    Parser parser = new Parser(locked, resolver);
     parser.duration("ttl", LockOptions::ttl);
     if (locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP) {
       parser.settings.add(options -> options.waitAtMost(Duration.ZERO));
@@ -62,10 +80,19 @@ final class LockSettings {
     parser.number("permits", LockOptions::permits);
     parser.flag("fair", LockOptions::fair);
     LockSettings parsed =
-        new LockSettings(parser.settings, locked.getBooleanArray("fenced").length == 1);
+        new LockSettings(
+            parser.settings,
+            locked.getBooleanArray("fenced").length == 1,
+            parser.flag("holdUntilCommit"));
     // what breaks a rule fails the start; each expression gives one key or more
     int keys = Math.max(1, locked.getStringArray("keys").length);
-    checkFenced(parsed.applyTo(LockOptions.of(Duration.ofSeconds(30)), keys), keys);
+    LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
+    checkFenced(options, keys);
+    if (isSemaphore(options) && Boolean.TRUE.equals(parsed.holdUntilCommit)) {
+      throw new IllegalArgumentException(
+          "a permit is released when the method ends; remove holdUntilCommit = true or permits = "
+              + options.permits());
+    }
     return parsed;
   }
 
@@ -86,22 +113,22 @@ final class LockSettings {
 
     final List<UnaryOperator<LockOptions>> settings = new ArrayList<>();
     private final MergedAnnotation<Locked> locked;
-    private final PropertyResolver placeholders;
+    private final UnaryOperator<String> resolver;
 
-    Parser(MergedAnnotation<Locked> locked, PropertyResolver placeholders) {
+    Parser(MergedAnnotation<Locked> locked, UnaryOperator<String> resolver) {
       this.locked = locked;
-      this.placeholders = placeholders;
+      this.resolver = resolver;
     }
 
     void text(String attribute, BiFunction<LockOptions, String, LockOptions> option) {
-      String text = placeholders.resolveRequiredPlaceholders(locked.getString(attribute));
+      String text = resolver.apply(locked.getString(attribute));
       if (!text.isEmpty()) {
         settings.add(options -> option.apply(options, text));
       }
     }
 
     void duration(String attribute, BiFunction<LockOptions, Duration, LockOptions> option) {
-      String text = placeholders.resolveRequiredPlaceholders(locked.getString(attribute));
+      String text = resolver.apply(locked.getString(attribute));
       if (!text.isEmpty()) {
         Duration value = duration(attribute, text);
         settings.add(options -> option.apply(options, value));
@@ -123,11 +150,15 @@ final class LockSettings {
     }
 
     void flag(String attribute, BiFunction<LockOptions, Boolean, LockOptions> option) {
-      boolean[] values = locked.getBooleanArray(attribute);
-      if (isSet(attribute, "true or false", values.length)) {
-        boolean value = values[0];
+      Boolean value = flag(attribute);
+      if (value != null) {
         settings.add(options -> option.apply(options, value));
       }
+    }
+
+    @Nullable Boolean flag(String attribute) {
+      boolean[] values = locked.getBooleanArray(attribute);
+      return isSet(attribute, "true or false", values.length) ? values[0] : null;
     }
 
     void number(String attribute, BiFunction<LockOptions, Integer, LockOptions> option) {

@@ -5,6 +5,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.SkipObserver;
 import java.lang.reflect.Method;
 import org.aopalliance.aop.Advice;
+import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.ClassFilter;
 import org.springframework.aop.Pointcut;
@@ -18,7 +19,7 @@ import org.springframework.core.Ordered;
 final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSingleton {
 
   /** Outside of transactions, which by default have the lowest precedence of all. */
-  private static final int ORDER = LOWEST_PRECEDENCE - 1_000;
+  static final int ORDER = LOWEST_PRECEDENCE - 1_000;
 
   private final LockedMethods methods;
   private final Lockers lockers;
@@ -55,6 +56,13 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
     return ORDER;
   }
 
+  /** Returns whether an invocation leaves its keys locked after it has ended. */
+  boolean hasMinimumHold(MethodInvocation invocation) {
+    LockedMethod method = methods.of(invocation);
+    return method != null
+        && !method.options(lockers.of(method).defaults(), 1).holdAtLeast().isZero();
+  }
+
   /** Reports configuration problems at startup instead of at the first call. */
   @Override
   public void afterSingletonsInstantiated() {
@@ -62,7 +70,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
         locked -> {
           ReactiveLocker unused = lockers.of(locked);
           if (transactions != null) {
-            transactions.warnIfUnsafe(locked, ORDER);
+            transactions.warnIfUnsafe(locked);
           }
           if (locked.mayBeSkipped()) {
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));

@@ -13,6 +13,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -48,12 +49,27 @@ public final class LockedAutoConfiguration {
   static LockedAdvisor monolockLockedAdvisor(
       ConfigurableBeanFactory beans, Environment environment) {
     return new LockedAdvisor(
-        new LockedMethods(new LockedMethod.Reader(beans, environment)),
+        new LockedMethods(
+            new LockedMethod.Reader(beans, new AttributeResolver(beans, environment))),
         new Lockers(beans),
         beans.getBeanProvider(SkipObserver.class),
         ClassUtils.isPresent(SPRING_TX, beans.getBeanClassLoader())
-            ? new TransactionRules(beans)
+            ? new TransactionRules(
+                beans,
+                Binder.get(environment)
+                    .bind("monolock.hold-until-commit", Boolean.class)
+                    .orElseGet(() -> true))
             : null);
+  }
+
+  @Bean
+  static CallbackCheck monolockCallbackCheck() {
+    return new CallbackCheck();
+  }
+
+  @Bean
+  static RetryPlacement monolockRetryPlacement() {
+    return new RetryPlacement();
   }
 
   @Bean

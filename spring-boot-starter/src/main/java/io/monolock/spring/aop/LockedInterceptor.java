@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import io.monolock.LockException;
-import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
-import io.monolock.LockerClosedException;
-import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.spring.SkipObserver;
-import java.util.Collection;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
-import java.util.function.UnaryOperator;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -20,11 +14,12 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.Advised;
 import org.springframework.beans.factory.ObjectProvider;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+import reactor.util.context.ContextView;
 
 /**
  * Runs intercepted methods under their locks. A reactive method is locked and called once per
@@ -56,20 +51,22 @@ final class LockedInterceptor implements MethodInterceptor {
 
   @Override
   public @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
-    Object target = invocation.getThis();
-    LockedMethod method =
-        methods.of(
-            invocation.getMethod(),
-            target != null ? target.getClass() : invocation.getMethod().getDeclaringClass());
-    if (method == null || isLockedItself(target)) {
+    LockedMethod method = methods.of(invocation);
+    if (method == null || isLockedItself(invocation.getThis())) {
       return invocation.proceed();
     }
     return switch (method.result()) {
-      case BLOCKING -> blocking(method, invocation);
-      case FLUX -> many(method, invocation);
-      case MONO, SUSPENDED -> one(method, invocation);
-      // no subscriber brings a Context, but the caller's thread may have what belongs into one
-      case FUTURE -> one(method, invocation).contextCapture().toFuture();
+      case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
+      case FLUX -> Flux.defer(() -> many(newCall(method, invocation)));
+      case MONO, SUSPENDED -> Mono.defer(() -> one(newCall(method, invocation)));
+      case FUTURE ->
+          Mono.defer(() -> future(newCall(method, invocation)))
+              // Stages that the caller adds may block.
+              .publishOn(Schedulers.boundedElastic())
+              // no subscriber brings a Context, but the caller's thread may have what belongs into
+              // one
+              .contextCapture()
+              .toFuture();
     };
   }
 
@@ -79,45 +76,70 @@ final class LockedInterceptor implements MethodInterceptor {
         && Stream.of(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() == this);
   }
 
-  private Mono<Object> one(LockedMethod method, MethodInvocation invocation) {
-    return Mono.defer(
-        () -> {
-          LockedCall call = new LockedCall(method, invocation);
-          Mono<Object> work = Mono.defer(() -> Mono.from(call.proceed()));
-          return Mono.from(call.lock(lockers.of(method)).apply(work))
-              .onErrorResume(
-                  call::isSkipped, busy -> Mono.fromRunnable(() -> reportSkip(method, busy)));
-        });
+  private LockedCall newCall(LockedMethod method, MethodInvocation invocation) {
+    return new LockedCall(method, invocation, lockers.of(method));
   }
 
-  private Flux<Object> many(LockedMethod method, MethodInvocation invocation) {
-    return Flux.defer(
-        () -> {
-          LockedCall call = new LockedCall(method, invocation);
-          Flux<Object> work = Flux.defer(call::proceed);
-          return Flux.from(call.lock(lockers.of(method)).apply(work))
-              .onErrorResume(
-                  call::isSkipped, busy -> Mono.fromRunnable(() -> reportSkip(method, busy)));
-        });
+  private Mono<Object> one(LockedCall call) {
+    Mono<Object> work = Mono.defer(() -> Mono.from(call.proceed()));
+    return Mono.deferContextual(
+            context -> {
+              TransactionCall joined = joinReactive(call, context);
+              return joined == null
+                  ? Mono.from(lock(call, work))
+                  : joined.run(work).singleOrEmpty();
+            })
+        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
   }
 
-  private @Nullable Object blocking(LockedMethod method, MethodInvocation invocation)
-      throws Throwable {
-    LockedCall call = new LockedCall(method, invocation);
+  private Flux<Object> many(LockedCall call) {
+    Flux<Object> work = Flux.defer(call::proceed);
+    return Flux.deferContextual(
+            context -> {
+              TransactionCall joined = joinReactive(call, context);
+              return joined == null ? lock(call, work) : joined.run(work);
+            })
+        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
+  }
+
+  private @Nullable TransactionCall joinReactive(LockedCall call, ContextView context) {
+    return transactions == null ? null : transactions.joinReactive(call, context);
+  }
+
+  private static Publisher<Object> lock(LockedCall call, Publisher<Object> work) {
+    return LockOperators.locked(call.locker(), call.keys(), call.options()).apply(work);
+  }
+
+  private Mono<Object> future(LockedCall call) {
+    return FutureCall.run(call).onErrorResume(call::isSkipped, busy -> skip(call, busy));
+  }
+
+  private @Nullable Object blocking(LockedCall call) throws Throwable {
+    LockedMethod method = call.method();
+    BlockingLocker locker =
+        BlockingLocker.of(call.locker()).interruptOnLoss(method.interruptOnLoss());
+    BlockingLocker.Body<Optional<Object>, Throwable> body = lock -> call.proceedBlocking();
+    TransactionCall joined = transactions == null ? null : transactions.joinBlocking(call);
     try {
-      return call.runBlocking(lockers.of(method));
+      Optional<Object> result =
+          joined == null
+              ? locker.withLock(call.keys(), call.options(), body)
+              : joined.run(locker, body);
+      return result.orElse(null);
     } catch (LockNotAcquiredException busy) {
       if (!call.isSkipped(busy)) {
         throw busy;
       }
       reportSkip(method, busy);
-      return method.method().getReturnType() == Optional.class ? Optional.empty() : null;
-    } catch (Throwable failure) {
-      if (transactions != null) {
-        call.lossIn(failure).ifPresent(loss -> transactions.vetoJoinedTransaction(method, loss));
+      if (method.result() == ResultType.ASYNC_FUTURE) {
+        return CompletableFuture.completedFuture(null);
       }
-      throw failure;
+      return method.method().getReturnType() == Optional.class ? Optional.empty() : null;
     }
+  }
+
+  private Mono<Object> skip(LockedCall call, Throwable busy) {
+    return Mono.fromRunnable(() -> reportSkip(call.method(), busy));
   }
 
   private void reportSkip(LockedMethod method, Throwable busy) {
@@ -126,81 +148,6 @@ final class LockedInterceptor implements MethodInterceptor {
       skipObservers.forEach(observer -> observer.skipped(method.method()));
     } catch (RuntimeException e) {
       LOG.warn("A SkipObserver failed for {}", method, e);
-    }
-  }
-
-  /**
-   * One blocking call or subscription. An invocation proceeds only once, so subscriptions clone it.
-   */
-  private static final class LockedCall {
-
-    private final LockedMethod method;
-    private final MethodInvocation invocation;
-
-    /** From then on, an error is that of the method: it may want a lock itself. */
-    private volatile boolean begun;
-
-    LockedCall(LockedMethod method, MethodInvocation invocation) {
-      this.method = method;
-      this.invocation = invocation;
-    }
-
-    boolean isSkipped(Throwable error) {
-      return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
-    }
-
-    UnaryOperator<Publisher<Object>> lock(ReactiveLocker locker) {
-      Collection<String> keys = method.keys(invocation.getThis(), invocation.getArguments());
-      return LockOperators.locked(locker, keys, method.options(locker.defaults(), keys.size()));
-    }
-
-    @Nullable Object runBlocking(ReactiveLocker locker) throws Throwable {
-      Collection<String> keys = method.keys(invocation.getThis(), invocation.getArguments());
-      return BlockingLocker.of(locker)
-          .interruptOnLoss(method.interruptOnLoss())
-          .withLock(keys, method.options(locker.defaults(), keys.size()), lock -> proceedBlocking())
-          .orElse(null);
-    }
-
-    private Optional<Object> proceedBlocking() throws Throwable {
-      begun = true;
-      Object result = invocation.proceed();
-      if (result instanceof Publisher || result instanceof CompletionStage) {
-        throw new IllegalStateException(
-            method
-                + ": the method returned a "
-                + result.getClass().getName()
-                + ", whose work would run after the lock is released. Declare the return type as"
-                + " Mono, Flux or CompletableFuture.");
-      }
-      return Optional.ofNullable(result);
-    }
-
-    /** Finds a loss that ended a blocking call or was suppressed by the method's own exception. */
-    Optional<LockException> lossIn(Throwable failure) {
-      return Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
-          .filter(
-              e -> begun && (e instanceof LockLostException || e instanceof LockerClosedException))
-          .map(LockException.class::cast)
-          .findFirst();
-    }
-
-    Publisher<Object> proceed() {
-      begun = true;
-      MethodInvocation once =
-          invocation instanceof ProxyMethodInvocation ofProxy
-              ? ofProxy.invocableClone()
-              : invocation;
-      try {
-        Publisher<Object> result = method.result().asPublisher(once.proceed());
-        return result == null
-            ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
-            : result;
-      } catch (Error e) {
-        throw e;
-      } catch (Throwable e) {
-        return Mono.error(e);
-      }
     }
   }
 }

@@ -9,21 +9,21 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.env.PropertyResolver;
 import org.springframework.scheduling.annotation.Async;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * A method that is {@link Locked}, and what its annotation says, parsed and checked.
  *
  * @param name for messages
  * @param mayBeSkipped whether a call does nothing while another holder has a key
- * @param locker the name of the locker's bean, empty for the only one
  */
 record LockedMethod(
     String name,
@@ -32,20 +32,33 @@ record LockedMethod(
     ResultType result,
     boolean mayBeSkipped,
     boolean interruptOnLoss,
-    String locker,
-    KeyExpressions keys,
-    LockSettings settings) {
+    Supplier<Attributes> attributes) {
+
+  /**
+   * The attributes that can contain expressions.
+   *
+   * @param locker the name of the locker's bean, empty for the only one
+   */
+  record Attributes(String locker, KeyExpressions keys, LockSettings settings) {}
+
+  String locker() {
+    return attributes.get().locker();
+  }
+
+  LockSettings settings() {
+    return attributes.get().settings();
+  }
 
   /** What the keys are for one call; fails with an IllegalArgumentException that says why. */
   Collection<String> keys(@Nullable Object target, @Nullable Object[] arguments) {
-    return keys.evaluate(target, arguments);
+    return attributes.get().keys().evaluate(target, arguments);
   }
 
   /**
    * @param keys how many there are in this call
    */
   LockOptions options(LockOptions defaults, int keys) {
-    return settings.applyTo(defaults, keys);
+    return settings().applyTo(defaults, keys);
   }
 
   @Override
@@ -53,8 +66,18 @@ record LockedMethod(
     return name;
   }
 
+  static String nameOf(Method method, Class<?> type) {
+    return "@Locked on "
+        + type.getName()
+        + "."
+        + method.getName()
+        + Arrays.stream(method.getParameterTypes())
+            .map(Class::getSimpleName)
+            .collect(Collectors.joining(", ", "(", ")"));
+  }
+
   /** Reads methods in one application. */
-  record Reader(BeanFactory beans, PropertyResolver placeholders) {
+  record Reader(BeanFactory beans, AttributeResolver resolver) {
 
     /**
      * @param method of the bean
@@ -71,32 +94,48 @@ record LockedMethod(
     private LockedMethod read(
         Method method, Class<?> type, Method annotated, MergedAnnotation<Locked> locked) {
       String name = nameOf(method, type);
+      return naming(
+          name,
+          () -> {
+            new ProxyCheck(beans).check(method, type);
+            checkAlone(annotated);
+            boolean mayBeSkipped = locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP;
+            boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
+            boolean async =
+                AnnotatedElementUtils.hasAnnotation(method, Async.class)
+                    || AnnotatedElementUtils.hasAnnotation(type, Async.class);
+            ResultType result = ResultType.of(method, mayBeSkipped, async);
+            if (!result.blocks()) {
+              checkThread(interruptOnLoss, async);
+            }
+            KeyExpressions.checkLiteral(
+                resolver.fillPlaceholders(locked.getString("key")), annotated);
+            // Expressions wait for the first use, because they may refer to the bean in creation.
+            Supplier<Attributes> attributes =
+                resolver.hasExpressions(locked)
+                    ? SingletonSupplier.of(
+                        () -> naming(name, () -> resolve(name, annotated, locked)))
+                    : SingletonSupplier.of(resolve(name, annotated, locked));
+            return new LockedMethod(
+                name, method, type, result, mayBeSkipped, interruptOnLoss, attributes);
+          });
+    }
+
+    private Attributes resolve(String name, Method annotated, MergedAnnotation<Locked> locked) {
+      return new Attributes(
+          resolver.resolve(locked.getString("locker")),
+          KeyExpressions.parse(
+              name,
+              resolver.resolve(locked.getString("key")),
+              Arrays.stream(locked.getStringArray("keys")).map(resolver::resolveSpel).toList(),
+              annotated,
+              beans),
+          LockSettings.parse(locked, resolver::resolve));
+    }
+
+    private static <T> T naming(String name, Supplier<T> step) {
       try {
-        new ProxyCheck(beans).check(method, type);
-        checkAlone(annotated);
-        boolean mayBeSkipped = locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP;
-        boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
-        ResultType result = ResultType.of(method, mayBeSkipped);
-        if (result != ResultType.BLOCKING) {
-          checkThread(method, type, interruptOnLoss);
-        }
-        return new LockedMethod(
-            name,
-            method,
-            type,
-            result,
-            mayBeSkipped,
-            interruptOnLoss,
-            placeholders.resolveRequiredPlaceholders(locked.getString("locker")),
-            KeyExpressions.parse(
-                name,
-                placeholders.resolveRequiredPlaceholders(locked.getString("key")),
-                Arrays.stream(locked.getStringArray("keys"))
-                    .map(placeholders::resolveRequiredPlaceholders)
-                    .toList(),
-                annotated,
-                beans),
-            LockSettings.parse(locked, placeholders));
+        return step.get();
       } catch (IllegalArgumentException e) {
         throw new IllegalStateException(name + ": " + e.getMessage(), e);
       }
@@ -117,28 +156,17 @@ record LockedMethod(
     /**
      * Rejects settings that assume a dedicated thread, which an asynchronous method does not have.
      */
-    private static void checkThread(Method method, Class<?> type, boolean interruptOnLoss) {
+    private static void checkThread(boolean interruptOnLoss, boolean async) {
       if (interruptOnLoss) {
         throw new IllegalArgumentException(
             "interruptOnLoss applies only to blocking methods. Remove it; asynchronous work is"
                 + " cancelled when its lock is lost.");
       }
-      if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
-          || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {
+      if (async) {
         throw new IllegalArgumentException(
-            "the method is @Async, but would run on the locker's scheduler. Return void, or remove"
-                + " @Async and use CompletableFuture.supplyAsync(() -> ..., executor).");
+            "@Async does not support reactive results. Return void or a CompletableFuture, or"
+                + " remove @Async.");
       }
-    }
-
-    private static String nameOf(Method method, Class<?> type) {
-      return "@Locked on "
-          + type.getName()
-          + "."
-          + method.getName()
-          + Arrays.stream(method.getParameterTypes())
-              .map(Class::getSimpleName)
-              .collect(Collectors.joining(", ", "(", ")"));
     }
   }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,6 +54,12 @@ final class LockedMethods {
         BridgeMethodResolver.findBridgedMethod(method), ClassUtils.getUserClass(type));
   }
 
+  @Nullable LockedMethod of(MethodInvocation invocation) {
+    Method method = invocation.getMethod();
+    Object target = invocation.getThis();
+    return of(method, target != null ? target.getClass() : method.getDeclaringClass());
+  }
+
   void forEach(Consumer<LockedMethod> action) {
     byClass.values().forEach(methods -> methods.values().forEach(action));
   }
@@ -85,7 +92,7 @@ final class LockedMethods {
     }
   }
 
-  private static @Nullable MergedAnnotation<Locked> annotationOf(Method method) {
+  static @Nullable MergedAnnotation<Locked> annotationOf(Method method) {
     MergedAnnotation<Locked> found =
         MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY).get(Locked.class);
     return found.isPresent() ? found : null;

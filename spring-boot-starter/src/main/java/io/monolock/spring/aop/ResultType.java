@@ -5,6 +5,7 @@ import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.core.KotlinDetector;
@@ -24,14 +25,23 @@ enum ResultType {
   SUSPENDED,
 
   /** A plain value or void: the method runs on the calling thread. */
-  BLOCKING;
+  BLOCKING,
+
+  /** The future of an {@code @Async} method, for which the executor's thread waits anyway. */
+  ASYNC_FUTURE;
+
+  /** Returns whether the calling thread waits for the lock and runs the method. */
+  boolean blocks() {
+    return this == BLOCKING || this == ASYNC_FUTURE;
+  }
 
   /**
    * Fails with an IllegalArgumentException when the method cannot be locked.
    *
    * @param mayBeSkipped whether the method has to give something without being called
+   * @param async whether the method is {@code @Async}
    */
-  static ResultType of(Method method, boolean mayBeSkipped) {
+  static ResultType of(Method method, boolean mayBeSkipped, boolean async) {
     MethodParameter result = new MethodParameter(method, -1);
     Class<?> type = result.getParameterType();
     if (type.getName().equals("kotlinx.coroutines.flow.Flow")) {
@@ -52,7 +62,10 @@ enum ResultType {
       return FLUX;
     }
     if (type == CompletableFuture.class || type == CompletionStage.class) {
-      return FUTURE;
+      return async ? ASYNC_FUTURE : FUTURE;
+    }
+    if (type == Future.class && async) {
+      return ASYNC_FUTURE;
     }
     DeferredResults.reject(ResolvableType.forMethodReturnType(method));
     if (type.isPrimitive()

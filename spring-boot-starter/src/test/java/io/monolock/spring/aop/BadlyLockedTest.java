@@ -114,25 +114,34 @@ class BadlyLockedTest {
   static class IsAsync {
     @Async
     @Locked(keys = "'a'")
-    CompletableFuture<String> work() {
-      return CompletableFuture.completedFuture("");
+    Mono<String> work() {
+      return Mono.empty();
     }
   }
 
   @Async
   static class IsAllAsync {
     @Locked(keys = "'a'")
-    CompletableFuture<String> work() {
-      return CompletableFuture.completedFuture("");
+    Mono<String> work() {
+      return Mono.empty();
     }
   }
 
-  /** It would run on the scheduler of the locker, where nothing may block. */
   @Test
-  void aMethodThatIsToRunOnAnotherThread() {
+  void asyncMethodWithAReactiveResult() {
     for (Class<?> type : List.of(IsAsync.class, IsAllAsync.class)) {
-      fails(type, "work()", "@Async", "CompletableFuture.supplyAsync");
+      fails(type, "work()", "@Async does not support reactive results");
     }
+  }
+
+  static class KeepsAPermit {
+    @Locked(key = "a", permits = 3, holdUntilCommit = true)
+    void work() {}
+  }
+
+  @Test
+  void permitCannotBeHeldUntilTheCommit() {
+    fails(KeepsAPermit.class, "work()", "holdUntilCommit", "permits = 3");
   }
 
   static class IsPrivate {

@@ -52,7 +52,7 @@ class LockSettingsTest {
         new MockEnvironment().withProperty("max", "13s").withProperty("node", "7");
     return LockSettings.parse(
             MergedAnnotations.from(getClass().getDeclaredMethod(method)).get(Locked.class),
-            environment)
+            environment::resolveRequiredPlaceholders)
         .applyTo(defaults, 1);
   }
 
@@ -124,7 +124,8 @@ class LockSettingsTest {
         Arrays.stream(Locked.class.getDeclaredMethods())
             .map(Method::getName)
             .collect(Collectors.toSet());
-    attributes.removeAll(Set.of("key", "keys", "locker", "onBusy", "interruptOnLoss"));
+    attributes.removeAll(
+        Set.of("key", "keys", "locker", "onBusy", "interruptOnLoss", "holdUntilCommit"));
     assertThat(attributes).isEqualTo(options);
   }
 }

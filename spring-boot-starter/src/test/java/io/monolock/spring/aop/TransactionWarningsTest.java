@@ -68,8 +68,15 @@ class TransactionWarningsTest {
   }
 
   @Test
-  void transactionAdviceOutsideTheLockIsReported(CapturedOutput output) {
+  void transactionAdviceOutsideTheLockIsReportedIfTheLockIsNotHeldUntilTheCommit(
+      CapturedOutput output) {
     runner.withBean(TransactionFirst.class).run(context -> assertThat(context).hasNotFailed());
+    assertThat(output).doesNotContain("pay()");
+
+    runner
+        .withBean(TransactionFirst.class)
+        .withPropertyValues("monolock.hold-until-commit=false")
+        .run(context -> assertThat(context).hasNotFailed());
 
     assertThat(output).contains("pay(): the lock may be released before the commit");
   }

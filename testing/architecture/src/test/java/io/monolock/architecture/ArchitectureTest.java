@@ -269,6 +269,9 @@ class ArchitectureTest {
           .and()
           // Spring runs synchronous endpoint operations on threads that may block
           .doNotHaveFullyQualifiedName("io.monolock.spring.actuate.LocksWebExtension")
+          .and()
+          // used only on the threads of blocking transactions and of @Async
+          .doNotHaveFullyQualifiedName("io.monolock.spring.aop.Futures")
           .should()
           .callMethodWhere(
               target(nameMatching("block(First|Last|Optional)?|toIterable|toStream"))

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/**
+ * Makes the calls of one transaction exclude each other, which the store cannot do while they share
+ * a lock. Thread-safe; calls start outside the monitor.
+ */
+final class CallGate {
+
+  private final List<TransactionCall> running = new ArrayList<>(); // guarded by this
+
+  /** In the order of arrival. Guarded by this. */
+  private final Map<TransactionCall, Sinks.Empty<Void>> waiting = new LinkedHashMap<>();
+
+  /** Above zero while a thread admits calls, so that synchronous calls cause no recursion. */
+  private final AtomicInteger pendingAdmissions = new AtomicInteger();
+
+  /** Completes when the call may start. It must {@link #leave} whatever the outcome. */
+  synchronized Mono<Void> enter(TransactionCall call, Duration maxWait) {
+    if (!isBlocked(call)) {
+      running.add(call);
+      return Mono.empty();
+    }
+    Mono<Void> busy = Mono.error(() -> call.notAcquired(null));
+    if (maxWait.isZero()) {
+      return busy;
+    }
+    Sinks.Empty<Void> admitted = Sinks.empty();
+    waiting.put(call, admitted);
+    return admitted.asMono().timeout(maxWait, busy);
+  }
+
+  void leave(TransactionCall call) {
+    synchronized (this) {
+      running.remove(call);
+      waiting.remove(call);
+    }
+    admitWaitingCalls();
+  }
+
+  void admitWaitingCalls() {
+    if (pendingAdmissions.getAndIncrement() == 0) {
+      do {
+        for (Sinks.Empty<Void> next = admitNext(); next != null; next = admitNext()) {
+          next.tryEmitEmpty();
+        }
+      } while (pendingAdmissions.decrementAndGet() > 0);
+    }
+  }
+
+  private synchronized Sinks.@Nullable Empty<Void> admitNext() {
+    for (TransactionCall call : waiting.keySet()) {
+      if (!isBlocked(call)) {
+        running.add(call);
+        return waiting.remove(call);
+      }
+    }
+    return null;
+  }
+
+  private boolean isBlocked(TransactionCall call) {
+    return running.stream().anyMatch(call::mustWaitFor);
+  }
+
+  synchronized boolean isIdle() {
+    return running.isEmpty() && waiting.isEmpty();
+  }
+
+  /** Returns whether a running call, other than the given one, needs a key of the lock. */
+  synchronized boolean isInUse(TransactionLock held, @Nullable TransactionCall except) {
+    return running.stream()
+        .anyMatch(call -> !call.equals(except) && call.needsAny(held.lock().keys()));
+  }
+
+  /** Returns the call that started last, which on a single thread encloses the next. */
+  synchronized @Nullable TransactionCall latest() {
+    return running.isEmpty() ? null : running.get(running.size() - 1);
+  }
+}

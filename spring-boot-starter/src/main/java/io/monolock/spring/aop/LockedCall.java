@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import io.monolock.LockException;
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
+import io.monolock.ReactiveLocker;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import org.aopalliance.intercept.MethodInvocation;
+import org.reactivestreams.Publisher;
+import org.springframework.aop.ProxyMethodInvocation;
+import reactor.core.publisher.Mono;
+
+/**
+ * One blocking call or subscription. An invocation proceeds only once, so subscriptions clone it.
+ */
+final class LockedCall {
+
+  private final LockedMethod method;
+  private final MethodInvocation invocation;
+  private final ReactiveLocker locker;
+  private final Collection<String> keys;
+  private final LockOptions options;
+
+  /** From then on, an error is that of the method: it may want a lock itself. */
+  private volatile boolean begun;
+
+  /** Evaluates the keys. */
+  LockedCall(LockedMethod method, MethodInvocation invocation, ReactiveLocker locker) {
+    this.method = method;
+    this.invocation = invocation;
+    this.locker = locker;
+    this.keys = method.keys(invocation.getThis(), invocation.getArguments());
+    LockOptions declared = method.options(locker.defaults(), keys.size());
+    this.options = method.result().blocks() ? declared.finishOnCancel(true) : declared;
+  }
+
+  LockedMethod method() {
+    return method;
+  }
+
+  ReactiveLocker locker() {
+    return locker;
+  }
+
+  Collection<String> keys() {
+    return keys;
+  }
+
+  LockOptions options() {
+    return options;
+  }
+
+  boolean isSkipped(Throwable error) {
+    return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
+  }
+
+  /** Finds a loss that ended the call or was suppressed by the method's own exception. */
+  Optional<LockException> lossIn(Throwable failure) {
+    return Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
+        .filter(
+            e -> begun && (e instanceof LockLostException || e instanceof LockerClosedException))
+        .map(LockException.class::cast)
+        .findFirst();
+  }
+
+  Optional<Object> proceedBlocking() throws Throwable {
+    begun = true;
+    Object result = invocation.proceed();
+    if (method.result() == ResultType.ASYNC_FUTURE && result != null) {
+      Futures.awaitEnd(
+          result instanceof Future<?> future
+              ? future
+              : ((CompletionStage<?>) result).toCompletableFuture());
+    } else if (result instanceof Publisher || result instanceof CompletionStage) {
+      throw new IllegalStateException(
+          method
+              + ": the method returned a "
+              + result.getClass().getName()
+              + ", whose work would run after the lock is released. Declare the return type as"
+              + " Mono, Flux or CompletableFuture.");
+    }
+    return Optional.ofNullable(result);
+  }
+
+  Publisher<Object> proceed() {
+    begun = true;
+    MethodInvocation once =
+        invocation instanceof ProxyMethodInvocation ofProxy ? ofProxy.invocableClone() : invocation;
+    try {
+      Publisher<Object> result = method.result().asPublisher(once.proceed());
+      return result == null
+          ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
+          : result;
+    } catch (Error e) {
+      throw e;
+    } catch (Throwable e) {
+      return Mono.error(e);
+    }
+  }
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import io.monolock.Lock;
+import io.monolock.LockException;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.ReentrantLocker;
+import io.monolock.store.LockKeys;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * The locks of one physical transaction. They are released once the transaction has completed and
+ * none of its calls is running. Thread-safe, because a reactive transaction has concurrent calls.
+ */
+final class TransactionLocks {
+
+  /** Lockers may use different stores, so a key alone does not identify a lock. */
+  private record LockerKey(ReactiveLocker locker, String key) {}
+
+  private final CallGate gate = new CallGate();
+  private final List<TransactionLock> locks = new ArrayList<>(); // guarded by this
+  private final Map<LockerKey, TransactionLock> latestByKey = new HashMap<>(); // guarded by this
+  private volatile @Nullable LockException veto;
+  private volatile boolean completed;
+
+  CallGate gate() {
+    return gate;
+  }
+
+  boolean isCompleted() {
+    return completed;
+  }
+
+  /** Takes ownership of a lock that was acquired for a call. */
+  TransactionLock adopt(LockedCall call, Lock lock) {
+    var held = new TransactionLock(call.locker(), lock, call.options().holdAtLeast());
+    synchronized (this) {
+      locks.add(held);
+      lock.keys().forEach(key -> latestByKey.put(new LockerKey(call.locker(), key), held));
+    }
+    releaseInBackgroundIfUnused();
+    return held;
+  }
+
+  /** Returns the valid locks on any of a call's keys. */
+  List<TransactionLock> locksFor(LockedCall call) {
+    List<TransactionLock> found;
+    synchronized (this) {
+      found =
+          call.keys().stream()
+              .flatMap(key -> Stream.ofNullable(latestByKey.get(new LockerKey(call.locker(), key))))
+              .distinct()
+              .toList();
+    }
+    return found.stream().filter(TransactionLock::isHeld).toList();
+  }
+
+  /** Fails if a call outside this transaction would wait for it while it is suspended. */
+  void requireNoDeadlockWith(LockedCall call) {
+    // These two have a defined result inside a running call: reentering, or a skip.
+    boolean mayNest = call.locker() instanceof ReentrantLocker || call.method().mayBeSkipped();
+    for (TransactionLock held : locksFor(call)) {
+      boolean compatible = held.isShared() && call.options().permits() > 1;
+      boolean skipped = call.method().mayBeSkipped() && !held.remainingMinimumHold().isNegative();
+      if (!compatible && !skipped && !(mayNest && gate.isInUse(held, null))) {
+        throw new IllegalStateException(
+            call.method()
+                + ": a suspended transaction of the caller holds the lock on "
+                + LockKeys.shown(held.lock().keys())
+                + " until it completes. Let this method join that transaction, or set"
+                + " holdUntilCommit = false on the method that took the lock.");
+      }
+    }
+  }
+
+  /** Prevents the commit because a call lost a lock that the transaction does not own. */
+  void veto(LockException loss) {
+    veto = loss;
+  }
+
+  /** Fails if the transaction must not commit. */
+  Mono<Void> verify() {
+    LockException loss = veto;
+    return loss != null
+        ? Mono.error(loss)
+        : Flux.fromIterable(snapshot()).concatMap(TransactionLock::verify).then();
+  }
+
+  /** Records the end of the transaction, and returns the release of its locks. Never fails. */
+  Mono<Void> complete() {
+    completed = true;
+    return releaseIfUnused();
+  }
+
+  void onCallEnded(TransactionCall call) {
+    gate.leave(call);
+    releaseInBackgroundIfUnused();
+  }
+
+  private void releaseInBackgroundIfUnused() {
+    if (completed) {
+      releaseIfUnused().subscribe(null, neverFails -> {});
+    }
+  }
+
+  private Mono<Void> releaseIfUnused() {
+    return gate.isIdle()
+        ? Mono.when(snapshot().stream().map(TransactionLock::release).toList())
+        : Mono.empty();
+  }
+
+  private synchronized List<TransactionLock> snapshot() {
+    return List.copyOf(locks);
+  }
+}

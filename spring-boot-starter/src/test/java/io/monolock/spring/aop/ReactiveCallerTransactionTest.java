@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.CurrentLock;
+import io.monolock.spring.Locked;
+import io.monolock.spring.Locked.OnBusy;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.springframework.context.ApplicationContext;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.reactive.TransactionSynchronization;
+import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/** A lock that is taken inside an R2DBC transaction belongs to that transaction. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ReactiveCallerTransactionTest {
+
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+
+  private final R2dbcBank bank = new R2dbcBank();
+  private final Instances instances = bank.instances;
+  private final ApplicationContext application = bank.instance(Accounts.class);
+  private final Accounts accounts = application.getBean(Accounts.class);
+  private final Accounts elsewhere = bank.instance(Accounts.class).getBean(Accounts.class);
+  private final Mono<Void> deposit = bank.deposit();
+
+  static class Accounts {
+    @Locked(keys = "#p0")
+    Mono<Void> lock(List<String> keys, Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a")
+    @Transactional
+    Mono<Void> pay(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a")
+    Flux<Integer> rows(Flux<Integer> rows) {
+      return rows;
+    }
+
+    @Locked(key = "a", waitAtMost = "50ms")
+    Mono<Void> impatient() {
+      return Mono.empty();
+    }
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    Mono<Void> paySeparately(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a", holdUntilCommit = false)
+    @Transactional
+    Mono<Void> payAndRelease(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a", finishOnCancel = true)
+    Mono<Void> finishing(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a", shared = true)
+    Mono<Void> read(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a", onBusy = OnBusy.SKIP)
+    Mono<Void> skipIfBusy(Mono<?> work) {
+      return work.then();
+    }
+
+    @Locked(key = "a", onBusy = OnBusy.SKIP, holdAtLeast = "1h")
+    Mono<Void> hourly(Mono<?> work) {
+      return work.then();
+    }
+
+    @Transactional
+    Mono<Void> inTransaction(Mono<?> work) {
+      return work.then();
+    }
+
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    Mono<Void> inNewTransaction(Mono<?> work) {
+      return work.then();
+    }
+  }
+
+  @BeforeEach
+  void reset() {
+    bank.reset();
+  }
+
+  @AfterEach
+  void nothingIsLeftBehind() {
+    await().until(() -> application.getBean(ReactiveLocker.class).activity().isEmpty());
+  }
+
+  @AfterAll
+  void stop() {
+    instances.close();
+  }
+
+  private void commit(Mono<?> work) {
+    bank.operator.transactional(work).block(LIMIT);
+  }
+
+  private Mono<Void> assertLocked(boolean expected, String... keys) {
+    return R2dbcBank.blocking(
+        () -> assertThat(keys).allMatch(key -> instances.isLocked(key) == expected));
+  }
+
+  /** The extension finds the key missing, as the next refresh would. */
+  private Mono<Void> loseLock() {
+    return R2dbcBank.blocking(() -> instances.redis.command("DEL", "a"))
+        .then(CurrentLock.get())
+        .flatMap(lock -> lock.extend(LIMIT).onErrorComplete());
+  }
+
+  @Test
+  void instancesLoseNoUpdatesWhenTheirCallersCommit() {
+    Flux.just(accounts, elsewhere)
+        .repeat(29)
+        .flatMap(each -> each.inTransaction(each.pay(deposit)), 6)
+        .blockLast(LIMIT);
+
+    assertThat(bank.balance()).isEqualTo(60);
+  }
+
+  @Test
+  void keysStayLockedUntilTheCommitOrTheRollback() {
+    Mono<Void> calls =
+        accounts
+            .lock(List.of("b", "c"), deposit)
+            .thenMany(accounts.rows(Flux.range(1, 3)))
+            .then(accounts.lock(List.of("c", "d"), Mono.empty()))
+            .then(assertLocked(true, "a", "b", "c", "d"));
+
+    commit(calls);
+    await().until(() -> instances.redis.commandAsLong("DBSIZE") == 0);
+    assertThatThrownBy(() -> commit(calls.then(Mono.error(new ArithmeticException()))))
+        .isInstanceOf(ArithmeticException.class);
+
+    await().until(() -> instances.redis.commandAsLong("DBSIZE") == 0);
+    assertThat(bank.balance()).isOne();
+  }
+
+  @Test
+  void concurrentCallsOfOneTransactionRunOneAtATime() {
+    commit(Flux.range(0, 50).flatMap(each -> accounts.pay(deposit)).then());
+
+    assertThat(bank.balance()).isEqualTo(50);
+  }
+
+  @Test
+  void manySynchronousCallsBehindARunningOneCauseNoRecursion() {
+    Sinks.Empty<Void> gate = Sinks.empty();
+    AtomicInteger calls = new AtomicInteger();
+    Mono<Void> count = accounts.lock(List.of("a"), Mono.fromRunnable(calls::incrementAndGet));
+
+    commit(
+        Mono.when(
+            accounts.lock(List.of("a"), gate.asMono()),
+            Flux.range(0, 2_000).flatMap(each -> count, 2_000),
+            Mono.fromRunnable(gate::tryEmitEmpty)));
+
+    assertThat(calls).hasValue(2_000);
+  }
+
+  @Test
+  void concurrentReadersOfOneTransactionRunTogetherUnderOneLock() {
+    Sinks.Empty<Void> secondRuns = Sinks.empty();
+    Mono<Void> oneHolder =
+        R2dbcBank.blocking(
+            () -> assertThat(application.getBean(ReactiveLocker.class).activity()).hasSize(1));
+
+    commit(
+        Mono.when(
+                accounts.read(secondRuns.asMono()),
+                accounts.read(Mono.fromRunnable(secondRuns::tryEmitEmpty)))
+            .then(oneHolder));
+  }
+
+  @Test
+  void nestedCallReusesTheLock() {
+    commit(accounts.pay(deposit.then(accounts.pay(deposit))));
+
+    assertThat(bank.balance()).isEqualTo(2);
+  }
+
+  @Test
+  void concurrentCallIsSkippedOrTimesOutAsWithoutATransaction() {
+    Sinks.Empty<Void> done = Sinks.empty();
+    Mono<Void> others =
+        accounts
+            .skipIfBusy(deposit)
+            .then(accounts.impatient())
+            .then(Mono.<Void>error(new AssertionError("did not time out")))
+            .onErrorComplete(LockNotAcquiredException.class)
+            .doOnTerminate(done::tryEmitEmpty);
+
+    commit(Mono.when(accounts.pay(done.asMono()), others));
+
+    assertThat(bank.balance()).isZero();
+  }
+
+  @Test
+  void skipRunsAfterAnEarlierOrCancelledCallButNotWithinAMinimumHold() {
+    Mono<Integer> cancelled = accounts.rows(Flux.just(1).concatWith(Flux.never())).next();
+
+    commit(
+        accounts
+            .skipIfBusy(deposit)
+            .then(cancelled)
+            .then(accounts.skipIfBusy(deposit))
+            .then(accounts.hourly(deposit).repeat(1).then()));
+
+    assertThat(bank.balance()).isEqualTo(3);
+  }
+
+  @Test
+  void lossThatTheCallerCatchesVetoesTheCommit() {
+    Mono<Void> work = deposit.then(loseLock()).then(Mono.never());
+
+    for (Mono<Void> call :
+        List.of(
+            accounts.pay(work), accounts.lock(List.of("a"), work), accounts.payAndRelease(work))) {
+      assertThatThrownBy(() -> commit(call.onErrorComplete(LockLostException.class)))
+          .isInstanceOf(LockLostException.class);
+      assertThat(bank.balance()).isZero();
+    }
+  }
+
+  @Test
+  void optOutAndSeparateTransactionReleaseWhenTheMethodEnds() {
+    commit(
+        accounts
+            .payAndRelease(Mono.empty())
+            .then(elsewhere.paySeparately(deposit))
+            .then(accounts.paySeparately(deposit)));
+
+    assertThat(bank.balance()).isEqualTo(2);
+  }
+
+  @Test
+  void newTransactionFailsAtOnceOnAKeyOfTheSuspendedOne() {
+    for (Mono<Void> call :
+        List.of(
+            accounts.paySeparately(deposit), accounts.inNewTransaction(accounts.pay(deposit)))) {
+      assertThatThrownBy(() -> commit(accounts.pay(Mono.empty()).then(call)))
+          .isInstanceOf(IllegalStateException.class)
+          .hasMessageContaining("suspended transaction");
+    }
+  }
+
+  @Test
+  void callbackAfterTheCommitCanLockTheSameKey() {
+    TransactionSynchronization callback =
+        new TransactionSynchronization() {
+          @Override
+          public Mono<Void> afterCommit() {
+            return elsewhere.lock(List.of("a"), assertLocked(true, "a"));
+          }
+        };
+
+    commit(
+        TransactionSynchronizationManager.forCurrentTransaction()
+            .doOnNext(transaction -> transaction.registerSynchronization(callback))
+            .then(accounts.pay(deposit)));
+
+    assertThat(bank.balance()).isOne();
+  }
+
+  @Test
+  void cancelledTransactionReleasesItsLocks() {
+    Sinks.Empty<Void> paid = Sinks.empty();
+    Disposable caller =
+        accounts
+            .inTransaction(
+                accounts.pay(deposit).doOnTerminate(paid::tryEmitEmpty).then(Mono.never()))
+            .subscribe();
+    paid.asMono().block(LIMIT);
+    assertThat(instances.isLocked("a")).isTrue();
+
+    caller.dispose();
+
+    await().until(() -> !instances.isLocked("a"));
+    assertThat(bank.balance()).isZero();
+  }
+
+  @Test
+  void workThatFinishesOnCancelKeepsTheLockAfterTheRollback() {
+    Sinks.Empty<Void> work = Sinks.empty();
+    Sinks.Empty<Void> rolledBack = Sinks.empty();
+    TransactionSynchronization callback =
+        new TransactionSynchronization() {
+          @Override
+          public Mono<Void> afterCompletion(int status) {
+            return Mono.fromRunnable(rolledBack::tryEmitEmpty);
+          }
+        };
+    Disposable caller =
+        accounts
+            .inTransaction(
+                TransactionSynchronizationManager.forCurrentTransaction()
+                    .doOnNext(transaction -> transaction.registerSynchronization(callback))
+                    .then(accounts.finishing(work.asMono())))
+            .subscribe();
+    await().until(() -> work.currentSubscriberCount() == 1);
+
+    caller.dispose();
+    rolledBack.asMono().block(LIMIT);
+
+    assertThat(instances.isLocked("a")).isTrue();
+    work.tryEmitEmpty();
+    await().until(() -> !instances.isLocked("a"));
+  }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop
+
+import io.monolock.LockLostException
+import io.monolock.coroutines.HeldLock
+import io.monolock.spring.Locked
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.reactor.awaitSingleOrNull
+import kotlinx.coroutines.runBlocking
+import kotlinx.coroutines.withContext
+import org.assertj.core.api.Assertions.assertThat
+import org.assertj.core.api.Assertions.assertThatThrownBy
+import org.junit.jupiter.api.AfterAll
+import org.junit.jupiter.api.BeforeEach
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.TestInstance
+import org.springframework.transaction.annotation.Transactional
+import org.springframework.transaction.reactive.executeAndAwait
+import java.time.Duration
+
+/** A suspend function's lock belongs to the R2DBC transaction of its caller. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class SuspendCallerTransactionTest {
+  open class Accounts {
+    @Locked(key = "a")
+    @Transactional
+    open suspend fun pay(work: suspend () -> Unit) = work()
+
+    @Transactional
+    open suspend fun inTransaction(work: suspend () -> Unit) = work()
+  }
+
+  private val bank = R2dbcBank()
+  private val accounts = bank.instance(Accounts::class.java).getBean(Accounts::class.java)
+
+  private suspend fun deposit() {
+    bank.deposit().awaitSingleOrNull()
+  }
+
+  @BeforeEach
+  fun reset() = bank.reset()
+
+  @AfterAll
+  fun stop() = bank.instances.close()
+
+  @Test
+  fun lockIsHeldUntilTheCallerCommits() {
+    runBlocking {
+      accounts.inTransaction {
+        accounts.pay { deposit() }
+        assertThat(withContext(Dispatchers.IO) { bank.instances.isLocked("a") }).isTrue()
+      }
+    }
+
+    assertThat(bank.balance()).isOne()
+  }
+
+  @Test
+  fun concurrentAndNestedCallsShareTheLockAndLoseNoUpdates() {
+    runBlocking {
+      bank.operator.executeAndAwait {
+        coroutineScope { repeat(10) { launch { accounts.pay { accounts.pay { deposit() } } } } }
+      }
+    }
+
+    assertThat(bank.balance()).isEqualTo(10)
+  }
+
+  @Test
+  fun lossThatTheCallerCatchesVetoesTheCommit() {
+    val losesItsLock: suspend () -> Unit = {
+      deposit()
+      withContext(Dispatchers.IO) { bank.instances.redis.command("DEL", "a") }
+      HeldLock
+        .require("a")
+        .extend(Duration.ofMinutes(1))
+        .onErrorComplete()
+        .awaitSingleOrNull()
+      awaitCancellation()
+    }
+
+    assertThatThrownBy {
+      runBlocking { accounts.inTransaction { runCatching { accounts.pay(losesItsLock) } } }
+    }.isInstanceOf(LockLostException::class.java)
+    assertThat(bank.balance()).isZero()
+  }
+}
