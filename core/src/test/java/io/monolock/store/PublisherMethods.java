@@ -10,6 +10,7 @@ import java.lang.reflect.Modifier;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -52,17 +53,17 @@ public final class PublisherMethods {
   }
 
   private static String outcome(Subject subject, Method method, boolean continues) {
-    StringBuffer outcome = new StringBuffer();
+    List<String> outcome = new CopyOnWriteArrayList<>();
     Flux<?> call = Flux.defer(() -> call(subject.target(), method));
     if (continues) {
-      call = call.onErrorContinue((error, element) -> outcome.append("dropped an error, "));
+      call = call.onErrorContinue((error, element) -> outcome.add("dropped an error"));
     }
     Object unused =
         subject
             .await()
             .apply(
-                call.doOnComplete(() -> outcome.append("completed"))
-                    .doOnError(error -> outcome.append(error.getClass().getSimpleName()))
+                call.doOnComplete(() -> outcome.add("completed"))
+                    .doOnError(error -> outcome.add(error.getClass().getSimpleName()))
                     .onErrorComplete());
     return outcome.toString();
   }

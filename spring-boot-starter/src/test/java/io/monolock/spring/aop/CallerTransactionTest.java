@@ -43,8 +43,6 @@ import reactor.core.scheduler.Schedulers;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class CallerTransactionTest {
 
-  private static final Runnable NOTHING = () -> {};
-
   private final Instances instances = new Instances();
   private final EmbeddedDatabase database =
       new EmbeddedDatabaseBuilder()
@@ -220,8 +218,8 @@ class CallerTransactionTest {
     for (boolean commits : List.of(true, false)) {
       template.executeWithoutResult(
           status -> {
-            accounts.lock(List.of("a", "b"), NOTHING);
-            accounts.lock(List.of("b", "c"), NOTHING);
+            accounts.lock(List.of("a", "b"), () -> {});
+            accounts.lock(List.of("b", "c"), () -> {});
             assertThat(List.of("a", "b", "c")).allMatch(instances::isLocked);
             if (!commits) {
               status.setRollbackOnly();
@@ -338,11 +336,11 @@ class CallerTransactionTest {
         () -> {
           for (Runnable call :
               List.<Runnable>of(
-                  () -> accounts.payAndRelease(NOTHING),
-                  () -> optedOut.pay(NOTHING),
-                  () -> accounts.limited(NOTHING),
-                  () -> accounts.paySeparately(NOTHING),
-                  () -> accounts.inNewTransaction(() -> accounts.pay(NOTHING)))) {
+                  () -> accounts.payAndRelease(() -> {}),
+                  () -> optedOut.pay(() -> {}),
+                  () -> accounts.limited(() -> {}),
+                  () -> accounts.paySeparately(() -> {}),
+                  () -> accounts.inNewTransaction(() -> accounts.pay(() -> {})))) {
             call.run();
             await().pollInSameThread().until(() -> !instances.isLocked("a"));
           }
@@ -353,12 +351,12 @@ class CallerTransactionTest {
   void newTransactionFailsAtOnceOnAKeyOfTheSuspendedOne() {
     inTransaction(
         () -> {
-          accounts.pay(NOTHING);
+          accounts.pay(() -> {});
 
           for (Runnable call :
               List.<Runnable>of(
-                  () -> accounts.paySeparately(NOTHING),
-                  () -> accounts.inNewTransaction(() -> accounts.pay(NOTHING)))) {
+                  () -> accounts.paySeparately(() -> {}),
+                  () -> accounts.inNewTransaction(() -> accounts.pay(() -> {})))) {
             assertThatThrownBy(call::run)
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContainingAll("suspended transaction", "[a]", "holdUntilCommit");
@@ -395,7 +393,7 @@ class CallerTransactionTest {
   void writeAfterAReadReplacesTheReadLock() {
     inTransaction(
         () -> {
-          accounts.read(NOTHING);
+          accounts.read(() -> {});
           assertThat(instances.isLocked("a")).isTrue();
           accounts.pay(this::deposit);
           assertThat(instances.isLocked("a:shared")).isFalse();
