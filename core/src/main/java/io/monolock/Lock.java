@@ -211,7 +211,8 @@ public interface Lock {
    * Runs a body like {@link #releaseAfter(Mono)}, for work that a cancellation cannot stop, such as
    * a blocking call. However the body ends, the lock stays held and refreshed until the work has
    * stopped. If the locker is closed first, the keys are left to expire. An error is signalled
-   * without waiting for the work.
+   * without waiting for the work. Once the body has completed, the release counts as started for
+   * this locker's {@linkplain ReactiveLocker#tryAcquire(Collection, LockOptions) single attempts}.
    *
    * <p>The default implementation ignores {@code stopped}. A handle that wraps another one should
    * forward this method.

@@ -82,6 +82,16 @@ class UnstoppableWorkTest {
   }
 
   @Test
+  void closingLockerAbortsOtherWorkUnderTheLock() {
+    v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
+    var nested = v.run(lock.whileHeld(Mono.never()));
+
+    v.run(v.locker.close());
+
+    assertThat(nested.error).isInstanceOf(LockerClosedException.class);
+  }
+
+  @Test
   void keysExpireIfTheWorkOutlastsTheCloseTimeout() {
     v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
     var closed = v.run(v.locker.close());

@@ -269,4 +269,16 @@ public final class ReentrantLocker implements ReactiveLocker {
   public Mono<Void> close() {
     return locker.close();
   }
+
+  /** Returns whether the other object is a reentrant view of the same locker. */
+  @Override
+  @SuppressWarnings("ReferenceEquality") // scopes are recognized by the locker's identity too
+  public boolean equals(@Nullable Object other) {
+    return other instanceof ReentrantLocker view && view.locker == locker;
+  }
+
+  @Override
+  public int hashCode() {
+    return System.identityHashCode(locker);
+  }
 }

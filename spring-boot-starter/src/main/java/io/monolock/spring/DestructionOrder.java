@@ -59,9 +59,12 @@ final class DestructionOrder {
     lockersAndStores.forEach(each -> beans.registerDependentBean(each, name));
   }
 
-  /** Returns a phase that stops before any connection factory that a store was created from. */
+  /**
+   * Returns a phase that stops before any connection factory that a locker or store was created
+   * from.
+   */
   OptionalInt phaseBeforeStoresLoseTheirConnection() {
-    Set<String> needed = withDependencies(namesOf(LockStore.class));
+    Set<String> needed = withDependencies(namesOf(ReactiveLocker.class, LockStore.class));
     return connectionFactories().stream()
         .filter(needed::contains)
         .map(beans::getSingleton)

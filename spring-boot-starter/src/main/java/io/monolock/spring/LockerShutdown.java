@@ -22,8 +22,8 @@ import reactor.core.publisher.Mono;
  * Spring lets finish, and before anything that they need is shut down.
  *
  * <p>That is when this bean is destroyed, because an executor awaits its tasks on destruction. Only
- * a store that is built on a connection factory must close earlier, before the factory stops. A
- * context that is merely stopped or paused keeps its lockers, as they cannot be reopened.
+ * a locker or store that is built on a connection factory must close earlier, before the factory
+ * stops. A context that is merely stopped or paused keeps its lockers, as they cannot be reopened.
  */
 final class LockerShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
 

@@ -20,11 +20,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import reactor.core.publisher.Flux;
@@ -100,12 +103,28 @@ class WorkAtShutdownTest {
   @EnableAutoConfiguration
   static class Application {}
 
+  /** Unlike Spring Boot's, it shuts down its event loops when it stops. */
+  static class OwnFactory {
+    @Bean
+    LettuceConnectionFactory factory(Environment environment) {
+      RedisURI uri = RedisURI.create(environment.getRequiredProperty("spring.data.redis.url"));
+      return new LettuceConnectionFactory(uri.getHost(), uri.getPort());
+    }
+  }
+
   static class StoreOnTheFactorysClient {
     @Bean
     LockStore store(LettuceConnectionFactory factory) {
       return RedisLockStore.create(
           (RedisClient) factory.getRequiredNativeClient(),
           RedisURI.create(factory.getHostName(), factory.getPort()));
+    }
+  }
+
+  static class LockerOnTheFactorysClient {
+    @Bean
+    ReactiveLocker monolockLocker(LettuceConnectionFactory factory) {
+      return ReactiveLocker.create(new StoreOnTheFactorysClient().store(factory));
     }
   }
 
@@ -221,9 +240,10 @@ class WorkAtShutdownTest {
         .withCauseInstanceOf(LockerClosedException.class);
   }
 
-  @Test
-  void storeOnTheFactorysClientReleasesItsLocksBeforeTheFactoryStops(RedisServer redis) {
-    var application = start(redis, StoreOnTheFactorysClient.class);
+  @ParameterizedTest
+  @ValueSource(classes = {StoreOnTheFactorysClient.class, LockerOnTheFactorysClient.class})
+  void locksOnTheFactorysClientAreReleasedBeforeTheFactoryStops(Class<?> beans, RedisServer redis) {
+    var application = start(redis, OwnFactory.class, beans);
     var unused =
         application.getBean(ReactiveLocker.class).withLock("stream", HOUR, Mono.never()).toFuture();
     await().until(() -> isLocked(redis, "stream"));

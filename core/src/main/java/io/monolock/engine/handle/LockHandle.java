@@ -214,6 +214,15 @@ public final class LockHandle implements Lock, HoldListener {
     engine.lock().run(() -> requireNonNull(nestedScopes).remove(nested));
   }
 
+  /** Fails the work that depends on this lock, because the locker is closing. */
+  void abortBodies() {
+    engine.lock().call(bodies::toList).forEach(GuardedSubscriber::onLockerClosed);
+  }
+
+  void announceOwnRelease() {
+    engine.lock().run(hold::announceRelease);
+  }
+
   /** Announces the releases that cancelling this lock's scope causes, including nested ones. */
   void announceRelease() {
     if (!finishesOnCancel()) {

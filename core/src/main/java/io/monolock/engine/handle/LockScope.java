@@ -2,11 +2,13 @@
 package io.monolock.engine.handle;
 
 import io.monolock.Lock;
+import io.monolock.LockerClosedException;
 import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
@@ -22,7 +24,12 @@ public final class LockScope {
 
   public static <T> Mono<T> mono(
       Mono<Lock> acquisition, Function<? super Lock, ? extends Publisher<T>> body) {
-    return mono(acquisition, body, LockScope::close, LockScope::close, LockScope::closeCancelled);
+    return mono(
+        acquisition,
+        body,
+        LockScope::close,
+        (lock, error) -> close(lock),
+        LockScope::closeCancelled);
   }
 
   /** Implements {@link Lock#releaseAfter(Mono, Mono)}. */
@@ -35,13 +42,25 @@ public final class LockScope {
                   .then()
                   .or(handle.<Void>keepAlive().onErrorComplete())
                   .then(Mono.defer(() -> close(handle)));
-          Mono<Void> closeInBackground =
-              Mono.fromRunnable(() -> lateClose.subscribe(null, neverFails -> {}));
           return mono(
               Mono.just(handle),
               lock -> body,
-              lock -> workEnd.isDone() ? close(lock) : lateClose,
-              lock -> workEnd.isDone() ? close(lock) : closeInBackground,
+              lock -> {
+                if (workEnd.isDone()) {
+                  return close(lock);
+                }
+                handle.announceOwnRelease();
+                return lateClose;
+              },
+              (lock, error) -> {
+                if (workEnd.isDone()) {
+                  return close(lock);
+                }
+                if (error instanceof LockerClosedException) {
+                  handle.abortBodies(); // Unlike a loss, this leaves the lock valid.
+                }
+                return Mono.fromRunnable(() -> lateClose.subscribe(null, neverFails -> {}));
+              },
               lock -> workEnd.isDone() ? closeCancelled(lock) : lateClose);
         });
   }
@@ -50,7 +69,7 @@ public final class LockScope {
       Mono<Lock> acquisition,
       Function<? super Lock, ? extends Publisher<T>> body,
       Function<Lock, Mono<Void>> onComplete,
-      Function<Lock, Mono<Void>> onError,
+      BiFunction<Lock, Throwable, Mono<Void>> onError,
       Function<Lock, Mono<Void>> onCancel) {
     return FatalErrorSubscriber.wrap(
         Mono.usingWhen(
@@ -60,7 +79,7 @@ public final class LockScope {
                     subscriber ->
                         GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
             onComplete,
-            (lock, error) -> onError.apply(lock),
+            onError,
             onCancel));
   }
 

@@ -313,7 +313,9 @@ public final class Hold {
 
   // Release
 
-  /** Records that the release follows as soon as a cancellation has reached the caller's work. */
+  /**
+   * Records that the release follows as soon as the caller's work, which is ending, has stopped.
+   */
   public void announceRelease() {
     if (!hasEnded()) {
       releaseAnnounced = true;

@@ -7,6 +7,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import io.monolock.reactor.ReentrantLocker;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -47,6 +48,11 @@ final class LockedCall {
 
   ReactiveLocker locker() {
     return locker;
+  }
+
+  /** Returns a view that is equal for all reentrant and plain views of one locker. */
+  ReentrantLocker reentrantLocker() {
+    return ReentrantLocker.wrap(locker);
   }
 
   Collection<String> keys() {

@@ -3,18 +3,34 @@ package io.monolock.spring.aop;
 
 import static io.monolock.spring.aop.SuspendedTransactions.KEY;
 
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.core.Ordered;
 import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 
-/** Ties locks to a reactive transaction, like {@link BlockingSynchronization}. */
+/**
+ * Ties locks to a reactive transaction, like {@link BlockingSynchronization}.
+ *
+ * <p>If a transaction is cancelled while it is suspended, Spring rolls it back without calling its
+ * synchronizations, and may still resume them afterwards. A timer therefore releases the locks of a
+ * transaction that shows no sign of life after a suspension.
+ */
 final class ReactiveSynchronization implements TransactionSynchronization, Ordered {
+
+  private static final Duration MIN_SILENCE = Duration.ofMinutes(1);
 
   private final TransactionLocks locks = new TransactionLocks();
   private final TransactionSynchronizationManager manager;
+  private final Disposable.Swap watchdog = Disposables.swap();
+  private volatile boolean suspended;
+  private volatile boolean committing;
 
   private ReactiveSynchronization(TransactionSynchronizationManager manager) {
     this.manager = manager;
@@ -30,6 +46,7 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
       }
       for (TransactionSynchronization each : manager.getSynchronizations()) {
         if (each instanceof ReactiveSynchronization own) {
+          own.watchdog.update(null);
           return own.locks;
         }
       }
@@ -57,6 +74,8 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
         () -> {
           Object earlier = manager.unbindResourceIfPossible(KEY);
           manager.bindResource(KEY, SuspendedTransactions.push(locks, earlier));
+          suspended = true;
+          watch();
         });
   }
 
@@ -68,12 +87,33 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
           if (earlier != null) {
             manager.bindResource(KEY, earlier);
           }
+          suspended = false;
+          watch();
         });
+  }
+
+  private void watch() {
+    Duration silence = Collections.max(List.of(MIN_SILENCE, locks.longestTtl()));
+    watchdog.update(Mono.delay(silence).subscribe(tick -> onSilence(), schedulerIsGone -> {}));
+  }
+
+  private void onSilence() {
+    boolean innerTransactionRuns = suspended && manager.isSynchronizationActive();
+    if (innerTransactionRuns || !locks.gate().isIdle()) {
+      watch();
+    } else {
+      locks.abandon();
+    }
   }
 
   @Override
   public Mono<Void> beforeCommit(boolean readOnly) {
-    return Mono.defer(locks::verify);
+    return Mono.defer(locks::verify).doOnSuccess(none -> committing = true);
+  }
+
+  @Override
+  public Mono<Void> beforeCompletion() {
+    return committing ? Mono.empty() : Mono.fromRunnable(locks::onRollingBack);
   }
 
   @Override
@@ -83,6 +123,7 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
 
   @Override
   public Mono<Void> afterCompletion(int status) {
+    watchdog.dispose();
     return Mono.defer(locks::complete);
   }
 }

@@ -8,7 +8,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
-import io.monolock.reactor.ReentrantLocker;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -91,7 +90,7 @@ final class TransactionCall {
   }
 
   Flux<Object> run(Publisher<Object> work) {
-    // The transaction's lock may have another finishOnCancel than this call.
+    // The transaction's locks always have finishOnCancel, so this call's own setting applies here.
     Flux<Object> body =
         options.finishOnCancel() ? using(work) : Flux.from(work).takeUntilOther(ended.asMono());
     Flux<Object> locked =
@@ -119,7 +118,7 @@ final class TransactionCall {
   }
 
   private ReactiveLocker lockerFor(List<TransactionLock> held) {
-    return held.isEmpty() ? call.locker() : ReentrantLocker.wrap(call.locker());
+    return held.isEmpty() ? call.locker() : call.reentrantLocker();
   }
 
   private Context withLocks(Context context, List<TransactionLock> held) {
@@ -211,7 +210,9 @@ final class TransactionCall {
 
   /** The map is safe: it runs even for a lock that arrives after a cancellation. */
   private Mono<TransactionLock> acquire(Collection<String> keys, LockOptions how) {
-    return call.locker().acquire(keys, how).map(lock -> transaction.adopt(call, lock));
+    return call.locker()
+        .acquire(keys, how.finishOnCancel(true))
+        .map(lock -> transaction.adopt(call, lock));
   }
 
   private LockOptions withRemainingWait() {
@@ -234,7 +235,7 @@ final class TransactionCall {
   // Relations to the other calls of the transaction
 
   boolean mustWaitFor(TransactionCall running) {
-    if (!call.locker().equals(running.call.locker())
+    if (!call.reentrantLocker().equals(running.call.reentrantLocker())
         || !needsAny(running.call.keys())
         || isNestedIn(running)) {
       return false;

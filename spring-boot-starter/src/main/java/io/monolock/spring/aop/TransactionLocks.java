@@ -3,15 +3,21 @@ package io.monolock.spring.aop;
 
 import io.monolock.Lock;
 import io.monolock.LockException;
-import io.monolock.ReactiveLocker;
+import io.monolock.LockLostException;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.store.LockKeys;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -22,7 +28,9 @@ import reactor.core.publisher.Mono;
 final class TransactionLocks {
 
   /** Lockers may use different stores, so a key alone does not identify a lock. */
-  private record LockerKey(ReactiveLocker locker, String key) {}
+  private record LockerKey(ReentrantLocker locker, String key) {}
+
+  private static final Logger LOG = LoggerFactory.getLogger(TransactionLocks.class);
 
   private final CallGate gate = new CallGate();
   private final List<TransactionLock> locks = new ArrayList<>(); // guarded by this
@@ -40,10 +48,10 @@ final class TransactionLocks {
 
   /** Takes ownership of a lock that was acquired for a call. */
   TransactionLock adopt(LockedCall call, Lock lock) {
-    var held = new TransactionLock(call.locker(), lock, call.options().holdAtLeast());
+    var held = new TransactionLock(lock, call.options());
     synchronized (this) {
       locks.add(held);
-      lock.keys().forEach(key -> latestByKey.put(new LockerKey(call.locker(), key), held));
+      lock.keys().forEach(key -> latestByKey.put(new LockerKey(call.reentrantLocker(), key), held));
     }
     releaseInBackgroundIfUnused();
     return held;
@@ -55,7 +63,10 @@ final class TransactionLocks {
     synchronized (this) {
       found =
           call.keys().stream()
-              .flatMap(key -> Stream.ofNullable(latestByKey.get(new LockerKey(call.locker(), key))))
+              .flatMap(
+                  key ->
+                      Stream.ofNullable(
+                          latestByKey.get(new LockerKey(call.reentrantLocker(), key))))
               .distinct()
               .toList();
     }
@@ -74,7 +85,7 @@ final class TransactionLocks {
             call.method()
                 + ": a suspended transaction of the caller holds the lock on "
                 + LockKeys.shown(held.lock().keys())
-                + " until it completes. Let this method join that transaction, or set"
+                + " until it completes. Run this method in that transaction, or set"
                 + " holdUntilCommit = false on the method that took the lock.");
       }
     }
@@ -90,7 +101,36 @@ final class TransactionLocks {
     LockException loss = veto;
     return loss != null
         ? Mono.error(loss)
-        : Flux.fromIterable(snapshot()).concatMap(TransactionLock::verify).then();
+        : Flux.fromIterable(snapshot()).concatMap(TransactionLock::verify).onErrorStop().then();
+  }
+
+  /** Reports that the transaction is about to end, so that a retry waits for its locks. */
+  void onRollingBack() {
+    if (gate.isIdle()) {
+      snapshot().forEach(TransactionLock::announceRelease);
+    }
+  }
+
+  /** Releases the locks of a transaction that seems to have ended unnoticed. It cannot commit. */
+  void abandon() {
+    Set<String> keys = new TreeSet<>();
+    snapshot().forEach(held -> keys.addAll(held.lock().keys()));
+    if (!keys.isEmpty()) {
+      veto(new LockLostException(keys, LockLostException.Reason.EXPIRED));
+      LOG.warn(
+          "Releasing the locks on {}, because their reactive transaction has not completed since"
+              + " it was suspended. It was probably cancelled. If it is still running, it cannot"
+              + " commit; raise the TTL.",
+          LockKeys.shown(keys));
+      complete().subscribe(null, neverFails -> {});
+    }
+  }
+
+  Duration longestTtl() {
+    return snapshot().stream()
+        .map(TransactionLock::ttl)
+        .max(Comparator.naturalOrder())
+        .orElse(Duration.ZERO);
   }
 
   /** Records the end of the transaction, and returns the release of its locks. Never fails. */

@@ -248,12 +248,13 @@ class CallerTransactionTest {
           accounts.pay(this::deposit);
           accounts.pay(() -> accounts.pay(this::deposit));
           accounts.read(this::deposit);
+          accounts.reenter(this::deposit);
           accounts.skipIfBusy(this::deposit);
           accounts.payAndRelease(this::deposit);
           assertThat(instances.isLocked("a")).isTrue();
         });
 
-    assertThat(balance()).isEqualTo(5);
+    assertThat(balance()).isEqualTo(6);
   }
 
   @Test

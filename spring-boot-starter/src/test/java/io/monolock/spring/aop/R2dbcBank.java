@@ -40,12 +40,15 @@ public final class R2dbcBank {
   static class Transactions {}
 
   final Instances instances = new Instances();
-  private final ConnectionFactory database =
-      ConnectionFactories.get(
-          "r2dbc:h2:mem:///" + UUID.randomUUID() + "?options=DB_CLOSE_DELAY=-1");
+  private final ConnectionFactory database = newDatabase();
   private final DatabaseClient client = DatabaseClient.create(database);
   final TransactionalOperator operator =
       TransactionalOperator.create(new R2dbcTransactionManager(database));
+
+  static ConnectionFactory newDatabase() {
+    return ConnectionFactories.get(
+        "r2dbc:h2:mem:///" + UUID.randomUUID() + "?options=DB_CLOSE_DELAY=-1");
+  }
 
   static Mono<Void> blocking(Runnable step) {
     return Mono.<Void>fromRunnable(step).subscribeOn(Schedulers.boundedElastic());
