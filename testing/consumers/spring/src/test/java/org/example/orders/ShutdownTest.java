@@ -90,7 +90,9 @@ class ShutdownTest {
         () -> {
           entered.complete(null);
           closing.join();
-          jobs.lock("item", () -> keysHeld.complete(redis.commandAsLong("EXISTS", "job", "item")));
+          jobs.lock(
+              "item",
+              () -> keysHeld.complete(redis.commandAsLong("EXISTS", "lock:job", "lock:item")));
         };
     application.getBean(TaskScheduler.class).schedule(() -> jobs.lock("job", job), Instant.now());
     entered.get(60, TimeUnit.SECONDS);
@@ -98,7 +100,7 @@ class ShutdownTest {
     application.close();
 
     assertThat(keysHeld).isCompletedWithValue(2L);
-    assertThat(redis.commandAsLong("EXISTS", "job", "item")).isZero();
+    assertThat(redis.commandAsLong("EXISTS", "lock:job", "lock:item")).isZero();
   }
 
   @Test

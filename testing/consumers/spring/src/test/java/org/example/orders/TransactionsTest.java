@@ -96,7 +96,7 @@ class TransactionsTest {
 
   /** The extension finds the key missing, as the next refresh would. */
   private Mono<Void> lose(Lock lock) {
-    return Mono.fromCallable(() -> redis.command("DEL", "account"))
+    return Mono.fromCallable(() -> redis.command("DEL", "lock:account"))
         .subscribeOn(Schedulers.boundedElastic())
         .then(lock.extend(LIMIT))
         .onErrorComplete();
@@ -109,7 +109,7 @@ class TransactionsTest {
             template.executeWithoutResult(
                 status -> {
                   accounts.pay(this::deposit);
-                  assertThat(redis.commandAsLong("EXISTS", "account")).isOne();
+                  assertThat(redis.commandAsLong("EXISTS", "lock:account")).isOne();
                   accounts.pay(this::deposit);
                 });
 
