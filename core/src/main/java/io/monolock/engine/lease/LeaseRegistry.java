@@ -160,10 +160,19 @@ public final class LeaseRegistry {
     forEachHold(hold -> hold.onLockerClosing(force));
   }
 
-  /** Stops waiting for pending releases. Later releases are sent once and not awaited. */
+  /**
+   * Stops waiting for pending releases, oldest first. Later releases are sent once and not awaited.
+   */
   public void abandonReleases() {
     engine.lock().run(() -> releasesAbandoned = true);
-    collect(Lease::releases).forEach(release -> engine.lock().run(release::abandon));
+    collect(
+            lease ->
+                lease.releases().stream()
+                    .map(release -> Map.entry(lease.lastAcquisition().id(), release))
+                    .toList())
+        .stream()
+        .sorted(Map.Entry.comparingByKey())
+        .forEach(entry -> engine.lock().run(entry.getValue()::abandon));
   }
 
   /** Returns the locks that are held or being released. */
