@@ -21,7 +21,7 @@ import reactor.core.publisher.Mono;
  * after a reconnect, to another server, or after a redirection. An acquisition would take effect
  * long after its caller had gone. So there is a {@link RedisNode} for each master, which treats a
  * lost connection as it does for a lone server, and only redirections are followed, by {@link
- * SlotRoute}. Lettuce's client provides the {@linkplain ClusterView view of the cluster}, its
+ * SlotRoute}. Lettuce's client provides the {@linkplain ClusterMonitor view of the cluster}, its
  * options and its threads.
  */
 final class ClusterTopology implements Topology {
@@ -29,7 +29,7 @@ final class ClusterTopology implements Topology {
   private final RedisClusterClient cluster;
   private final @Nullable RedisURI settings;
   private final RedisClient client;
-  private final ClusterView view;
+  private final ClusterMonitor view;
   private volatile @Nullable RedisURI seen;
 
   /**
@@ -40,12 +40,12 @@ final class ClusterTopology implements Topology {
     this.settings = settings;
     this.client = RedisClient.create(cluster.getResources());
     this.view =
-        new ClusterView(
+        new ClusterMonitor(
             cluster, this::seen, address -> new RedisNode(new NodeConnections(address), wakeUps));
   }
 
   private void seen(RedisURI uri) {
-    if (seen == null || Credentials.areIn(uri)) {
+    if (seen == null || RedisUris.areIn(uri)) {
       seen = uri;
     }
   }
@@ -57,7 +57,7 @@ final class ClusterTopology implements Topology {
 
   @Override
   public boolean openWait(String key) {
-    ClusterView.Master master = view.owner(HashSlots.of(key));
+    ClusterMonitor.Master master = view.owner(HashSlots.of(key));
     return master != null && master.node().openWait();
   }
 
@@ -90,8 +90,8 @@ final class ClusterTopology implements Topology {
    * any server hangs, be it a replica.
    */
   private Flux<RedisNode> owners() {
-    Flux<RedisNode> known = Flux.fromStream(() -> view.owners().map(ClusterView.Master::node));
-    return known.switchIfEmpty(Answers.result(view::renew).thenMany(known));
+    Flux<RedisNode> known = Flux.fromStream(() -> view.owners().map(ClusterMonitor.Master::node));
+    return known.switchIfEmpty(Commands.result(view::renew).thenMany(known));
   }
 
   @Override
@@ -131,19 +131,19 @@ final class ClusterTopology implements Topology {
                 // another server may have taken its place, which waiters learn from the view only
                 view.renew();
                 return CompletableFuture.failedFuture(
-                    settings != null || Credentials.areIn(uri) ? e : Credentials.maybeMissing(e));
+                    settings != null || RedisUris.areIn(uri) ? e : RedisUris.maybeMissing(e));
               });
     }
 
     @Override
     public boolean leadsTo(String name) {
-      ClusterView.Master owner = view.owner(HashSlots.of(name));
+      ClusterMonitor.Master owner = view.owner(HashSlots.of(name));
       return owner != null && owner.address().equals(address);
     }
 
     @Override
     public boolean credentialsMayChange() {
-      return Credentials.mayChange(uri());
+      return RedisUris.mayChange(uri());
     }
 
     @Override

@@ -36,17 +36,17 @@ interface ConnectionFactory {
 
       @Override
       public boolean credentialsMayChange() {
-        return Credentials.mayChange(uri);
+        return RedisUris.mayChange(uri);
       }
     };
   }
 
   /** Fails unless a new connection leads to a supported server that is the store's primary. */
   default CompletionStage<?> verify(StatefulRedisConnection<String, String> connection) {
-    return VersionCheck.of(connection).thenAccept(runId -> admit(connection, runId.orElse(null)));
+    return Handshake.of(connection).thenAccept(runId -> admit(connection, runId.orElse(null)));
   }
 
-  /** See {@link CurrentPrimary#admit}. */
+  /** See {@link PrimaryTracker#admit}. */
   default void admit(StatefulRedisConnection<String, String> connection, @Nullable String runId) {}
 
   /** See {@link Topology#primaryChanges}. */

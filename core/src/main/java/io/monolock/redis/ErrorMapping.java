@@ -39,8 +39,8 @@ final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
-    Throwable shown = ShownError.of(error, args);
-    ErrorAnswer answer = ErrorAnswer.in(error);
+    Throwable shown = RedactedError.of(error, args);
+    ErrorReply answer = ErrorReply.in(error);
     if (answer != null) {
       return failure(answer, shown, "" + shown.getMessage());
     }
@@ -68,7 +68,7 @@ final class ErrorMapping {
 
   /** The failure of a call whose answer has another shape than Redis gives it. */
   static StoreFailure ofStrangeAnswer(Throwable error) {
-    Throwable shown = ShownError.of(error);
+    Throwable shown = RedactedError.of(error);
     return new StoreFailure(
         Reason.UNKNOWN_OUTCOME,
         false,
@@ -88,7 +88,7 @@ final class ErrorMapping {
     StoreFailure failure = ofCall(thrown, args);
     boolean isUnknown = failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
     if (isUnknown
-        || ErrorAnswer.isSlotUnavailable(thrown)
+        || ErrorReply.isSlotUnavailable(thrown)
         || (failure.reason() == Reason.PERMISSION && isIn(unwrapped(thrown), "script"))) {
       return failure.halfDone(); // Redis takes nothing back that a script has done
     }
@@ -107,12 +107,12 @@ final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
-    Throwable shown = ShownError.of(error);
+    Throwable shown = RedactedError.of(error);
     // Lettuce's cluster client has the answers of the servers only in its message
-    ErrorAnswer answer =
+    ErrorReply answer =
         isIn(error, "Cannot retrieve cluster partitions")
-            ? ErrorAnswer.of(error.getMessage())
-            : ErrorAnswer.in(error);
+            ? ErrorReply.of(error.getMessage())
+            : ErrorReply.in(error);
     if (answer != null && List.of(Reason.PERMISSION, Reason.MISUSE).contains(answer.reason())) {
       return failure(answer, shown, withRoot(shown));
     }
@@ -144,7 +144,7 @@ final class ErrorMapping {
         : unavailable(true, "Could not connect to Redis", shown);
   }
 
-  private static StoreFailure failure(ErrorAnswer answer, Throwable shown, String text) {
+  private static StoreFailure failure(ErrorReply answer, Throwable shown, String text) {
     return new StoreFailure(
         answer.reason(), answer.isTransient(), answer.meaning() + " (" + text + ")", shown);
   }
@@ -159,7 +159,7 @@ final class ErrorMapping {
     return new StoreFailure(
         Reason.MISUSE,
         false,
-        ErrorAnswer.OTHER_MODE + " (the token already holds a shared lock)",
+        ErrorReply.OTHER_MODE + " (the token already holds a shared lock)",
         null);
   }
 
@@ -205,7 +205,7 @@ final class ErrorMapping {
     for (Throwable t = error; t != null; t = t.getCause()) {
       if (t instanceof CertificateException
           || REFUSED_CERTIFICATE.matcher(String.valueOf(t.getMessage())).find()) {
-        return ShownError.of(t);
+        return RedactedError.of(t);
       }
     }
     return null;

@@ -2,11 +2,11 @@
 package io.monolock.redis;
 
 import static io.lettuce.core.ScriptOutputType.MULTI;
-import static io.monolock.redis.Companions.ABOUT;
-import static io.monolock.redis.Companions.FENCE;
-import static io.monolock.redis.Companions.HOLDERS;
-import static io.monolock.redis.Companions.OVERFLOW;
-import static io.monolock.redis.Companions.QUEUE;
+import static io.monolock.redis.KeyNames.ABOUT;
+import static io.monolock.redis.KeyNames.FENCE;
+import static io.monolock.redis.KeyNames.HOLDERS;
+import static io.monolock.redis.KeyNames.OVERFLOW;
+import static io.monolock.redis.KeyNames.QUEUE;
 import static io.monolock.redis.ScriptReplies.flag;
 import static io.monolock.redis.ScriptReplies.millis;
 import static io.monolock.redis.ScriptReplies.waited;
@@ -185,12 +185,12 @@ class FairLocks extends DelegatingLockStore {
   private String[] names(Request request) {
     List<String> suffixes = new ArrayList<>(List.of(HOLDERS, ABOUT, QUEUE, OVERFLOW));
     if (request.turn != null) {
-      suffixes.add(Companions.ticket(request.token));
+      suffixes.add(KeyNames.ticket(request.token));
     }
     if (request.fenced) {
       suffixes.add(FENCE);
     }
-    return scripts.companions.of(request.keys, suffixes.toArray(String[]::new));
+    return scripts.keyNames.of(request.keys, suffixes.toArray(String[]::new));
   }
 
   private String[] args(Request request, String from) {
@@ -213,8 +213,7 @@ class FairLocks extends DelegatingLockStore {
 
   @Override
   public final Mono<Void> leave(LockKeys keys, String token) {
-    String[] names =
-        scripts.companions.auxiliaryOf(keys, QUEUE, OVERFLOW, Companions.ticket(token));
+    String[] names = scripts.keyNames.auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
         .isDone(keys, LEAVE, names, token)
         .doFirst(

@@ -59,7 +59,7 @@ final class HashSlots {
     // {a}:shared belongs to the lock a, so the lock {a} needs a name that no other lock produces.
     // The two have always shared a fence key, whose tokens increase for both.
     boolean isOnlyATag = key.startsWith("{") && key.indexOf('}') == key.length() - 1;
-    return isOnlyATag && !suffix.equals(Companions.FENCE) ? key + suffix + "{}" : key + suffix;
+    return isOnlyATag && !suffix.equals(KeyNames.FENCE) ? key + suffix + "{}" : key + suffix;
   }
 
   static boolean hasTag(String key) {

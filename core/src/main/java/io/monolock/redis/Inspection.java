@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.Companions.ABOUT;
-import static io.monolock.redis.Companions.HOLDERS;
+import static io.monolock.redis.KeyNames.ABOUT;
+import static io.monolock.redis.KeyNames.HOLDERS;
 
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -94,7 +94,7 @@ final class Inspection {
 
   private Mono<OptionalInt> queued(String key) {
     LockKeys keys = LockKeys.of(key);
-    String[] names = scripts.companions.auxiliaryOf(keys, Companions.QUEUE, Companions.OVERFLOW);
+    String[] names = scripts.keyNames.auxiliaryOf(keys, KeyNames.QUEUE, KeyNames.OVERFLOW);
     return scripts
         .integer(keys, QUEUE_LENGTH, names)
         .map(length -> OptionalInt.of(length.intValue()))
@@ -106,13 +106,13 @@ final class Inspection {
    * listing.
    */
   private static boolean isRejected(Throwable error) {
-    return ErrorAnswer.in(error) != null;
+    return ErrorReply.in(error) != null;
   }
 
   /** Emits the reply of inspect.lua. */
   private Mono<List<Object>> read(String key) {
     LockKeys keys = LockKeys.of(key);
-    return scripts.list(keys, INSPECT, scripts.companions.of(keys), MOST_SHOWN);
+    return scripts.list(keys, INSPECT, scripts.keyNames.of(keys), MOST_SHOWN);
   }
 
   private static String value(List<Object> state) {
@@ -120,7 +120,7 @@ final class Inspection {
   }
 
   private String[] all(LockKeys keys) {
-    return scripts.companions.of(keys, HOLDERS, ABOUT);
+    return scripts.keyNames.of(keys, HOLDERS, ABOUT);
   }
 
   /** From the milliseconds and the metadata of each. */
@@ -162,7 +162,7 @@ final class Inspection {
   Mono<Boolean> forceRelease(String key) {
     LockKeys keys = LockKeys.of(key);
     return scripts
-        .integer(keys, FORCE_RELEASE, scripts.companions.of(keys))
+        .integer(keys, FORCE_RELEASE, scripts.keyNames.of(keys))
         .flatMap(
             answer ->
                 answer == IS_SHARED

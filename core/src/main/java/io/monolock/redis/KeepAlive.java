@@ -30,14 +30,14 @@ final class KeepAlive {
 
   /** Runs until the connection ends. */
   void start() {
-    Delays.now(this::schedule);
-    connection.whenEnded(() -> Delays.now(() -> timer.cancel(false)));
+    SharedTimer.now(this::schedule);
+    connection.whenEnded(() -> SharedTimer.now(() -> timer.cancel(false)));
   }
 
   private void schedule() {
     if (connection.isOpen()) {
       timer =
-          Delays.after(
+          SharedTimer.after(
               INTERVAL,
               () -> {
                 tick();
@@ -64,7 +64,7 @@ final class KeepAlive {
             (pong, e) ->
                 pingDenied =
                     e != null
-                        && ErrorAnswer.isDenial(e)
+                        && ErrorReply.isDenial(e)
                         && !(connection.lettuce instanceof StatefulRedisPubSubConnection));
   }
 

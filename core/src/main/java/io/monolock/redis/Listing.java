@@ -69,7 +69,7 @@ final class Listing {
 
   private Flux<String> scan(ReconnectingConnection primary, ScanArgs args) {
     Function<ScanCursor, Mono<KeyScanCursor<String>>> next =
-        cursor -> limited(Answers.send(primary, redis -> redis.scan(cursor, args)));
+        cursor -> limited(Commands.send(primary, redis -> redis.scan(cursor, args)));
     Mono<KeyScanCursor<String>> first = next.apply(ScanCursor.INITIAL);
     return first
         .expand(page -> page.isFinished() ? Mono.empty() : next.apply(page))
@@ -77,7 +77,7 @@ final class Listing {
   }
 
   private <T> Mono<T> limited(Mono<T> step) {
-    return Answers.within(STEP_TIMEOUT, step, topology::overdue);
+    return Commands.within(STEP_TIMEOUT, step, topology::overdue);
   }
 
   private static boolean isValidKey(String key) {

@@ -45,8 +45,8 @@ final class MonitorConnection {
    */
   <T> Mono<T> query(Function<PipelinedConnection, CompletableFuture<T>> query) {
     Mono<T> reply =
-        Mono.defer(() -> Answers.of(open().thenCompose(query))).onErrorMap(ErrorMapping::ofCall);
-    return Answers.within(TIMEOUT, reply, connection::overdue);
+        Mono.defer(() -> Commands.of(open().thenCompose(query))).onErrorMap(ErrorMapping::ofCall);
+    return Commands.within(TIMEOUT, reply, connection::overdue);
   }
 
   private CompletableFuture<PipelinedConnection> open() {

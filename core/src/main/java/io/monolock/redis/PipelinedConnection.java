@@ -63,7 +63,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
 
   final StatefulRedisConnection<String, String> lettuce;
   final RedisReactiveCommands<String, String> commands;
-  final Confirmations confirmations;
+  final ReplicaAcks replicaAcks;
 
   private final Owner owner;
   private final boolean coalesces;
@@ -79,7 +79,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   private volatile long readyAt = aliveAt;
 
   /** The event loop of the connection; in rare cases another thread, but always the same one. */
-  private Executor loop = Delays::now;
+  private Executor loop = SharedTimer::now;
 
   PipelinedConnection(StatefulRedisConnection<String, String> lettuce) {
     this(lettuce, new Owner() {});
@@ -89,7 +89,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
     this.owner = owner;
     this.lettuce = lettuce;
     this.commands = lettuce.reactive();
-    this.confirmations = new Confirmations(this);
+    this.replicaAcks = new ReplicaAcks(this);
     this.coalesces = !lettuce.getResources().tracing().isEnabled();
   }
 
@@ -122,7 +122,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   private void flushAgain() {
     if (isOpen()) {
       flush();
-      Future<?> unused = Delays.after(Duration.ofSeconds(1), this::flushAgain);
+      Future<?> unused = SharedTimer.after(Duration.ofSeconds(1), this::flushAgain);
     }
   }
 
@@ -179,7 +179,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
         || e.getCause() instanceof IOException) {
       reportDead();
       retire();
-    } else if (Reauthentication.isLoggedOut(e)) {
+    } else if (LoginBackoff.isLoggedOut(e)) {
       owner.onLoggedOut();
       retire();
     }
@@ -187,14 +187,14 @@ final class PipelinedConnection implements RedisConnectionStateListener {
 
   /** Reports the failure of a command that the ACL user is expected to be allowed to run. */
   void requiredCommandFailed(@Nullable Throwable e) {
-    if (e != null && isOpen() && ErrorAnswer.isDenial(e) && owner.reconnectsAfterDenial()) {
+    if (e != null && isOpen() && ErrorReply.isDenial(e) && owner.reconnectsAfterDenial()) {
       retire();
     }
   }
 
   /** Whether a failed command had no effect, and would now be sent with a new login. */
   boolean mayResendAfter(Throwable e) {
-    return !isOpen() && Reauthentication.wasNotExecuted(e);
+    return !isOpen() && LoginBackoff.wasNotExecuted(e);
   }
 
   /** Closes a connection that does not reply. Its calls in flight fail. */
@@ -226,7 +226,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
     boolean isIdle = unanswered.decrementAndGet() == 0;
     aliveAt = System.nanoTime();
     if (isIdle) {
-      confirmations.askWhenIdle();
+      replicaAcks.askWhenIdle();
       if (ended.isDone()) {
         end();
       }
@@ -297,7 +297,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   /** Closes it when the calls that are under way are answered; there will be no more. */
   void retire() {
     if (ended.complete(null)) {
-      Future<?> unused = Delays.after(LONGEST_RETIREMENT, this::end);
+      Future<?> unused = SharedTimer.after(LONGEST_RETIREMENT, this::end);
     }
     if (isIdle()) {
       end();

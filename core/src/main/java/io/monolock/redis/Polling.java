@@ -33,7 +33,7 @@ final class Polling {
     }
     for (Mono<Void> check : checks) {
       Disposable loop =
-          Delays.over(INTERVAL)
+          SharedTimer.over(INTERVAL)
               .then(Mono.defer(() -> isRunning() ? check : Mono.empty()))
               .onErrorComplete(StoreFailure.class)
               .repeat(this::isRunning)

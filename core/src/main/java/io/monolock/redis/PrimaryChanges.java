@@ -10,7 +10,7 @@ final class PrimaryChanges {
   private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
 
   void publish(Address primary) {
-    Delays.now(
+    SharedTimer.now(
         () -> {
           Sinks.EmitResult unused = sink.tryEmitNext(primary.toString());
         });

@@ -31,7 +31,7 @@ final class PrimaryFinder implements ConnectionFactory {
   private final List<RedisURI> servers;
   private final boolean trustsReplicas;
   private final AtomicBoolean warned = new AtomicBoolean();
-  private final CurrentPrimary primary = new CurrentPrimary();
+  private final PrimaryTracker primary = new PrimaryTracker();
   private final PrimaryWatch watch;
 
   /** Connects to the first server without asking for its role. */
@@ -132,7 +132,7 @@ final class PrimaryFinder implements ConnectionFactory {
 
   @Override
   public boolean credentialsMayChange() {
-    return servers.stream().anyMatch(Credentials::mayChange);
+    return servers.stream().anyMatch(RedisUris::mayChange);
   }
 
   @Override
@@ -159,7 +159,7 @@ final class PrimaryFinder implements ConnectionFactory {
 
   /** A replica can name any address, so credentials are sent there only if the user allows it. */
   private boolean mayFollow(RedisURI replica, RedisURI upstream) {
-    if (trustsReplicas || !Credentials.secretIsIn(replica)) {
+    if (trustsReplicas || !RedisUris.secretIsIn(replica)) {
       return true;
     }
     if (!warned.getAndSet(true)) {

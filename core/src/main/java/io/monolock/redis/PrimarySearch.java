@@ -82,7 +82,7 @@ final class PrimarySearch {
   /** A connection to the primary; all others that were opened are closed. */
   CompletionStage<Result> begin() {
     Future<?> unused =
-        Delays.after(
+        SharedTimer.after(
             TIME_TO_ANSWER,
             () -> {
               timedOut = true;

@@ -18,14 +18,14 @@ import reactor.core.publisher.Mono;
  * another listed server that claims to be the primary.
  *
  * <p>Neither proves a change, because one server can have several addresses. So the watch opens a
- * trial connection and lets {@link CurrentPrimary} compare the servers. If that fails, the store
+ * trial connection and lets {@link PrimaryTracker} compare the servers. If that fails, the store
  * leaves its server, since other processes may already use the new one.
  */
 final class PrimaryWatch {
 
   private final ConnectionFactory factory;
-  private final CurrentPrimary primary;
-  private final HostNames names;
+  private final PrimaryTracker primary;
+  private final DnsMonitor names;
   private final Polling polling;
   private final Map<Address, MonitorConnection> monitors = new HashMap<>();
   private volatile Set<Address> knownPrimaries = Set.of();
@@ -34,11 +34,11 @@ final class PrimaryWatch {
       RedisClient client,
       List<RedisURI> servers,
       ConnectionFactory factory,
-      CurrentPrimary primary) {
+      PrimaryTracker primary) {
     this.factory = factory;
     this.primary = primary;
     this.polling = new Polling(client);
-    this.names = new HostNames(client, servers, this::onAddressChange);
+    this.names = new DnsMonitor(client, servers, this::onAddressChange);
     servers.forEach(
         uri -> monitors.put(Address.of(uri), new MonitorConnection(client, uri, polling::stop)));
   }

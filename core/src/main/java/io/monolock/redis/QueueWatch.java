@@ -28,19 +28,19 @@ record QueueWatch(
     if (reply.isGranted()) {
       return;
     }
-    Companions names = scripts.companions;
+    KeyNames names = scripts.keyNames;
     String lock = names.name(keys.asList().get(reply.blockedAt()));
     String predecessor = reply.predecessor();
     if (predecessor == null) {
       listen(lock, wasTracked);
       if (needsPermit && wasTracked) {
-        attempt.listen(names.auxiliary(lock, Companions.HOLDERS));
+        attempt.listen(names.auxiliary(lock, KeyNames.HOLDERS));
       }
       return;
     }
-    Runnable watchQueue = () -> listen(names.auxiliary(lock, Companions.QUEUE), wasTracked);
+    Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
     if (queues) {
-      watch(names.auxiliary(lock, Companions.ticket(predecessor)), watchQueue);
+      watch(names.auxiliary(lock, KeyNames.ticket(predecessor)), watchQueue);
     } else {
       watchQueue.run();
     }

@@ -38,7 +38,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
 
   private final ConnectionFactory factory;
   private final SetUp setUp;
-  private final Reauthentication reauthentication = new Reauthentication();
+  private final LoginBackoff loginBackoff = new LoginBackoff();
 
   private volatile @Nullable Awaited<PipelinedConnection> current; // written under this
   private long begunAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
@@ -80,7 +80,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
   public @Nullable PipelinedConnection usable() {
     Awaited<PipelinedConnection> awaited = current;
     PipelinedConnection connection = awaited == null ? null : awaited.settled();
-    return connection != null && connection.isOpen() && !connection.confirmations.holdBack()
+    return connection != null && connection.isOpen() && !connection.replicaAcks.holdBack()
         ? connection
         : null;
   }
@@ -94,7 +94,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
               if (connection == null) {
                 call.answered(null, e);
               } else {
-                connection.confirmations.then(since, call);
+                connection.replicaAcks.then(since, call);
               }
             });
   }
@@ -124,7 +124,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
   /** Leaves a server that answers as a replica, which may never close the connection by itself. */
   @Override
   public @Nullable Route after(PipelinedConnection connection, Throwable failure) {
-    if (ErrorAnswer.isOfReplica(failure)) {
+    if (ErrorReply.isOfReplica(failure)) {
       factory.ledToReplica();
       connection.retire();
     }
@@ -150,7 +150,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     }
     PipelinedConnection connection = awaited.value();
     if (connection != null) {
-      connection.confirmations.expire(latest);
+      connection.replicaAcks.expire(latest);
       if (connection.isSilent(latest)) {
         connection.endAsDead();
       }
@@ -173,13 +173,12 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
 
   @Override
   public void onLoggedOut() {
-    reauthentication.onRejected(System.nanoTime());
+    loginBackoff.onRejected(System.nanoTime());
   }
 
   @Override
   public boolean reconnectsAfterDenial() {
-    return factory.credentialsMayChange()
-        && reauthentication.reconnectsAfterDenial(System.nanoTime());
+    return factory.credentialsMayChange() && loginBackoff.reconnectsAfterDenial(System.nanoTime());
   }
 
   /** Retires the connection unless it has been used since that time. */
@@ -243,13 +242,13 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     long pause;
     synchronized (this) {
       long now = System.nanoTime();
-      pause = Math.max(0, begunAt + Math.max(PAUSE.toNanos(), reauthentication.pause(now)) - now);
+      pause = Math.max(0, begunAt + Math.max(PAUSE.toNanos(), loginBackoff.pause(now)) - now);
       begunAt = now + pause;
     }
     if (pause == 0) {
       begin(awaited);
     } else {
-      Future<?> unused = Delays.after(Duration.ofNanos(pause), () -> begin(awaited));
+      Future<?> unused = SharedTimer.after(Duration.ofNanos(pause), () -> begin(awaited));
     }
   }
 
@@ -263,8 +262,9 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     }
     rejection = null;
     Duration timeout = factory.timeout();
-    Future<?> limit = Delays.after(timeout, () -> failed(awaited, begun, notOpenAfter(timeout)));
-    awaited.whenDone((any, e) -> Delays.cancel(limit));
+    Future<?> limit =
+        SharedTimer.after(timeout, () -> failed(awaited, begun, notOpenAfter(timeout)));
+    awaited.whenDone((any, e) -> SharedTimer.cancel(limit));
     CompletionStage<?> unused =
         ConnectionFactory.apart(factory::open)
             .thenCompose(opened -> prepared(opened, awaited))
@@ -283,7 +283,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     StoreFailure failure = ErrorMapping.ofConnecting(e);
     if (failure.reason() == StoreProblem.Reason.PERMISSION && !awaited.isDone()) {
       rejection = failure;
-      reauthentication.onRejected(System.nanoTime());
+      loginBackoff.onRejected(System.nanoTime());
     }
     return awaited.fail(e);
   }

@@ -71,14 +71,14 @@ public final class RedisLockStore implements LockStore {
 
   private static final GrantScripts GRANTS =
       GrantScripts.load("acquire", "transfer", ScriptOutputType.INTEGER);
-  private static final Extensions.Scripts EXTEND = Extensions.Scripts.load("extend");
+  private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
   private static final LuaScript RELEASE = LuaScript.load("release");
   private static final LuaScript REMAINING = LuaScript.load("remaining");
   private static final LuaScript SHARES = LuaScript.load("shares");
   private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
   private static final LuaScript INCARNATION = LuaScript.load("incarnation");
 
-  /** For {@link VersionCheck}; read with this class, as threads of Lettuce must not block. */
+  /** For {@link Handshake}; read with this class, as threads of Lettuce must not block. */
   static final LuaScript VERSION = LuaScript.load("version");
 
   /** More than a locker's default for a call: no check gives up a connection before that does. */
@@ -88,22 +88,22 @@ public final class RedisLockStore implements LockStore {
   final QueueGate fairGate = new QueueGate(System::nanoTime);
   final QueueGate permitGate = new QueueGate(System::nanoTime);
   private final Topology topology;
-  private final Companions companions;
+  private final KeyNames keyNames;
   private final Inspection inspection;
-  private final Extensions extensions;
-  private final SharedCalls sharedCalls;
+  private final ExtensionBatches extensions;
+  private final SharedBatches sharedCalls;
   private final String prefix;
 
   private RedisLockStore(Builder builder) {
     this.prefix = builder.keyPrefix;
     WakeUps wakeUps = new WakeUps();
     this.topology = builder.topology.apply(builder, wakeUps);
-    this.companions =
-        new Companions(prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology);
-    this.scripts = new ScriptSender(topology, companions, wakeUps, builder.replicas);
+    this.keyNames =
+        new KeyNames(prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology);
+    this.scripts = new ScriptSender(topology, keyNames, wakeUps, builder.replicas);
     this.inspection = new Inspection(scripts);
-    this.extensions = new Extensions(scripts, EXTEND);
-    this.sharedCalls = new SharedCalls(scripts);
+    this.extensions = new ExtensionBatches(scripts, EXTEND);
+    this.sharedCalls = new SharedBatches(scripts);
   }
 
   /**
@@ -176,7 +176,7 @@ public final class RedisLockStore implements LockStore {
    */
   public static Builder builder(RedisClient client) {
     Objects.requireNonNull(client, "client must not be null");
-    return on(settings -> ClientUri.connectionFactory(client));
+    return on(settings -> LettuceInternals.connectionFactory(client));
   }
 
   /**
@@ -244,7 +244,7 @@ public final class RedisLockStore implements LockStore {
   public static final class Builder {
 
     private final BiFunction<Builder, WakeUps, Topology> topology;
-    private @Nullable Replicas replicas;
+    private @Nullable ReplicaRequirement replicas;
     private String keyPrefix = "";
     private boolean trustsReplicas;
     private boolean hashTagAuxiliaryKeys;
@@ -323,7 +323,7 @@ public final class RedisLockStore implements LockStore {
      * @return this builder
      */
     public Builder replicas(int number, Duration timeout) {
-      replicas = new Replicas(number, timeout);
+      replicas = new ReplicaRequirement(number, timeout);
       return this;
     }
 
@@ -362,7 +362,7 @@ public final class RedisLockStore implements LockStore {
   @Override
   public void check(LockKeys keys, Duration longest, boolean fenced) {
     for (String key : keys.asList()) {
-      String name = companions.name(key);
+      String name = keyNames.name(key);
       // also where a store with another prefix has it
       if (name.endsWith(MARKER)) {
         throw new IllegalArgumentException(
@@ -375,7 +375,7 @@ public final class RedisLockStore implements LockStore {
         LockKeys unused = LockKeys.of(name);
       }
     }
-    companions.checkSlots(keys, fenced);
+    keyNames.checkSlots(keys, fenced);
   }
 
   /**
@@ -426,7 +426,7 @@ public final class RedisLockStore implements LockStore {
    */
   private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
     return scripts
-        .isDone(keys, SHARES, companions.of(keys, Companions.HOLDERS), token)
+        .isDone(keys, SHARES, keyNames.of(keys, KeyNames.HOLDERS), token)
         .onErrorReturn(
             e -> e instanceof StoreFailure failure && failure.reason() == Reason.PERMISSION, false)
         .flatMap(shares -> shares ? Mono.error(ErrorMapping.otherMode()) : Mono.just(busy));
@@ -440,12 +440,12 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
     String[] args = keepFor.isZero() ? new String[] {token} : new String[] {token, millis(keepFor)};
-    return scripts.isDone(keys, RELEASE, companions.of(keys), args);
+    return scripts.isDone(keys, RELEASE, keyNames.of(keys), args);
   }
 
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
-    return scripts.integer(keys, REMAINING, companions.of(keys), token).map(Duration::ofMillis);
+    return scripts.integer(keys, REMAINING, keyNames.of(keys), token).map(Duration::ofMillis);
   }
 
   /**
@@ -533,7 +533,7 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Void> declareNew() {
     LockKeys marker = LockKeys.of(MARKER);
-    return scripts.list(marker, INCARNATION, companions.of(marker), flag(true)).then();
+    return scripts.list(marker, INCARNATION, keyNames.of(marker), flag(true)).then();
   }
 
   /**
@@ -546,7 +546,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return scripts.wakeUps.of(keys, companions.of(keys), () -> scripts.openTracked(keys));
+    return scripts.wakeUps.of(keys, keyNames.of(keys), () -> scripts.openTracked(keys));
   }
 
   /**
@@ -558,7 +558,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Mono<StoreHealth> health() {
-    return Answers.within(LONGEST_CHECK, topology.health(), topology::overdue).onErrorStop();
+    return Commands.within(LONGEST_CHECK, topology.health(), topology::overdue).onErrorStop();
   }
 
   @Override
@@ -582,6 +582,6 @@ public final class RedisLockStore implements LockStore {
   }
 
   private String[] names(LockKeys keys, boolean fenced) {
-    return fenced ? companions.of(keys, Companions.FENCE) : companions.of(keys);
+    return fenced ? keyNames.of(keys, KeyNames.FENCE) : keyNames.of(keys);
   }
 }

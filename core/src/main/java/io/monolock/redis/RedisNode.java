@@ -47,8 +47,8 @@ final class RedisNode implements Topology {
     // tracked as well: nothing else tells a waiter of a release after the slot has moved
     // Only prepared: the tracking state follows the connection of waiters.
     this.asking = connection(opened -> tracking.prepare(opened));
-    this.grants = connection(Replicas::permitted);
-    this.askingGrants = connection(Replicas::permitted);
+    this.grants = connection(ReplicaRequirement::permitted);
+    this.askingGrants = connection(ReplicaRequirement::permitted);
   }
 
   private ReconnectingConnection connection(SetUp setUp) {
@@ -118,7 +118,7 @@ final class RedisNode implements Topology {
               (connection, failure) -> {
                 isOpeningWait.set(false);
                 if (connection == null || !connection.isOpen()) {
-                  Future<?> unused = Delays.after(PAUSE, this::openWaitAgain);
+                  Future<?> unused = SharedTimer.after(PAUSE, this::openWaitAgain);
                 }
               });
     }
@@ -136,8 +136,8 @@ final class RedisNode implements Topology {
 
   @Override
   public Mono<Void> warmUp(boolean replicated) {
-    Mono<PipelinedConnection> first = Answers.opened(work);
-    return replicated ? Mono.when(first, Answers.opened(grants)) : first.then();
+    Mono<PipelinedConnection> first = Commands.opened(work);
+    return replicated ? Mono.when(first, Commands.opened(grants)) : first.then();
   }
 
   @Override
@@ -157,7 +157,7 @@ final class RedisNode implements Topology {
   Mono<StoreHealth> health(String topology) {
     return Flux.just(work, wait, grants)
         .filter(each -> each == work || each.usable() != null)
-        .flatMap(Answers::ping)
+        .flatMap(Commands::ping)
         .then(
             Mono.fromSupplier(
                 () -> new StoreHealth(topology, Optional.ofNullable(tracking.works()))));

@@ -54,19 +54,22 @@ final class ScriptSender {
   }
 
   final Topology topology;
-  final Companions companions;
+  final KeyNames keyNames;
   final WakeUps wakeUps;
 
   /** How many replicas a grant waits for; null for none. */
-  final @Nullable Replicas replicas;
+  final @Nullable ReplicaRequirement replicas;
 
   /** Whether each grant says of which incarnation the server was. */
   volatile boolean isMember;
 
   ScriptSender(
-      Topology topology, Companions companions, WakeUps wakeUps, @Nullable Replicas replicas) {
+      Topology topology,
+      KeyNames keyNames,
+      WakeUps wakeUps,
+      @Nullable ReplicaRequirement replicas) {
     this.topology = topology;
-    this.companions = companions;
+    this.keyNames = keyNames;
     this.wakeUps = wakeUps;
     this.replicas = replicas;
   }
@@ -88,7 +91,7 @@ final class ScriptSender {
   }
 
   private Route route(LockKeys keys, Purpose purpose) {
-    return topology.route(companions.first(keys), purpose);
+    return topology.route(keyNames.first(keys), purpose);
   }
 
   /** Runs a script that returns one integer for each of the given number of calls. */
@@ -124,7 +127,7 @@ final class ScriptSender {
 
   /** Returns whether the tracked connection for the keys is open, and starts opening it if not. */
   boolean openTracked(LockKeys keys) {
-    return topology.openWait(companions.first(keys));
+    return topology.openWait(keyNames.first(keys));
   }
 
   /**
@@ -168,7 +171,7 @@ final class ScriptSender {
 
   private String[] withMarker(String[] names) {
     String[] all = Arrays.copyOf(names, names.length + 1);
-    all[names.length] = companions.name(MARKER);
+    all[names.length] = keyNames.name(MARKER);
     return all;
   }
 
@@ -192,7 +195,7 @@ final class ScriptSender {
   /** Runs a script, and holds a grant back until the configured replicas have it. */
   private Mono<Reply> confirmed(
       LockKeys keys, LuaScript script, ScriptOutputType type, String[] names, String[] args) {
-    Replicas replicas = this.replicas;
+    ReplicaRequirement replicas = this.replicas;
     if (replicas == null) {
       return reply(route(keys, ANY), script, type, names, args);
     }
@@ -205,7 +208,7 @@ final class ScriptSender {
             (encoded, over) -> {
               Reply reply = Reply.decode(encoded);
               return reply.isGranted()
-                  ? over.confirmations.of(replicas).thenReturn(reply)
+                  ? over.replicaAcks.of(replicas).thenReturn(reply)
                   : Mono.just(reply);
             })
         .flatMap(Function.identity());

@@ -25,7 +25,7 @@ import reactor.core.publisher.Mono;
  *
  * <p>Each Sentinel is asked when it publishes a failover event, when a connection is opened, and
  * periodically, in case events are missed or forbidden. All mutable state is confined to the thread
- * of {@link Delays}.
+ * of {@link SharedTimer}.
  */
 final class SentinelConnectionFactory implements ConnectionFactory {
 
@@ -34,10 +34,10 @@ final class SentinelConnectionFactory implements ConnectionFactory {
 
   private final RedisClient client;
   private final RedisURI uri;
-  private final List<Sentinel> sentinels = new ArrayList<>();
+  private final List<SentinelMonitor> sentinels = new ArrayList<>();
   private final SentinelVotes votes;
   private final Polling polling;
-  private final CurrentPrimary primary = new CurrentPrimary();
+  private final PrimaryTracker primary = new PrimaryTracker();
   private final List<Attempt> attempts = new ArrayList<>();
   private @Nullable Address elected;
 
@@ -51,7 +51,7 @@ final class SentinelConnectionFactory implements ConnectionFactory {
       RedisURI settings = RedisURI.builder(each).withDatabase(0).withTimeout(timeout()).build();
       settings.setClientName(uri.getClientName());
       sentinels.add(
-          new Sentinel(
+          new SentinelMonitor(
               client, settings, uri.getSentinelMasterId(), () -> askNow(index), polling::stop));
     }
   }
@@ -68,7 +68,7 @@ final class SentinelConnectionFactory implements ConnectionFactory {
             .mapToObj(index -> Mono.fromFuture(() -> ask(index), true))
             .toList());
     Attempt attempt = new Attempt();
-    Delays.now(attempt::start);
+    SharedTimer.now(attempt::start);
     return attempt.result;
   }
 
@@ -91,10 +91,10 @@ final class SentinelConnectionFactory implements ConnectionFactory {
               }
               return null;
             },
-            Delays::now);
+            SharedTimer::now);
   }
 
-  private void onReport(int sentinel, Sentinel.Report report) {
+  private void onReport(int sentinel, SentinelMonitor.Report report) {
     Address winner = votes.vote(sentinel, report.primary(), report.epoch());
     if (!winner.equals(elected)) {
       elected = winner;
@@ -120,17 +120,17 @@ final class SentinelConnectionFactory implements ConnectionFactory {
 
   @Override
   public boolean credentialsMayChange() {
-    return Credentials.mayChange(uri);
+    return RedisUris.mayChange(uri);
   }
 
   @Override
   public void foundDead() {
-    sentinels.forEach(Sentinel::reconnect);
+    sentinels.forEach(SentinelMonitor::reconnect);
   }
 
   @Override
   public void ledToReplica() {
-    Delays.now(votes::primaryUnusable);
+    SharedTimer.now(votes::primaryUnusable);
   }
 
   @Override
@@ -143,8 +143,8 @@ final class SentinelConnectionFactory implements ConnectionFactory {
     return Mono.defer(
         () -> {
           polling.stop();
-          Delays.now(() -> attempts.forEach(attempt -> attempt.fail(ErrorMapping.closed())));
-          return Mono.whenDelayError(sentinels.stream().map(Sentinel::close).toList());
+          SharedTimer.now(() -> attempts.forEach(attempt -> attempt.fail(ErrorMapping.closed())));
+          return Mono.whenDelayError(sentinels.stream().map(SentinelMonitor::close).toList());
         });
   }
 
@@ -159,14 +159,14 @@ final class SentinelConnectionFactory implements ConnectionFactory {
 
     void start() {
       attempts.add(this);
-      Future<?> limit = Delays.after(timeout(), () -> fail(ErrorMapping.notReadyYet()));
+      Future<?> limit = SharedTimer.after(timeout(), () -> fail(ErrorMapping.notReadyYet()));
       CompletableFuture<?> unused =
           result.whenCompleteAsync(
               (connection, e) -> {
                 attempts.remove(this);
                 limit.cancel(false);
               },
-              Delays::now);
+              SharedTimer::now);
       IntStream.range(0, sentinels.size()).forEach(SentinelConnectionFactory.this::askNow);
     }
 
@@ -176,7 +176,7 @@ final class SentinelConnectionFactory implements ConnectionFactory {
       if (target != null || votes.isMajority(answered.size()) || allResponded()) {
         connect();
       } else {
-        Future<?> unused = Delays.after(MAJORITY_TIMEOUT, this::connect);
+        Future<?> unused = SharedTimer.after(MAJORITY_TIMEOUT, this::connect);
       }
     }
 
@@ -215,7 +215,7 @@ final class SentinelConnectionFactory implements ConnectionFactory {
                         CompletableFuture<Void> unusedClosing = connection.closeAsync();
                       }
                     } else if (address.equals(target)) {
-                      Delays.now(votes::primaryUnusable);
+                      SharedTimer.now(votes::primaryUnusable);
                       fail(e);
                     }
                   });

@@ -2,7 +2,7 @@
 package io.monolock.redis;
 
 import static io.lettuce.core.ScriptOutputType.MULTI;
-import static io.monolock.redis.Companions.HOLDERS;
+import static io.monolock.redis.KeyNames.HOLDERS;
 
 import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.Grant;
@@ -25,9 +25,9 @@ final class SharedLocks extends FairLocks {
       GrantScripts.load("acquire_shared", "transfer_shared", MULTI);
   private static final LuaScript REMAINING = LuaScript.load("remaining_shared");
 
-  private final SharedCalls calls;
+  private final SharedBatches calls;
 
-  SharedLocks(RedisLockStore store, SharedCalls calls, int permits) {
+  SharedLocks(RedisLockStore store, SharedBatches calls, int permits) {
     super(store, SHARED, permits);
     this.calls = calls;
   }
@@ -52,7 +52,7 @@ final class SharedLocks extends FairLocks {
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
     return scripts
-        .integer(keys, REMAINING, scripts.companions.of(keys, HOLDERS), token)
+        .integer(keys, REMAINING, scripts.keyNames.of(keys, HOLDERS), token)
         .map(Duration::ofMillis);
   }
 }

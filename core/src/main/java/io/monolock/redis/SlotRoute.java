@@ -3,7 +3,7 @@ package io.monolock.redis;
 
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
-import io.monolock.redis.ClusterView.Master;
+import io.monolock.redis.ClusterMonitor.Master;
 import io.monolock.redis.Topology.Purpose;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -21,17 +21,17 @@ final class SlotRoute implements Route {
 
   private static final int MOST_REDIRECTIONS = 5;
 
-  private final ClusterView view;
+  private final ClusterMonitor view;
   private final int slot;
   private final Purpose purpose;
   private final int redirections;
   private volatile @Nullable Master asked;
 
-  SlotRoute(ClusterView view, int slot, Purpose purpose) {
+  SlotRoute(ClusterMonitor view, int slot, Purpose purpose) {
     this(view, slot, purpose, 0);
   }
 
-  private SlotRoute(ClusterView view, int slot, Purpose purpose, int redirections) {
+  private SlotRoute(ClusterMonitor view, int slot, Purpose purpose, int redirections) {
     this.view = view;
     this.slot = slot;
     this.purpose = purpose;
@@ -106,7 +106,7 @@ final class SlotRoute implements Route {
     Redirection redirection = Redirection.in(failure);
     if (redirection == null) {
       if (!(failure instanceof RedisCommandExecutionException)
-          || ErrorAnswer.isSlotUnavailable(failure)
+          || ErrorReply.isSlotUnavailable(failure)
           || String.valueOf(failure.getMessage()).contains("CLUSTERDOWN")) {
         view.renew();
       }

@@ -35,7 +35,7 @@ interface Topology {
    */
   Mono<Void> warmUp(boolean replicated);
 
-  /** The main connection to each primary, for commands without a key; see {@link Answers#send}. */
+  /** The main connection to each primary, for commands without a key; see {@link Commands#send}. */
   Flux<ReconnectingConnection> primaries();
 
   /** Emits after calls have moved to another primary. Never fails. */
@@ -43,7 +43,7 @@ interface Topology {
 
   /** Describes the unsafe settings that the primaries reveal. Never fails. */
   default Flux<String> warnings() {
-    return primaries().flatMap(EvictionPolicy::warning).distinct().onErrorComplete();
+    return primaries().flatMap(EvictionCheck::warning).distinct().onErrorComplete();
   }
 
   /** That all servers answer, or a failure. */

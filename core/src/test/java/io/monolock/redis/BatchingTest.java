@@ -66,7 +66,7 @@ class BatchingTest extends StoreOnRedis {
 
     return result(
         Flux.range(0, CALLS)
-            .doFirst(() -> Delays.now(made::join))
+            .doFirst(() -> SharedTimer.now(made::join))
             .doFinally(signal -> made.complete(null))
             .flatMapSequential(
                 i ->

@@ -295,7 +295,7 @@ class ConnectingTest {
             task -> new Thread(task).start());
 
     assertThat(calls).succeedsWithin(LIMIT);
-    get(Delays.over(Duration.ofMillis(1)));
+    get(SharedTimer.over(Duration.ofMillis(1)));
     credentials.tryEmitValue(RedisCredentials.just("default", "any")).orThrow();
     assertThat(calls.join())
         .allSatisfy(call -> assertThat(call).succeedsWithin(LIMIT).isEqualTo(Duration.ZERO));

@@ -42,7 +42,7 @@ class IdleConnectionTest {
       lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(firewall.uri())));
 
   private PipelinedConnection connection() {
-    return get(store.scripts.topology.primaries().next().flatMap(Answers::opened));
+    return get(store.scripts.topology.primaries().next().flatMap(Commands::opened));
   }
 
   @Test

@@ -41,7 +41,7 @@ class LostKeysTest extends StoreOnRedis {
     return Stream.of(LockType.values())
         .flatMap(
             type ->
-                Stream.of(":shared", ":about", ":queue", ":fence", Companions.ticket(token(1)))
+                Stream.of(":shared", ":about", ":queue", ":fence", KeyNames.ticket(token(1)))
                     .map(suffix -> new Object[] {type, suffix}));
   }
 

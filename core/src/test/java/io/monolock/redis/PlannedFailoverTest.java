@@ -93,8 +93,8 @@ class PlannedFailoverTest {
   void failoverEventsTriggerAQueryWithoutPolling() {
     AtomicInteger events = new AtomicInteger();
     ServerNode observer = group.sentinels().get(1);
-    Sentinel sentinel =
-        new Sentinel(
+    SentinelMonitor sentinel =
+        new SentinelMonitor(
             lockers.client(),
             RedisURI.create(observer.uri()),
             group.masterName(),

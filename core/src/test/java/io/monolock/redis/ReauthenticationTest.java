@@ -113,7 +113,7 @@ class ReauthenticationTest {
 
   @Test
   void reconnectsBackOffAndRecover() {
-    Reauthentication policy = new Reauthentication();
+    LoginBackoff policy = new LoginBackoff();
     long second = Duration.ofSeconds(1).toNanos();
     List<Long> pauses = new ArrayList<>();
     List<Integer> reconnects = new ArrayList<>();

@@ -19,18 +19,18 @@ import org.jspecify.annotations.Nullable;
  * <p>The code is the first word. Only if that says nothing, as for an error inside a script of
  * Redis 6, the whole answer is searched: it may contain the name of a key, which can be any text.
  */
-record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern text) {
+record ErrorReply(Reason reason, boolean isTransient, String meaning, Pattern text) {
 
   static final String OTHER_MODE =
       "A token cannot hold a key both exclusively and shared; release it before changing the mode";
 
-  private static final ErrorAnswer OF_A_REPLICA =
+  private static final ErrorReply OF_A_REPLICA =
       passing(
           "Redis is a read-only replica; connect to the primary",
           code("READONLY|UNBLOCKED|MASTERDOWN|REDIRECT")
               + "|cannot be used with replica|on a stale replica");
 
-  private static final ErrorAnswer DENIAL =
+  private static final ErrorReply DENIAL =
       lasting(
           PERMISSION,
           "Redis denied access; check the ACL user's password, its commands and its key patterns",
@@ -43,20 +43,20 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
    * What MOVED, ASK, TRYAGAIN and CLUSTERDOWN become inside a script. The scripts declare all their
    * keys, so these errors can only come from the state of the cluster.
    */
-  private static final ErrorAnswer SLOT_UNAVAILABLE =
+  private static final ErrorReply SLOT_UNAVAILABLE =
       passing(
           "The hash slot is unavailable while Redis is failing over, resharding or scaling",
           "access a non local key|while the cluster is down|access a slot not served"
               + "|during rehashing of the slot");
 
-  private static final ErrorAnswer ANY = lasting(SERVER_STATE, "Redis returned an error", "");
+  private static final ErrorReply ANY = lasting(SERVER_STATE, "Redis returned an error", "");
 
-  private static final List<ErrorAnswer> ALL =
+  private static final List<ErrorReply> ALL =
       List.of(
           lasting(
               MISUSE,
               "Cannot read or issue a fencing token; check the key with the suffix "
-                  + Companions.FENCE,
+                  + KeyNames.FENCE,
               "^FENCE\\b"),
           lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
           lasting(
@@ -81,7 +81,7 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
           passing(
               "Redis rejects writes because it cannot persist data; check its log and disk",
               code("MISCONF")),
-          new ErrorAnswer(
+          new ErrorReply(
               NOT_REPLICATED,
               true,
               "Redis has fewer healthy replicas than min-replicas-to-write requires",
@@ -114,24 +114,24 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
               "Redis does not have the database that the RedisURI selects",
               "DB index|SELECT is not allowed"),
           passing("The proxy currently has no server for the keys", "no upstream host"),
-          new ErrorAnswer(
+          new ErrorReply(
               UNKNOWN_OUTCOME,
               true,
               "The script ran out of memory, so the call may have partly taken effect",
               Pattern.compile("not enough memory")),
-          new ErrorAnswer(
+          new ErrorReply(
               UNKNOWN_OUTCOME,
               true,
               "The proxy lost its connection to Redis, so the call may or may not have taken effect",
               Pattern.compile("(?i)upstream|connection|\\bconn\\b")),
           ANY);
 
-  private static ErrorAnswer passing(String meaning, String text) {
-    return new ErrorAnswer(SERVER_STATE, true, meaning, Pattern.compile(text));
+  private static ErrorReply passing(String meaning, String text) {
+    return new ErrorReply(SERVER_STATE, true, meaning, Pattern.compile(text));
   }
 
-  private static ErrorAnswer lasting(Reason reason, String meaning, String text) {
-    return new ErrorAnswer(reason, false, meaning, Pattern.compile(text));
+  private static ErrorReply lasting(Reason reason, String meaning, String text) {
+    return new ErrorReply(reason, false, meaning, Pattern.compile(text));
   }
 
   private static String code(String codes) {
@@ -139,7 +139,7 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
   }
 
   /** The row of the answer that an error is or was caused by, null if there is none. */
-  static @Nullable ErrorAnswer in(Throwable error) {
+  static @Nullable ErrorReply in(Throwable error) {
     String text = textIn(error);
     return text == null ? null : of(text);
   }
@@ -155,13 +155,13 @@ record ErrorAnswer(Reason reason, boolean isTransient, String meaning, Pattern t
   }
 
   /** The row of a text in which there is an answer. */
-  static ErrorAnswer of(@Nullable String text) {
+  static ErrorReply of(@Nullable String text) {
     String answer = String.valueOf(text);
-    ErrorAnswer byCode = find(answer.replaceFirst("(?s) .*", ""));
+    ErrorReply byCode = find(answer.replaceFirst("(?s) .*", ""));
     return byCode.equals(ANY) ? find(answer) : byCode;
   }
 
-  private static ErrorAnswer find(String text) {
+  private static ErrorReply find(String text) {
     return ALL.stream().filter(row -> row.text.matcher(text).find()).findFirst().orElseThrow();
   }
 

@@ -19,9 +19,9 @@ import reactor.core.publisher.Mono;
  * user and the keys, and does nothing. A proxy, or a service that looks into scripts, may refuse
  * this script and no other one; that says nothing of the server.
  */
-final class VersionCheck {
+final class Handshake {
 
-  private VersionCheck() {}
+  private Handshake() {}
 
   /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
   static CompletionStage<Optional<String>> of(StatefulRedisConnection<String, String> connection) {
@@ -43,7 +43,7 @@ final class VersionCheck {
     boolean notReady =
         failure.isTransient()
             && failure.reason() != Reason.UNKNOWN_OUTCOME
-            && !ErrorAnswer.isSlotUnavailable(error);
+            && !ErrorReply.isSlotUnavailable(error);
     if (notReady || failure.reason() == Reason.PERMISSION) {
       throw failure;
     }

@@ -37,12 +37,12 @@ import reactor.core.publisher.Mono;
  * date. That takes long while a server hangs, so only calls for which no server is known wait for
  * it. What servers say meanwhile of single slots is kept here.
  */
-final class ClusterView {
+final class ClusterMonitor {
 
   /** A master, with the connections to it. */
   record Master(Address address, RedisNode node) {}
 
-  private static final Logger LOG = LoggerFactory.getLogger(ClusterView.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final Duration LONGEST_CALL = Duration.ofSeconds(10);
 
@@ -64,7 +64,7 @@ final class ClusterView {
    * @param seen gets how Lettuce connects to each server
    * @param nodes makes the connections to a server, which are opened when they are needed
    */
-  ClusterView(
+  ClusterMonitor(
       RedisClusterClient cluster, Consumer<RedisURI> seen, Function<Address, RedisNode> nodes) {
     this.cluster = cluster;
     this.seen = seen;
@@ -135,7 +135,7 @@ final class ClusterView {
       pause = Math.max(0, renewedAt + PAUSE.toNanos() - now);
       renewedAt = now + pause;
     }
-    Future<?> unused = Delays.after(Duration.ofNanos(pause), () -> load(begun));
+    Future<?> unused = SharedTimer.after(Duration.ofNanos(pause), () -> load(begun));
     return begun;
   }
 
@@ -147,7 +147,7 @@ final class ClusterView {
   }
 
   private static boolean notLoaded(Awaited<Boolean> result, Throwable e) {
-    LOG.debug("Could not refresh the cluster topology", ShownError.of(e));
+    LOG.debug("Could not refresh the cluster topology", RedactedError.of(e));
     return result.fail(e);
   }
 
@@ -166,7 +166,7 @@ final class ClusterView {
     }
     Set<Address> addresses =
         present.stream()
-            .filter(ClusterView::mayHaveSlots)
+            .filter(ClusterMonitor::mayHaveSlots)
             .map(node -> Address.of(node.getUri()))
             .collect(Collectors.toSet());
     masters().filter(master -> !addresses.contains(master.address)).forEach(this::dismiss);
@@ -193,7 +193,7 @@ final class ClusterView {
     }
     master.node.replaced();
 
-    Future<?> unused = Delays.after(LONGEST_CALL, () -> close(master));
+    Future<?> unused = SharedTimer.after(LONGEST_CALL, () -> close(master));
   }
 
   private static void close(Master master) {

@@ -11,11 +11,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Connects to the URI that a {@link RedisClient} was created with. */
-final class ClientUri {
+final class LettuceInternals {
 
-  private static final Logger LOG = LoggerFactory.getLogger(ClientUri.class);
+  private static final Logger LOG = LoggerFactory.getLogger(LettuceInternals.class);
 
-  private ClientUri() {}
+  private LettuceInternals() {}
 
   static ConnectionFactory connectionFactory(RedisClient client) {
     // Lettuce has only a blocking method for the client's own URI.

@@ -16,9 +16,9 @@ import reactor.core.publisher.Mono;
  * those under way are answered, {@code WAIT} is sent; and when that is answered, the calls that
  * were held back are sent.
  */
-final class Confirmations {
+final class ReplicaAcks {
 
-  private record Batch(Replicas replicas, CompletableFuture<Mono<Void>> outcome) {}
+  private record Batch(ReplicaRequirement replicas, CompletableFuture<Mono<Void>> outcome) {}
 
   private final PipelinedConnection connection;
 
@@ -30,7 +30,7 @@ final class Confirmations {
 
   private boolean isAsked; // guarded by this
 
-  Confirmations(PipelinedConnection connection) {
+  ReplicaAcks(PipelinedConnection connection) {
     this.connection = connection;
     heldBack.complete(connection);
     connection.whenEnded(this::askWhenIdle);
@@ -52,7 +52,7 @@ final class Confirmations {
   }
 
   /** Completes when replicas have what was granted to a call that was just answered, or fails. */
-  Mono<Void> of(Replicas replicas) {
+  Mono<Void> of(ReplicaRequirement replicas) {
     Batch batch;
     synchronized (this) {
       batch = next == null ? new Batch(replicas, new CompletableFuture<>()) : next;

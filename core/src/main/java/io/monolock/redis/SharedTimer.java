@@ -11,14 +11,14 @@ import reactor.core.publisher.Mono;
  * The pauses and time limits of this package. They have one thread for all stores, so that no other
  * work delays them; it ends when it has nothing to wait for. Tasks are short and do not block.
  */
-final class Delays {
+final class SharedTimer {
 
   private static final ScheduledThreadPoolExecutor EXECUTOR = executor();
 
-  private Delays() {}
+  private SharedTimer() {}
 
   private static ScheduledThreadPoolExecutor executor() {
-    ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, Delays::thread);
+    ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, SharedTimer::thread);
     executor.setKeepAliveTime(1, TimeUnit.SECONDS);
     executor.allowCoreThreadTimeOut(true);
     executor.setRemoveOnCancelPolicy(true);

@@ -23,9 +23,9 @@ import reactor.core.publisher.Flux;
  * <p>Each change starts a new generation. A connection attempt from an earlier generation may have
  * used an outdated address, so it cannot move the store back.
  */
-final class CurrentPrimary {
+final class PrimaryTracker {
 
-  private static final Logger LOG = LoggerFactory.getLogger(CurrentPrimary.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryTracker.class);
 
   private record Origin(Address address, long generation) {}
 
@@ -128,7 +128,7 @@ final class CurrentPrimary {
       inDoubt = true;
     }
     CompletableFuture<Void> unused = close(former);
-    Delays.now(
+    SharedTimer.now(
         () ->
             LOG.warn(
                 "Locking is suspended until the Redis primary is confirmed: {}",
@@ -151,7 +151,7 @@ final class CurrentPrimary {
                   LOG.info("The Redis primary changed or restarted; locks now use {}", target);
                   changes.publish(target);
                 },
-                Delays::now);
+                SharedTimer::now);
   }
 
   private static CompletableFuture<Void> close(List<StatefulRedisConnection<?, ?>> connections) {

@@ -29,7 +29,7 @@ import reactor.core.publisher.Mono;
  * Detects that a host name no longer resolves to an address that it had before. It uses the
  * client's resolvers and their caches, so it sees what a new connection would see.
  */
-final class HostNames {
+final class DnsMonitor {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
@@ -41,9 +41,9 @@ final class HostNames {
   private @Nullable AddressResolver<?> resolver; // guarded by this
   private boolean closed; // guarded by this
 
-  HostNames(RedisClient client, List<RedisURI> servers, Runnable onChange) {
+  DnsMonitor(RedisClient client, List<RedisURI> servers, Runnable onChange) {
     this.client = client;
-    this.named = servers.stream().filter(HostNames::hasName).toList();
+    this.named = servers.stream().filter(DnsMonitor::hasName).toList();
     this.onChange = onChange;
   }
 
@@ -61,11 +61,11 @@ final class HostNames {
     return Flux.fromIterable(named)
         .flatMap(
             uri ->
-                Answers.of(
+                Commands.of(
                         ConnectionFactory.apart(() -> resolve(uri))
                             .thenAccept(addresses -> compare(uri, Set.copyOf(addresses))))
                     .onErrorComplete()
-                    .timeout(Delays.over(TIMEOUT), Mono.empty()))
+                    .timeout(SharedTimer.over(TIMEOUT), Mono.empty()))
         .then();
   }
 
@@ -130,7 +130,7 @@ final class HostNames {
   Mono<Void> close() {
     return isEmpty()
         ? Mono.empty()
-        : Mono.defer(() -> Answers.of(ConnectionFactory.apart(this::release)));
+        : Mono.defer(() -> Commands.of(ConnectionFactory.apart(this::release)));
   }
 
   /** May block. */

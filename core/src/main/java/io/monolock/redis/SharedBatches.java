@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.Companions.ABOUT;
-import static io.monolock.redis.Companions.HOLDERS;
-import static io.monolock.redis.Companions.OVERFLOW;
-import static io.monolock.redis.Companions.QUEUE;
+import static io.monolock.redis.KeyNames.ABOUT;
+import static io.monolock.redis.KeyNames.HOLDERS;
+import static io.monolock.redis.KeyNames.OVERFLOW;
+import static io.monolock.redis.KeyNames.QUEUE;
 import static io.monolock.redis.ScriptReplies.millis;
 import static io.monolock.redis.ScriptReplies.waited;
 
@@ -24,26 +24,27 @@ import reactor.core.publisher.Mono;
  * Sends the calls in shared mode that can be combined. Acquisitions and releases of one key are
  * collected only until the connection's event loop would have written them anyway.
  */
-final class SharedCalls {
+final class SharedBatches {
 
   private static final LuaScript ACQUIRE_READERS = LuaScript.load("acquire_readers");
   private static final LuaScript RELEASE = LuaScript.load("release_shared");
-  private static final Extensions.Scripts EXTEND = Extensions.Scripts.load("extend_shared");
+  private static final ExtensionBatches.Scripts EXTEND =
+      ExtensionBatches.Scripts.load("extend_shared");
 
   private record Reader(Request request, Supplier<Mono<Grant>> alone) {}
 
   private record Release(LockKeys keys, String token, String keepFor) {}
 
   private final ScriptSender scripts;
-  private final Extensions extensions;
+  private final ExtensionBatches extensions;
   private final Batcher<Reader, Grant> readers =
       new Batcher<>(reader -> reader.alone.get(), this::admitAll);
   private final Batcher<Release, Boolean> releases =
       new Batcher<>(this::releaseOne, this::releaseAll);
 
-  SharedCalls(ScriptSender scripts) {
+  SharedBatches(ScriptSender scripts) {
     this.scripts = scripts;
-    this.extensions = new Extensions(scripts, EXTEND, HOLDERS, ABOUT);
+    this.extensions = new ExtensionBatches(scripts, EXTEND, HOLDERS, ABOUT);
   }
 
   /**
@@ -67,7 +68,7 @@ final class SharedCalls {
 
   private Mono<List<Mono<Grant>>> admitAll(List<Reader> batch) {
     String[] names =
-        scripts.companions.of(batch.get(0).request.keys(), HOLDERS, ABOUT, QUEUE, OVERFLOW);
+        scripts.keyNames.of(batch.get(0).request.keys(), HOLDERS, ABOUT, QUEUE, OVERFLOW);
     String[] args =
         batch.stream()
             .map(Reader::request)
@@ -106,7 +107,7 @@ final class SharedCalls {
   }
 
   private Mono<List<Mono<Boolean>>> releaseAll(List<Release> batch) {
-    String[] names = scripts.companions.of(batch.get(0).keys, HOLDERS, ABOUT);
+    String[] names = scripts.keyNames.of(batch.get(0).keys, HOLDERS, ABOUT);
     String[] args =
         batch.stream().flatMap(one -> Stream.of(one.token, one.keepFor)).toArray(String[]::new);
     return scripts

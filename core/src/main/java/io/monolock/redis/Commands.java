@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /** Answers that come whether or not a subscriber still waits; unseen after its cancellation. */
-final class Answers {
+final class Commands {
 
-  private Answers() {}
+  private Commands() {}
 
   /** Whether the server answers; opens the connection if necessary. */
   static Mono<String> ping(ReconnectingConnection reconnecting) {
@@ -80,7 +80,7 @@ final class Answers {
     Mono<T> noAnswer =
         Mono.fromRunnable(() -> overdue.accept(limit))
             .then(Mono.error(() -> ErrorMapping.noAnswer(limit)));
-    return Mono.defer(() -> of(call.timeout(Delays.over(limit), noAnswer).toFuture()));
+    return Mono.defer(() -> of(call.timeout(SharedTimer.over(limit), noAnswer).toFuture()));
   }
 
   /** After a cancellation a failure is dropped; Reactor would report it as a dropped error. */

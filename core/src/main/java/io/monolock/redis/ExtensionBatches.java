@@ -21,7 +21,7 @@ import reactor.core.publisher.Mono;
  * it by its first key to a server that lacks the others. Every other outcome is therefore confirmed
  * by a separate call, and batching pauses if that call shows the batch to be at fault.
  */
-final class Extensions {
+final class ExtensionBatches {
 
   /** How long an extension waits for others. */
   private static final Duration LINGER = Duration.ofMillis(2);
@@ -50,7 +50,7 @@ final class Extensions {
   /**
    * @param suffixes the auxiliary keys that the scripts need
    */
-  Extensions(ScriptSender sender, Scripts scripts, String... suffixes) {
+  ExtensionBatches(ScriptSender sender, Scripts scripts, String... suffixes) {
     this.sender = sender;
     this.scripts = scripts;
     this.suffixes = suffixes;
@@ -58,8 +58,8 @@ final class Extensions {
 
   Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     Extension extension = new Extension(keys, token, millis(ttl));
-    String name = sender.companions.first(keys);
-    boolean hasSlots = sender.companions.hasSlots();
+    String name = sender.keyNames.first(keys);
+    boolean hasSlots = sender.keyNames.hasSlots();
     // Keys without a hash tag are too unlikely to share a slot.
     if (keys.size() > 1
         || ttl.compareTo(MIN_TTL) < 0
@@ -68,15 +68,15 @@ final class Extensions {
         || sender.connection(keys) == null) {
       return sendOne(extension);
     }
-    return batcher.call(hasSlots ? HashSlots.of(name) : 0, extension, Extensions::linger);
+    return batcher.call(hasSlots ? HashSlots.of(name) : 0, extension, ExtensionBatches::linger);
   }
 
   private static void linger(Runnable flush) {
-    Future<?> unused = Delays.after(LINGER, flush);
+    Future<?> unused = SharedTimer.after(LINGER, flush);
   }
 
   private String[] names(Extension extension) {
-    return sender.companions.of(extension.keys, suffixes);
+    return sender.keyNames.of(extension.keys, suffixes);
   }
 
   private Mono<Boolean> sendOne(Extension extension) {
@@ -95,7 +95,7 @@ final class Extensions {
         .integers(
             batch.size(), scripts.batch, names.toArray(String[]::new), args.toArray(String[]::new))
         .doOnError(e -> pause())
-        .onErrorReturn(Extensions::isRejection, Collections.nCopies(batch.size(), 0L))
+        .onErrorReturn(ExtensionBatches::isRejection, Collections.nCopies(batch.size(), 0L))
         .map(
             replies ->
                 IntStream.range(0, batch.size())

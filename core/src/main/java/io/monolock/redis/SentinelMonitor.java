@@ -24,12 +24,12 @@ import reactor.core.publisher.Mono;
  * One Sentinel, with a connection for queries and another for failover events (RESP2 allows no
  * queries on a subscribed connection). Only {@code SENTINEL GET-MASTER-ADDR-BY-NAME} is required.
  */
-final class Sentinel {
+final class SentinelMonitor {
 
   /** The primary according to one Sentinel, and the configuration epoch of that answer. */
   record Report(Address primary, long epoch) {}
 
-  private static final Logger LOG = LoggerFactory.getLogger(Sentinel.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SentinelMonitor.class);
 
   private final String masterName;
   private final Address address;
@@ -46,7 +46,7 @@ final class Sentinel {
    * @param onEvent called when the Sentinel's answer may have changed
    * @param onShutdown called when the client shuts down
    */
-  Sentinel(
+  SentinelMonitor(
       RedisClient client, RedisURI uri, String masterName, Runnable onEvent, Runnable onShutdown) {
     this.masterName = masterName;
     this.address = Address.of(uri);
@@ -95,7 +95,7 @@ final class Sentinel {
         .thenApply(fields -> Long.valueOf("" + fields.get(fields.lastIndexOf("config-epoch") + 1)))
         .exceptionally(
             e -> {
-              if (ErrorAnswer.isDenial(e)) {
+              if (ErrorReply.isDenial(e)) {
                 epochDenied = connection;
               }
               return SentinelVotes.UNKNOWN_EPOCH;
@@ -134,7 +134,8 @@ final class Sentinel {
   }
 
   private void logNoEvents(Throwable e) {
-    LOG.debug("Could not subscribe to Sentinel {}; relying on polling", address, ShownError.of(e));
+    LOG.debug(
+        "Could not subscribe to Sentinel {}; relying on polling", address, RedactedError.of(e));
   }
 
   /** Makes the next query use new connections. */

@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
  * Errors of servers and of Lettuce as messages and logs may show them. A server may repeat the
  * arguments of a command, and so passwords, tokens, and keys that break the line.
  */
-final class ShownError {
+final class RedactedError {
 
   private static final Pattern ARGUMENTS = Pattern.compile(", with args beginning with:[^\\r\\n]*");
 
-  private ShownError() {}
+  private RedactedError() {}
 
   /**
    * The error itself if it tells no secret and breaks no line, else one that says the rest of it.

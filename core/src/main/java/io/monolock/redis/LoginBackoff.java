@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  * command is routine for a restricted ACL user, so it replaces the connection only occasionally,
  * and only if the provider may have moved on to another user.
  */
-final class Reauthentication {
+final class LoginBackoff {
 
   private static final Pattern LOGGED_OUT =
       Pattern.compile(
@@ -37,7 +37,7 @@ final class Reauthentication {
   }
 
   private static boolean matches(Pattern pattern, Throwable error) {
-    String reply = ErrorAnswer.textIn(error);
+    String reply = ErrorReply.textIn(error);
     return reply != null && pattern.matcher(reply).find();
   }
 

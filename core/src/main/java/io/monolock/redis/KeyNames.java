@@ -5,7 +5,7 @@ import io.monolock.store.LockKeys;
 import java.util.Arrays;
 
 /** The Redis names of lock keys and of their auxiliary keys; see docs/redis-layout.md. */
-final class Companions {
+final class KeyNames {
 
   static final String FENCE = ":fence";
   static final String HOLDERS = ":shared";
@@ -18,7 +18,7 @@ final class Companions {
   private final String prefix;
   private final boolean hashTagged;
 
-  Companions(String prefix, boolean hashTagged) {
+  KeyNames(String prefix, boolean hashTagged) {
     this.prefix = prefix;
     this.hashTagged = hashTagged;
   }

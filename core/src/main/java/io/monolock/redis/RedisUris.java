@@ -7,12 +7,12 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.StaticCredentialsProvider;
 
 /** How to authenticate to servers, as far as that is known, and may be told to them. */
-final class Credentials {
+final class RedisUris {
 
   static final String HINT =
       "; a RedisClusterClient does not expose its credentials or TLS settings, so pass them with RedisLockStore.builder(client, uri)";
 
-  private Credentials() {}
+  private RedisUris() {}
 
   /** Whether the URI says how to authenticate, or to use TLS. */
   static boolean areIn(RedisURI uri) {

@@ -7,22 +7,22 @@ import java.util.regex.Pattern;
 import reactor.core.publisher.Mono;
 
 /** Detects a server that may evict lock keys. Locks have a TTL, so every eviction policy can. */
-final class EvictionPolicy {
+final class EvictionCheck {
 
   private static final Pattern POLICY =
       Pattern.compile("(?m)^maxmemory_policy:((?:allkeys|volatile)-[\\w-]+)");
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
-  private EvictionPolicy() {}
+  private EvictionCheck() {}
 
   /**
    * Emits a warning if the server has an evicting policy, and nothing if it does not reveal its
    * policy. Reads {@code INFO}, because most managed services disable {@code CONFIG}.
    */
   static Mono<String> warning(ReconnectingConnection server) {
-    return Answers.send(server, redis -> redis.info("memory"))
+    return Commands.send(server, redis -> redis.info("memory"))
         .onErrorComplete()
-        .timeout(Delays.over(TIMEOUT), Mono.empty())
+        .timeout(SharedTimer.over(TIMEOUT), Mono.empty())
         .map(POLICY::matcher)
         .filter(Matcher::find)
         .map(

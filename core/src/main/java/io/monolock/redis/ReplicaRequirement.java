@@ -11,10 +11,10 @@ import reactor.core.publisher.Mono;
 /**
  * How many replicas must have a grant before it counts.
  *
- * <p>Redis is asked with {@code WAIT}, see {@link Confirmations}. A grant that does not count stays
+ * <p>Redis is asked with {@code WAIT}, see {@link ReplicaAcks}. A grant that does not count stays
  * in Redis: its locker asks for it again, or releases it, as it does whenever a call is in doubt.
  */
-final class Replicas {
+final class ReplicaRequirement {
 
   private static final Duration LONGEST = Duration.ofHours(24);
 
@@ -25,7 +25,7 @@ final class Replicas {
    * @param count how many, 1 or more
    * @param timeout how long to wait for them, 1 ms to 24 hours
    */
-  Replicas(int count, Duration timeout) {
+  ReplicaRequirement(int count, Duration timeout) {
     if (count < 1) {
       throw new IllegalArgumentException(
           "replicas must be 1 or more, was "
