@@ -16,8 +16,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Makes the server push a message when a key changes that was read over a connection: released,
@@ -29,20 +27,19 @@ import org.slf4j.LoggerFactory;
  */
 final class ClientTracking implements ReconnectingConnection.SetUp {
 
-  private static final Logger LOG = LoggerFactory.getLogger(ClientTracking.class);
   private static final Long RESP3 = 3L;
 
-  private final WakeUps wakeUps;
+  private final InvalidationListener listener;
   private final Runnable reopen;
   private volatile boolean tracked;
   private volatile @Nullable Boolean works;
 
   /**
-   * @param wakeUps the waiters to wake
+   * @param listener the waiters to wake
    * @param reopen opens the next tracked connection, if there are waiters
    */
-  ClientTracking(WakeUps wakeUps, Runnable reopen) {
-    this.wakeUps = wakeUps;
+  ClientTracking(InvalidationListener listener, Runnable reopen) {
+    this.listener = listener;
     this.reopen = reopen;
   }
 
@@ -65,20 +62,13 @@ final class ClientTracking implements ReconnectingConnection.SetUp {
     return new StoreFailure(Reason.MISUSE, false, "The connection uses RESP2", null);
   }
 
-  /**
-   * A transient failure fails the connection, so that another one tries again; any other is logged
-   * once for a store, whose servers are mostly alike.
-   */
+  /** A transient failure fails the connection, so that another one tries again. */
   private @Nullable Void missing(Throwable e) {
     StoreFailure failure = ErrorMapping.ofCall(e);
     if (failure.isTransient()) {
       throw failure;
     }
-    if (wakeUps.isFirstWithout()) {
-      LOG.warn(
-          "Redis cannot wake waiters, so they fall back to polling: {}. Notifications require RESP3 and permission to run CLIENT TRACKING",
-          failure.getMessage());
-    }
+    listener.onTrackingUnavailable(String.valueOf(failure.getMessage()));
     tracked = false;
     return null;
   }
@@ -93,17 +83,17 @@ final class ClientTracking implements ReconnectingConnection.SetUp {
       return;
     }
     if (message.getContent().get(1) instanceof List<?> keys) {
-      keys.forEach(key -> wakeUps.pushed(StringCodec.UTF8.decodeKey((ByteBuffer) key)));
+      keys.forEach(key -> listener.onInvalidated(StringCodec.UTF8.decodeKey((ByteBuffer) key)));
     } else {
       // the server was emptied
-      wakeUps.pushedAll();
+      listener.onAllInvalidated();
     }
   }
 
   @Override
   public void usable() {
     works = tracked;
-    wakeUps.pushedAll();
+    listener.onAllInvalidated();
   }
 
   @Override

@@ -35,13 +35,14 @@ final class ClusterTopology implements Topology {
   /**
    * @param settings how to connect to each server; null to use what the view shows of that
    */
-  ClusterTopology(RedisClusterClient cluster, @Nullable RedisURI settings, WakeUps wakeUps) {
+  ClusterTopology(
+      RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.cluster = cluster;
     this.settings = settings;
     this.client = RedisClient.create(cluster.getResources());
     this.view =
         new ClusterMonitor(
-            cluster, this::seen, address -> new RedisNode(new NodeConnections(address), wakeUps));
+            cluster, this::seen, address -> new RedisNode(new NodeConnections(address), listener));
   }
 
   private void seen(RedisURI uri) {

@@ -55,8 +55,7 @@ record ErrorReply(Reason reason, boolean isTransient, String meaning, Pattern te
       List.of(
           lasting(
               MISUSE,
-              "Cannot read or issue a fencing token; check the key with the suffix "
-                  + KeyNames.FENCE,
+              "Cannot read or issue a fencing token; check the key with the suffix :fence",
               "^FENCE\\b"),
           lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
           lasting(

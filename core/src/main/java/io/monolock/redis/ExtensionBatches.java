@@ -10,9 +10,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * Sends the extensions of one lock mode, combining those that are due together.
@@ -42,46 +44,52 @@ final class ExtensionBatches {
   private record Extension(LockKeys keys, String token, String ttl) {}
 
   private final ScriptSender sender;
+  private final Scheduler scheduler;
   private final Scripts scripts;
   private final String[] suffixes;
   private final Batcher<Extension, Boolean> batcher = new Batcher<>(this::sendOne, this::sendAll);
-  private volatile long pausedUntil = System.nanoTime();
+  private volatile long pausedUntil;
 
   /**
    * @param suffixes the auxiliary keys that the scripts need
    */
-  ExtensionBatches(ScriptSender sender, Scripts scripts, String... suffixes) {
+  ExtensionBatches(ScriptSender sender, Scheduler scheduler, Scripts scripts, String... suffixes) {
     this.sender = sender;
     this.scripts = scripts;
     this.suffixes = suffixes;
+    this.scheduler = scheduler;
+    this.pausedUntil = now();
   }
 
   Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     Extension extension = new Extension(keys, token, millis(ttl));
-    String name = sender.keyNames.first(keys);
-    boolean hasSlots = sender.keyNames.hasSlots();
+    String name = sender.keyNames().first(keys);
+    boolean hasSlots = sender.keyNames().hasSlots();
     // Keys without a hash tag are too unlikely to share a slot.
     if (keys.size() > 1
         || ttl.compareTo(MIN_TTL) < 0
         || (hasSlots && !HashSlots.hasTag(name))
-        || System.nanoTime() - pausedUntil < 0
-        || sender.connection(keys) == null) {
+        || now() - pausedUntil < 0
+        || sender.beforeNextWrite(keys) == null) {
       return sendOne(extension);
     }
-    return batcher.call(hasSlots ? HashSlots.of(name) : 0, extension, ExtensionBatches::linger);
+    return batcher.call(hasSlots ? HashSlots.of(name) : 0, extension, this::linger);
   }
 
-  private static void linger(Runnable flush) {
-    Future<?> unused = SharedTimer.after(LINGER, flush);
+  private void linger(Runnable flush) {
+    Disposable unused = scheduler.schedule(flush, LINGER.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  private long now() {
+    return scheduler.now(TimeUnit.NANOSECONDS);
   }
 
   private String[] names(Extension extension) {
-    return sender.keyNames.of(extension.keys, suffixes);
+    return sender.keyNames().of(extension.keys, suffixes);
   }
 
   private Mono<Boolean> sendOne(Extension extension) {
-    return sender.isDone(
-        extension.keys, scripts.one, names(extension), extension.token, extension.ttl);
+    return sender.isDone(scripts.one, names(extension), extension.token, extension.ttl);
   }
 
   private Mono<List<Mono<Boolean>>> sendAll(List<Extension> batch) {
@@ -120,6 +128,6 @@ final class ExtensionBatches {
   }
 
   private void pause() {
-    pausedUntil = System.nanoTime() + PAUSE.toNanos();
+    pausedUntil = now() + PAUSE.toNanos();
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.lettuce.core.ScriptOutputType.MULTI;
 import static io.monolock.redis.KeyNames.ABOUT;
 import static io.monolock.redis.KeyNames.FENCE;
 import static io.monolock.redis.KeyNames.HOLDERS;
@@ -10,6 +9,7 @@ import static io.monolock.redis.KeyNames.QUEUE;
 import static io.monolock.redis.ScriptReplies.flag;
 import static io.monolock.redis.ScriptReplies.millis;
 import static io.monolock.redis.ScriptReplies.waited;
+import static io.monolock.redis.ScriptRequest.ReplyType.LIST;
 
 import io.monolock.redis.ScriptReplies.Reply;
 import io.monolock.redis.ScriptSender.GrantScripts;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
- * The view of a {@link RedisLockStore} that grants locks in FIFO order. A fair lock is stored,
+ * The view of a {@link ScriptStore} that grants locks in FIFO order. A fair lock is stored,
  * extended and released like any exclusive lock; {@link SharedLocks} replaces those parts.
  *
  * <p>A free key is not reserved for the first waiter. Instead, every script that respects the queue
@@ -35,8 +35,7 @@ import reactor.core.publisher.Mono;
  */
 class FairLocks extends DelegatingLockStore {
 
-  private static final GrantScripts FAIR =
-      GrantScripts.load("acquire_fair", "transfer_fair", MULTI);
+  private static final GrantScripts FAIR = GrantScripts.load("acquire_fair", "transfer_fair", LIST);
   private static final LuaScript LEAVE = LuaScript.load("leave");
 
   // Argument values, named as in attempt.lua.
@@ -54,23 +53,27 @@ class FairLocks extends DelegatingLockStore {
       boolean fenced,
       @Nullable Turn turn) {}
 
-  private final RedisLockStore redis;
+  /** The local state of a store's FIFO queues, which all its views share. */
+  record Queues(WakeUps wakeUps, QueueGate fairGate, QueueGate permitGate) {}
+
+  private final Queues queues;
   private final GrantScripts grants;
   private final @Nullable QueueGate gate;
   final ScriptSender scripts;
   final int permits;
 
-  FairLocks(RedisLockStore store) {
-    this(store, FAIR, 1);
+  FairLocks(LockStore store, ScriptSender scripts, Queues queues) {
+    this(store, scripts, queues, FAIR, 1);
   }
 
-  FairLocks(RedisLockStore store, GrantScripts grants, int permits) {
+  FairLocks(
+      LockStore store, ScriptSender scripts, Queues queues, GrantScripts grants, int permits) {
     super(store);
-    this.redis = store;
-    this.scripts = store.scripts;
+    this.scripts = scripts;
+    this.queues = queues;
     this.grants = grants;
     this.permits = permits;
-    this.gate = permits == 1 ? store.fairGate : isSemaphore() ? store.permitGate : null;
+    this.gate = permits == 1 ? queues.fairGate : isSemaphore() ? queues.permitGate : null;
   }
 
   @Override
@@ -93,8 +96,7 @@ class FairLocks extends DelegatingLockStore {
             return Mono.just(QueueGate.REFUSAL);
           }
           return scripts
-              .acquire(
-                  request.keys, watch(request, attempt), grants, names(request), args(request, ""))
+              .acquire(watch(request, attempt), grants, names(request), args(request, ""))
               .map(reply -> onReply(request, reply));
         });
   }
@@ -127,7 +129,6 @@ class FairLocks extends DelegatingLockStore {
           boolean unused = admit(next, null);
           return scripts
               .transfer(
-                  next.keys,
                   watch(next, register(next)),
                   grants,
                   names(next),
@@ -148,7 +149,7 @@ class FairLocks extends DelegatingLockStore {
   }
 
   private WakeUps.@Nullable Attempt register(Request request) {
-    WakeUps.Attempt attempt = scripts.wakeUps.attempt(request.keys, request.token);
+    WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys, request.token);
     if (attempt != null && request.turn != null) {
       attempt.joinsQueue();
     }
@@ -190,7 +191,7 @@ class FairLocks extends DelegatingLockStore {
     if (request.fenced) {
       suffixes.add(FENCE);
     }
-    return scripts.keyNames.of(request.keys, suffixes.toArray(String[]::new));
+    return scripts.keyNames().of(request.keys, suffixes.toArray(String[]::new));
   }
 
   private String[] args(Request request, String from) {
@@ -213,24 +214,24 @@ class FairLocks extends DelegatingLockStore {
 
   @Override
   public final Mono<Void> leave(LockKeys keys, String token) {
-    String[] names = scripts.keyNames.auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
+    String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
-        .isDone(keys, LEAVE, names, token)
+        .isDone(LEAVE, names, token)
         .doFirst(
             () -> {
-              redis.fairGate.leave(keys, token);
-              redis.permitGate.leave(keys, token);
+              queues.fairGate.leave(keys, token);
+              queues.permitGate.leave(keys, token);
             })
         .then();
   }
 
   @Override
   public final LockStore in(Mode mode) {
-    return redis.in(mode);
+    return store.in(mode);
   }
 
   @Override
   public final void check(LockKeys keys, Duration longest, boolean fenced) {
-    redis.check(keys, longest, true);
+    store.check(keys, longest, true);
   }
 }

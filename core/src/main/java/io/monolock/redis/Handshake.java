@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.lettuce.core.ScriptOutputType.STATUS;
-
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.monolock.redis.ScriptRequest.ReplyType;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.Optional;
@@ -21,13 +20,19 @@ import reactor.core.publisher.Mono;
  */
 final class Handshake {
 
+  // With an argument, as some proxies refuse a script that has neither keys nor arguments.
+  static final ScriptRequest REQUEST =
+      new ScriptRequest(LuaScript.load("version"), ReplyType.STATUS, new String[0], "GETEX");
+
   private Handshake() {}
+
+  /** Loads the script on the calling thread, because an event loop must not read a file. */
+  static void load() {}
 
   /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
   static CompletionStage<Optional<String>> of(StatefulRedisConnection<String, String> connection) {
-    // with an argument, as some proxies refuse a script that has neither keys nor arguments
-    return Mono.<String>from(
-            RedisLockStore.VERSION.run(connection.reactive(), true, STATUS, new String[0], "GETEX"))
+    return Mono.from(ScriptCall.command(connection.reactive(), REQUEST, true))
+        .cast(String.class)
         .toFuture()
         .handle(
             (runId, e) -> {

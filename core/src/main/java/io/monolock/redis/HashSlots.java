@@ -51,17 +51,6 @@ final class HashSlots {
     }
   }
 
-  /** Returns the name of an auxiliary key in the slot of its lock key. */
-  static String companion(String key, String suffix) {
-    if (!hasTag(key)) {
-      return "{" + key + "}" + suffix;
-    }
-    // {a}:shared belongs to the lock a, so the lock {a} needs a name that no other lock produces.
-    // The two have always shared a fence key, whose tokens increase for both.
-    boolean isOnlyATag = key.startsWith("{") && key.indexOf('}') == key.length() - 1;
-    return isOnlyATag && !suffix.equals(KeyNames.FENCE) ? key + suffix + "{}" : key + suffix;
-  }
-
   static boolean hasTag(String key) {
     int open = key.indexOf('{');
     return open >= 0 && key.indexOf('}', open) > open + 1;

@@ -53,12 +53,12 @@ final class Inspection {
         .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
   }
 
-  private Flux<Holder> holders(String key, List<Object> state, int most) {
+  private Flux<Holder> holders(String key, List<?> state, int most) {
     LockKeys keys = LockKeys.of(key);
     Flux<Holder> ofLockKey = Mono.justOrEmpty(holder(key, state)).flux();
     return value(state).startsWith(SHARED_VALUE)
         ? scripts
-            .list(keys, HOLDERS_OF, all(keys), Integer.toString(most), MOST_SHOWN)
+            .list(HOLDERS_OF, all(keys), Integer.toString(most), MOST_SHOWN)
             .flatMapIterable(holders -> sharing(key, holders))
             // If the holders were evicted, the lock key alone keeps the lock.
             .switchIfEmpty(ofLockKey)
@@ -75,7 +75,7 @@ final class Inspection {
         .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
   }
 
-  private Mono<LockInfo> describe(String key, List<Object> state) {
+  private Mono<LockInfo> describe(String key, List<?> state) {
     boolean isShared = value(state).startsWith(SHARED_VALUE);
     if (!isShared && !LOCK.matcher(value(state)).matches()) {
       return Mono.empty();
@@ -94,9 +94,9 @@ final class Inspection {
 
   private Mono<OptionalInt> queued(String key) {
     LockKeys keys = LockKeys.of(key);
-    String[] names = scripts.keyNames.auxiliaryOf(keys, KeyNames.QUEUE, KeyNames.OVERFLOW);
+    String[] names = scripts.keyNames().auxiliaryOf(keys, KeyNames.QUEUE, KeyNames.OVERFLOW);
     return scripts
-        .integer(keys, QUEUE_LENGTH, names)
+        .integer(QUEUE_LENGTH, names)
         .map(length -> OptionalInt.of(length.intValue()))
         .onErrorReturn(Inspection::isRejected, OptionalInt.empty());
   }
@@ -110,21 +110,21 @@ final class Inspection {
   }
 
   /** Emits the reply of inspect.lua. */
-  private Mono<List<Object>> read(String key) {
+  private Mono<List<?>> read(String key) {
     LockKeys keys = LockKeys.of(key);
-    return scripts.list(keys, INSPECT, scripts.keyNames.of(keys), MOST_SHOWN);
+    return scripts.list(INSPECT, scripts.keyNames().of(keys), MOST_SHOWN);
   }
 
-  private static String value(List<Object> state) {
+  private static String value(List<?> state) {
     return state.size() > 1 ? (String) state.get(1) : "";
   }
 
   private String[] all(LockKeys keys) {
-    return scripts.keyNames.of(keys, HOLDERS, ABOUT);
+    return scripts.keyNames().of(keys, HOLDERS, ABOUT);
   }
 
   /** From the milliseconds and the metadata of each. */
-  private static List<Holder> sharing(String key, List<Object> answer) {
+  private static List<Holder> sharing(String key, List<?> answer) {
     return IntStream.range(0, answer.size() / 2)
         .mapToObj(
             i ->
@@ -138,7 +138,7 @@ final class Inspection {
   }
 
   /** From the pttl of a key and, if it is a string, its value. */
-  private static Optional<Holder> holder(String key, List<Object> answer) {
+  private static Optional<Holder> holder(String key, List<?> answer) {
     long pttl = (Long) answer.get(0);
     if (pttl == -2) {
       return Optional.empty();
@@ -162,11 +162,11 @@ final class Inspection {
   Mono<Boolean> forceRelease(String key) {
     LockKeys keys = LockKeys.of(key);
     return scripts
-        .integer(keys, FORCE_RELEASE, scripts.keyNames.of(keys))
+        .integer(FORCE_RELEASE, scripts.keyNames().of(keys))
         .flatMap(
             answer ->
                 answer == IS_SHARED
-                    ? scripts.isDone(keys, FORCE_RELEASE, all(keys))
+                    ? scripts.isDone(FORCE_RELEASE, all(keys))
                     : Mono.just(answer == 1));
   }
 }

@@ -50,7 +50,16 @@ final class KeyNames {
 
   /** Returns the name of an auxiliary key, given the Redis name of its lock key. */
   String auxiliary(String name, String suffix) {
-    return hashTagged ? HashSlots.companion(name, suffix) : name + suffix;
+    if (!hashTagged) {
+      return name + suffix;
+    }
+    if (!HashSlots.hasTag(name)) {
+      return "{" + name + "}" + suffix;
+    }
+    // {a}:shared belongs to the lock a, so the lock {a} needs a name that no other lock produces.
+    // The two have always shared a fence key, whose tokens increase for both.
+    boolean isOnlyATag = name.startsWith("{") && name.indexOf('}') == name.length() - 1;
+    return isOnlyATag && !suffix.equals(FENCE) ? name + suffix + "{}" : name + suffix;
   }
 
   /** Returns the lock keys, followed by one group of auxiliary keys for each suffix. */

@@ -3,8 +3,6 @@ package io.monolock.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.lettuce.core.ScriptOutputType;
-import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -16,7 +14,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.reactivestreams.Publisher;
 
 /**
  * A script that runs on the server, in one step.
@@ -41,7 +38,7 @@ final class LuaScript {
     this.hash = sha1(text);
   }
 
-  /** Loads a script from this package's resources. */
+  /** Loads a script from the resources in {@code io/monolock/redis}. */
   static LuaScript load(String name) {
     return new LuaScript(resource(name));
   }
@@ -83,7 +80,8 @@ final class LuaScript {
   }
 
   private static String resource(String name) {
-    try (InputStream resource = LuaScript.class.getResourceAsStream(name + ".lua")) {
+    try (InputStream resource =
+        LuaScript.class.getResourceAsStream("/io/monolock/redis/" + name + ".lua")) {
       if (resource == null) {
         throw new IllegalStateException(
             "the script " + name + ".lua is missing from the class path");
@@ -103,18 +101,12 @@ final class LuaScript {
     }
   }
 
-  /**
-   * Runs it.
-   *
-   * @param byText makes its hash known to the server; without, it fails if the server does not know
-   *     it
-   */
-  <A> Publisher<A> run(
-      RedisScriptingReactiveCommands<String, String> redis,
-      boolean byText,
-      ScriptOutputType type,
-      String[] keys,
-      String... args) {
-    return byText ? redis.eval(text, type, keys, args) : redis.evalsha(hash, type, keys, args);
+  /** Returns the source in UTF-8. The array must not be changed. */
+  byte[] text() {
+    return text;
+  }
+
+  String hash() {
+    return hash;
   }
 }

@@ -28,7 +28,7 @@ record QueueWatch(
     if (reply.isGranted()) {
       return;
     }
-    KeyNames names = scripts.keyNames;
+    KeyNames names = scripts.keyNames();
     String lock = names.name(keys.asList().get(reply.blockedAt()));
     String predecessor = reply.predecessor();
     if (predecessor == null) {

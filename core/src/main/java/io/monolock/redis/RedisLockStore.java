@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.ScriptReplies.flag;
-import static io.monolock.redis.ScriptReplies.millis;
-import static io.monolock.redis.ScriptSender.MARKER;
-
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.cluster.RedisClusterClient;
-import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -18,7 +12,6 @@ import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
-import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import java.time.Duration;
 import java.util.Collection;
@@ -69,41 +62,28 @@ import reactor.core.publisher.Mono;
  */
 public final class RedisLockStore implements LockStore {
 
-  private static final GrantScripts GRANTS =
-      GrantScripts.load("acquire", "transfer", ScriptOutputType.INTEGER);
-  private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
-  private static final LuaScript RELEASE = LuaScript.load("release");
-  private static final LuaScript REMAINING = LuaScript.load("remaining");
-  private static final LuaScript SHARES = LuaScript.load("shares");
-  private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
-  private static final LuaScript INCARNATION = LuaScript.load("incarnation");
-
-  /** For {@link Handshake}; read with this class, as threads of Lettuce must not block. */
-  static final LuaScript VERSION = LuaScript.load("version");
-
   /** More than a locker's default for a call: no check gives up a connection before that does. */
   private static final Duration LONGEST_CHECK = Duration.ofSeconds(3);
 
-  final ScriptSender scripts;
-  final QueueGate fairGate = new QueueGate(System::nanoTime);
-  final QueueGate permitGate = new QueueGate(System::nanoTime);
-  private final Topology topology;
-  private final KeyNames keyNames;
-  private final Inspection inspection;
-  private final ExtensionBatches extensions;
-  private final SharedBatches sharedCalls;
+  final Topology topology;
+
+  private final ScriptStore locks;
   private final String prefix;
+  private final boolean requiresReplicas;
 
   private RedisLockStore(Builder builder) {
-    this.prefix = builder.keyPrefix;
+    Handshake.load();
     WakeUps wakeUps = new WakeUps();
+    this.prefix = builder.keyPrefix;
+    this.requiresReplicas = builder.replicas != null;
     this.topology = builder.topology.apply(builder, wakeUps);
-    this.keyNames =
-        new KeyNames(prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology);
-    this.scripts = new ScriptSender(topology, keyNames, wakeUps, builder.replicas);
-    this.inspection = new Inspection(scripts);
-    this.extensions = new ExtensionBatches(scripts, EXTEND);
-    this.sharedCalls = new SharedBatches(scripts);
+    this.locks =
+        new ScriptStore(
+            new TopologyTransport(topology, builder.replicas),
+            wakeUps,
+            new KeyNames(
+                prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
+            SharedTimer.scheduler());
   }
 
   /**
@@ -243,13 +223,13 @@ public final class RedisLockStore implements LockStore {
   /** Settings of a store. A builder can build several stores. */
   public static final class Builder {
 
-    private final BiFunction<Builder, WakeUps, Topology> topology;
+    private final BiFunction<Builder, InvalidationListener, Topology> topology;
     private @Nullable ReplicaRequirement replicas;
     private String keyPrefix = "";
     private boolean trustsReplicas;
     private boolean hashTagAuxiliaryKeys;
 
-    private Builder(BiFunction<Builder, WakeUps, Topology> topology) {
+    private Builder(BiFunction<Builder, InvalidationListener, Topology> topology) {
       this.topology = topology;
     }
 
@@ -348,34 +328,17 @@ public final class RedisLockStore implements LockStore {
    * @return a {@code Mono} that completes when the connections are open
    */
   public Mono<Void> warmUp() {
-    return topology.warmUp(scripts.replicas != null).onErrorStop();
+    return topology.warmUp(requiresReplicas).onErrorStop();
   }
 
   @Override
   public LockStore in(Mode mode) {
-    if (mode.permits() > 1) {
-      return new SharedLocks(this, sharedCalls, mode.permits());
-    }
-    return mode.fair() ? new FairLocks(this) : this;
+    return locks.view(mode, this);
   }
 
   @Override
   public void check(LockKeys keys, Duration longest, boolean fenced) {
-    for (String key : keys.asList()) {
-      String name = keyNames.name(key);
-      // also where a store with another prefix has it
-      if (name.endsWith(MARKER)) {
-        throw new IllegalArgumentException(
-            "The key "
-                + LockKeys.escaped(name)
-                + " is reserved; use one that does not end with "
-                + MARKER);
-      }
-      if (!prefix.isEmpty()) {
-        LockKeys unused = LockKeys.of(name);
-      }
-    }
-    keyNames.checkSlots(keys, fenced);
+    locks.check(keys, longest, fenced);
   }
 
   /**
@@ -387,65 +350,22 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    ScriptSender.Listener waiter = waiter(keys, token);
-    boolean waiting = waiter != null;
-    return scripts
-        .acquire(
-            keys,
-            waiter,
-            GRANTS,
-            names(keys, fenced),
-            waiting || fenced
-                ? new String[] {
-                  token,
-                  metadata,
-                  millis(ttl),
-                  flag(fenced),
-                  flag(waiting && scripts.replicas == null)
-                }
-                : new String[] {token, metadata, millis(ttl)})
-        .map(reply -> reply.grant(fenced))
-        .flatMap(
-            grant ->
-                grant instanceof Grant.Busy busy && busy.shared()
-                    ? unlessItShares(keys, token, busy)
-                    : Mono.just(grant));
-  }
-
-  private ScriptSender.@Nullable Listener waiter(LockKeys keys, String token) {
-    WakeUps.Attempt attempt = scripts.wakeUps.attempt(keys, token);
-    if (attempt == null || !scripts.openTracked(keys)) {
-      return null;
-    }
-    attempt.bypassesQueue();
-    return (reply, wasTracked) -> attempt.answered(reply.grant(false));
-  }
-
-  /**
-   * Fails if the token is itself one of the readers. An ACL user that may not check cannot be one.
-   */
-  private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
-    return scripts
-        .isDone(keys, SHARES, keyNames.of(keys, KeyNames.HOLDERS), token)
-        .onErrorReturn(
-            e -> e instanceof StoreFailure failure && failure.reason() == Reason.PERMISSION, false)
-        .flatMap(shares -> shares ? Mono.error(ErrorMapping.otherMode()) : Mono.just(busy));
+    return locks.acquire(keys, token, metadata, ttl, fenced);
   }
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return extensions.extend(keys, token, ttl);
+    return locks.extend(keys, token, ttl);
   }
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    String[] args = keepFor.isZero() ? new String[] {token} : new String[] {token, millis(keepFor)};
-    return scripts.isDone(keys, RELEASE, keyNames.of(keys), args);
+    return locks.release(keys, token, keepFor);
   }
 
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
-    return scripts.integer(keys, REMAINING, keyNames.of(keys), token).map(Duration::ofMillis);
+    return locks.remaining(keys, token);
   }
 
   /**
@@ -457,28 +377,17 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return scripts.transfer(
-        keys,
-        null,
-        GRANTS,
-        names(keys, fenced),
-        fenced,
-        () -> acquire(keys, to, metadata, ttl, fenced),
-        from,
-        to,
-        metadata,
-        millis(ttl),
-        flag(fenced));
+    return locks.transfer(keys, from, to, metadata, ttl, fenced);
   }
 
   @Override
   public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return scripts.isDone(keys, RAISE_FENCE, names(keys, true), token, Long.toString(number));
+    return locks.raiseFence(keys, token, number);
   }
 
   @Override
   public Mono<Holder> inspect(String key) {
-    return inspection.holders(key, 1).next();
+    return locks.inspect(key);
   }
 
   /**
@@ -488,7 +397,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Flux<Holder> holders(String key) {
-    return inspection.holders(key, MOST_HOLDERS);
+    return locks.holders(key);
   }
 
   /**
@@ -501,12 +410,12 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Flux<LockInfo> list(String prefix) {
-    return new Listing(topology, inspection, this.prefix).list(prefix).onErrorStop();
+    return new Listing(topology, locks.inspection(), this.prefix).list(prefix).onErrorStop();
   }
 
   @Override
   public Mono<Boolean> forceRelease(String key) {
-    return inspection.forceRelease(key);
+    return locks.forceRelease(key);
   }
 
   /**
@@ -523,17 +432,12 @@ public final class RedisLockStore implements LockStore {
       throw new IllegalArgumentException(
           "A quorum member must be a single server or a primary with replicas, not a cluster");
     }
-    if (scripts.replicas != null) {
-      throw new IllegalArgumentException(
-          "A quorum member must be built without replicas(...); the quorum provides the redundancy");
-    }
-    scripts.isMember = true;
+    locks.becomeMember();
   }
 
   @Override
   public Mono<Void> declareNew() {
-    LockKeys marker = LockKeys.of(MARKER);
-    return scripts.list(marker, INCARNATION, keyNames.of(marker), flag(true)).then();
+    return locks.declareNew();
   }
 
   /**
@@ -546,7 +450,7 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return scripts.wakeUps.of(keys, keyNames.of(keys), () -> scripts.openTracked(keys));
+    return locks.wakeUps(keys);
   }
 
   /**
@@ -579,9 +483,5 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Void> close() {
     return topology.close().onErrorStop();
-  }
-
-  private String[] names(LockKeys keys, boolean fenced) {
-    return fenced ? keyNames.of(keys, KeyNames.FENCE) : keyNames.of(keys);
   }
 }

@@ -25,7 +25,7 @@ final class RedisNode implements Topology {
   private static final Duration PAUSE = Duration.ofMillis(500);
 
   private final ConnectionFactory factory;
-  private final WakeUps wakeUps;
+  private final InvalidationListener listener;
   private final ClientTracking tracking;
   private final ReconnectingConnection work;
   private final ReconnectingConnection wait;
@@ -38,10 +38,10 @@ final class RedisNode implements Topology {
   /** Whether waiters are to be woken from here no more. */
   private volatile boolean isOver;
 
-  RedisNode(ConnectionFactory factory, WakeUps wakeUps) {
+  RedisNode(ConnectionFactory factory, InvalidationListener listener) {
     this.factory = factory;
-    this.tracking = new ClientTracking(wakeUps, this::openWaitAgain);
-    this.wakeUps = wakeUps;
+    this.tracking = new ClientTracking(listener, this::openWaitAgain);
+    this.listener = listener;
     this.work = connection(CompletableFuture::completedFuture);
     this.wait = connection(tracking);
     // tracked as well: nothing else tells a waiter of a release after the slot has moved
@@ -111,7 +111,7 @@ final class RedisNode implements Topology {
   private void openWaitAgain() {
     if (!isOver
         && wait.usable() == null
-        && wakeUps.isAnyFor(factory::leadsTo)
+        && listener.hasWaiter(factory::leadsTo)
         && !isOpeningWait.getAndSet(true)) {
       wait.awaited()
           .whenDone(
@@ -177,7 +177,7 @@ final class RedisNode implements Topology {
   /** Another server has got the keys of this one, which waiters now ask, to be woken from there. */
   void replaced() {
     isOver = true;
-    wakeUps.pushedAll();
+    listener.onAllInvalidated();
   }
 
   @Override

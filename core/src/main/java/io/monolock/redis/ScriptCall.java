@@ -4,6 +4,7 @@ package io.monolock.redis;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
 import io.monolock.store.StoreFailure;
 import java.util.NoSuchElementException;
 import java.util.Objects;
@@ -21,34 +22,42 @@ import reactor.util.context.Context;
  * One run of a script on the server that has its keys. It is sent when its answer is requested, and
  * takes effect even if the subscriber cancels afterwards, who only does not get the answer.
  *
- * @param <A> what the script answers
- * @param <T> what that means
+ * @param <T> the decoded reply
  */
-final class ScriptCall<A, T> extends Mono<T> {
+final class ScriptCall<T> extends Mono<T> {
 
   private final Route route;
-  private final LuaScript script;
-  private final ScriptOutputType type;
-  private final String[] keys;
-  private final String[] args;
-  private final BiFunction<? super A, PipelinedConnection, ? extends @Nullable T> meaning;
+  private final ScriptRequest request;
+  private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> meaning;
 
   /**
    * @param meaning what an answer means that came over this connection, null for nothing
    */
   ScriptCall(
       Route route,
-      LuaScript script,
-      ScriptOutputType type,
-      String[] keys,
-      String[] args,
-      BiFunction<? super A, PipelinedConnection, ? extends @Nullable T> meaning) {
+      ScriptRequest request,
+      BiFunction<Object, PipelinedConnection, ? extends @Nullable T> meaning) {
     this.route = route;
-    this.script = script;
-    this.type = type;
-    this.keys = keys;
-    this.args = args;
+    this.request = request;
     this.meaning = meaning;
+  }
+
+  /**
+   * Creates the Lettuce command for a request.
+   *
+   * @param byText whether to send the script itself, after which the server knows its hash
+   */
+  static Publisher<Object> command(
+      RedisScriptingReactiveCommands<String, String> redis, ScriptRequest request, boolean byText) {
+    ScriptOutputType type =
+        switch (request.type()) {
+          case INTEGER -> ScriptOutputType.INTEGER;
+          case LIST -> ScriptOutputType.MULTI;
+          case STATUS -> ScriptOutputType.STATUS;
+        };
+    return byText
+        ? redis.eval(request.script().text(), type, request.keys(), request.args())
+        : redis.evalsha(request.script().hash(), type, request.keys(), request.args());
   }
 
   @Override
@@ -60,7 +69,7 @@ final class ScriptCall<A, T> extends Mono<T> {
    * The call of one subscriber: first by the hash of the script, then by its text if the server
    * does not know it.
    */
-  private static final class Exchange<A, T> implements Subscription, CoreSubscriber<A> {
+  private static final class Exchange<T> implements Subscription, CoreSubscriber<Object> {
 
     private static final int NEW = 0;
     private static final int UNDER_WAY = 1;
@@ -70,21 +79,21 @@ final class ScriptCall<A, T> extends Mono<T> {
     private static final AtomicIntegerFieldUpdater<Exchange> STATE =
         AtomicIntegerFieldUpdater.newUpdater(Exchange.class, "state");
 
-    private final ScriptCall<A, T> call;
+    private final ScriptCall<T> call;
     private final CoreSubscriber<? super T> subscriber;
     private volatile int state = NEW;
     private Route route;
     private @Nullable PipelinedConnection connection;
 
     /** The command whose reply has not arrived yet. */
-    private volatile @Nullable Publisher<A> pending;
+    private volatile @Nullable Publisher<Object> pending;
 
     private boolean byText;
     private boolean hasAnswer;
     private boolean resent;
     private long since;
 
-    Exchange(ScriptCall<A, T> call, CoreSubscriber<? super T> subscriber) {
+    Exchange(ScriptCall<T> call, CoreSubscriber<? super T> subscriber) {
       this.call = call;
       this.route = call.route;
       this.subscriber = subscriber;
@@ -131,8 +140,7 @@ final class ScriptCall<A, T> extends Mono<T> {
       this.connection = connection;
       this.byText = byText;
       route.precede(connection);
-      Publisher<A> command =
-          call.script.run(connection.commands, byText, call.type, call.keys, call.args);
+      Publisher<Object> command = command(connection.commands, call.request, byText);
       pending = command;
       connection.ask(command, this);
       // The reply may already have arrived and closed the connection; then it decides the outcome.
@@ -153,7 +161,7 @@ final class ScriptCall<A, T> extends Mono<T> {
     }
 
     @Override
-    public void onNext(A answer) {
+    public void onNext(Object answer) {
       pending = null;
       hasAnswer = true;
       PipelinedConnection connection =
@@ -203,7 +211,7 @@ final class ScriptCall<A, T> extends Mono<T> {
       if (other != null) {
         begin(other);
       } else {
-        fail(ErrorMapping.ofScript(e, call.keys, call.args));
+        fail(ErrorMapping.ofScript(e, call.request.keys(), call.request.args()));
       }
     }
 

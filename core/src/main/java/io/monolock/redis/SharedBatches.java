@@ -15,10 +15,12 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * Sends the calls in shared mode that can be combined. Acquisitions and releases of one key are
@@ -42,9 +44,9 @@ final class SharedBatches {
   private final Batcher<Release, Boolean> releases =
       new Batcher<>(this::releaseOne, this::releaseAll);
 
-  SharedBatches(ScriptSender scripts) {
+  SharedBatches(ScriptSender scripts, Scheduler scheduler) {
     this.scripts = scripts;
-    this.extensions = new ExtensionBatches(scripts, EXTEND, HOLDERS, ABOUT);
+    this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND, HOLDERS, ABOUT);
   }
 
   /**
@@ -58,17 +60,17 @@ final class SharedBatches {
         request.keys().size() == 1
             && !request.fenced()
             && (turn == null || !turn.hasPlace())
-            && scripts.replicas == null
-            && !scripts.isMember;
-    PipelinedConnection connection = isSimple ? scripts.connection(request.keys()) : null;
-    return connection == null
+            && !scripts.requiresReplicas()
+            && !scripts.isMember();
+    Executor flusher = isSimple ? scripts.beforeNextWrite(request.keys()) : null;
+    return flusher == null
         ? alone.get()
-        : readers.call(request.keys(), new Reader(request, alone), connection::inLoop);
+        : readers.call(request.keys(), new Reader(request, alone), flusher);
   }
 
   private Mono<List<Mono<Grant>>> admitAll(List<Reader> batch) {
     String[] names =
-        scripts.keyNames.of(batch.get(0).request.keys(), HOLDERS, ABOUT, QUEUE, OVERFLOW);
+        scripts.keyNames().of(batch.get(0).request.keys(), HOLDERS, ABOUT, QUEUE, OVERFLOW);
     String[] args =
         batch.stream()
             .map(Reader::request)
@@ -95,11 +97,8 @@ final class SharedBatches {
 
   Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
     Release release = new Release(keys, token, Long.toString(keepFor.toMillis()));
-    PipelinedConnection connection =
-        keys.size() == 1 && keepFor.isZero() ? scripts.connection(keys) : null;
-    return connection == null
-        ? releaseOne(release)
-        : releases.call(keys, release, connection::inLoop);
+    Executor flusher = keys.size() == 1 && keepFor.isZero() ? scripts.beforeNextWrite(keys) : null;
+    return flusher == null ? releaseOne(release) : releases.call(keys, release, flusher);
   }
 
   private Mono<Boolean> releaseOne(Release release) {
@@ -107,7 +106,7 @@ final class SharedBatches {
   }
 
   private Mono<List<Mono<Boolean>>> releaseAll(List<Release> batch) {
-    String[] names = scripts.keyNames.of(batch.get(0).keys, HOLDERS, ABOUT);
+    String[] names = scripts.keyNames().of(batch.get(0).keys, HOLDERS, ABOUT);
     String[] args =
         batch.stream().flatMap(one -> Stream.of(one.token, one.keepFor)).toArray(String[]::new);
     return scripts

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.lettuce.core.ScriptOutputType.MULTI;
 import static io.monolock.redis.KeyNames.HOLDERS;
+import static io.monolock.redis.ScriptRequest.ReplyType.LIST;
 
 import io.monolock.redis.ScriptSender.GrantScripts;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import java.time.Duration;
 import reactor.core.publisher.Mono;
 
 /**
- * The view of a {@link RedisLockStore} for read locks and permits.
+ * The view of a {@link ScriptStore} for read locks and permits.
  *
  * <p>The lock key is a string that starts with no holder's token, so exclusive locks of any client
  * find it busy until the last holder expires. The holders are in auxiliary keys that count only
@@ -22,13 +23,14 @@ import reactor.core.publisher.Mono;
 final class SharedLocks extends FairLocks {
 
   private static final GrantScripts SHARED =
-      GrantScripts.load("acquire_shared", "transfer_shared", MULTI);
+      GrantScripts.load("acquire_shared", "transfer_shared", LIST);
   private static final LuaScript REMAINING = LuaScript.load("remaining_shared");
 
   private final SharedBatches calls;
 
-  SharedLocks(RedisLockStore store, SharedBatches calls, int permits) {
-    super(store, SHARED, permits);
+  SharedLocks(
+      LockStore store, ScriptSender scripts, Queues queues, SharedBatches calls, int permits) {
+    super(store, scripts, queues, SHARED, permits);
     this.calls = calls;
   }
 
@@ -52,7 +54,7 @@ final class SharedLocks extends FairLocks {
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
     return scripts
-        .integer(keys, REMAINING, scripts.keyNames.of(keys, HOLDERS), token)
+        .integer(REMAINING, scripts.keyNames().of(keys, HOLDERS), token)
         .map(Duration::ofMillis);
   }
 }

@@ -6,6 +6,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * The pauses and time limits of this package. They have one thread for all stores, so that no other
@@ -15,7 +17,14 @@ final class SharedTimer {
 
   private static final ScheduledThreadPoolExecutor EXECUTOR = executor();
 
+  private static final Scheduler SCHEDULER = Schedulers.fromExecutorService(EXECUTOR, "monolock");
+
   private SharedTimer() {}
+
+  /** Returns this timer as a scheduler, which must not be disposed. */
+  static Scheduler scheduler() {
+    return SCHEDULER;
+  }
 
   private static ScheduledThreadPoolExecutor executor() {
     ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, SharedTimer::thread);

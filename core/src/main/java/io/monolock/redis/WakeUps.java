@@ -17,6 +17,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxSink;
@@ -33,7 +35,8 @@ import reactor.core.publisher.FluxSink;
  *
  * <p>All state is guarded by this object's monitor. Waiters are woken after it is released.
  */
-final class WakeUps {
+final class WakeUps implements InvalidationListener {
+  private static final Logger LOG = LoggerFactory.getLogger(WakeUps.class);
 
   /** Enough for a waiter that loses the race for a key to this many other processes in a row. */
   static final int CREDIT = 64;
@@ -100,16 +103,15 @@ final class WakeUps {
     }
   }
 
-  /**
-   * Whether any waiter has a matching lock key. One key per waiter is tested, by its Redis name.
-   */
-  synchronized boolean isAnyFor(Predicate<String> name) {
+  /** Tests one key per waiter, since all keys of a lock are on one server. */
+  @Override
+  public synchronized boolean hasWaiter(Predicate<String> isOnServer) {
     return bySet.values().stream()
-        .anyMatch(waiters -> name.test(waiters.iterator().next().lockKeys[0]));
+        .anyMatch(waiters -> isOnServer.test(waiters.iterator().next().lockKeys[0]));
   }
 
-  /** Handles the invalidation of a key, given by its Redis name. */
-  void pushed(String name) {
+  @Override
+  public void onInvalidated(String name) {
     List<Waiter> waiters;
     synchronized (this) {
       lastPush[bucket(name)] = ++pushes;
@@ -119,8 +121,8 @@ final class WakeUps {
     waiters.forEach(Waiter::wakeOnCredit);
   }
 
-  /** Handles a flush of the server, or a gap in tracking. */
-  void pushedAll() {
+  @Override
+  public void onAllInvalidated() {
     List<Waiter> waiters;
     synchronized (this) {
       Arrays.fill(lastPush, ++pushes);
@@ -130,9 +132,14 @@ final class WakeUps {
     waiters.forEach(Waiter::wakeOnCredit);
   }
 
-  /** Records that a server does not support tracking; returns true only the first time. */
-  boolean isFirstWithout() {
-    return !lacksTracking.getAndSet(true);
+  /** Warns once per store, whose servers are usually configured alike. */
+  @Override
+  public void onTrackingUnavailable(String reason) {
+    if (!lacksTracking.getAndSet(true)) {
+      LOG.warn(
+          "Redis cannot wake waiters, so they fall back to polling: {}. Notifications require RESP3 and permission to run CLIENT TRACKING",
+          reason);
+    }
   }
 
   private int bucket(String name) {

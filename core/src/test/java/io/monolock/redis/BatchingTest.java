@@ -61,7 +61,10 @@ class BatchingTest extends StoreOnRedis {
   private static List<Object> together(RedisLockStore store, IntFunction<Mono<?>> call) {
     result(store.warmUp());
     PipelinedConnection connection =
-        await().until(() -> store.scripts.connection(A), Objects::nonNull);
+        await()
+            .until(
+                () -> store.topology.route("lock:a", Topology.Purpose.ANY).usable(),
+                Objects::nonNull);
     CompletableFuture<Void> made = new CompletableFuture<>();
 
     return result(

@@ -159,7 +159,10 @@ class FlushTest extends StoreOnRedis {
     }
     acquire(store, keys[0], ALICE);
     PipelinedConnection connection =
-        await().until(() -> store.scripts.connection(A), Objects::nonNull);
+        await()
+            .until(
+                () -> store.topology.route("lock:a", Topology.Purpose.ANY).usable(),
+                Objects::nonNull);
     long before = reads();
     int rounds = 20;
     for (int i = 0; i < rounds; i++) {

@@ -43,7 +43,7 @@ class HashSlotsTest {
     "{order:42}, {order:42}:fence"
   })
   void fenceKeyIsInTheSlotOfTheLock(String key, String fence) {
-    assertThat(HashSlots.companion(key, ":fence")).isEqualTo(fence);
+    assertThat(new KeyNames("", true).auxiliary(key, ":fence")).isEqualTo(fence);
     assertThat(HashSlots.of(fence)).isEqualTo(HashSlots.of(key));
   }
 
@@ -63,7 +63,7 @@ class HashSlotsTest {
     List<String> keys = List.of("order:42", "{order:42}", "{order:42}{}");
     assertThatNoException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(keys), same -> same, true));
-    assertThat(keys.stream().map(key -> HashSlots.companion(key, ":shared")))
+    assertThat(keys.stream().map(key -> new KeyNames("", true).auxiliary(key, ":shared")))
         .doesNotHaveDuplicates()
         .allMatch(name -> HashSlots.of(name) == HashSlots.of("order:42"));
   }

@@ -42,7 +42,7 @@ class IdleConnectionTest {
       lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(firewall.uri())));
 
   private PipelinedConnection connection() {
-    return get(store.scripts.topology.primaries().next().flatMap(Commands::opened));
+    return get(store.topology.primaries().next().flatMap(Commands::opened));
   }
 
   @Test
@@ -82,7 +82,7 @@ class IdleConnectionTest {
         Mono.defer(() -> store.acquire(KEY, StoreOnRedis.ALICE, "", OPTIONS.ttl(), false));
     CompletableFuture<Grant> grant = attempt.retry(1).toFuture();
     if (!reset) {
-      ((RedisNode) store.scripts.topology).to(Topology.Purpose.ATTEMPT).overdue(Duration.ZERO);
+      ((RedisNode) store.topology).to(Topology.Purpose.ATTEMPT).overdue(Duration.ZERO);
     }
 
     assertThat(grant).succeedsWithin(Duration.ofSeconds(15)).isInstanceOf(Grant.Granted.class);

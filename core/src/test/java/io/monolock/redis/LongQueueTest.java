@@ -217,7 +217,7 @@ class LongQueueTest extends StoreOnRedis {
 
   /** A round trip on the tracked connection, whose reply follows all earlier pushes. */
   private static void receivePushes(RedisLockStore store) {
-    result(store.scripts.track("lock:none"));
+    result(Commands.ping(((RedisNode) store.topology).to(Topology.Purpose.ATTEMPT)));
   }
 
   @ParameterizedTest

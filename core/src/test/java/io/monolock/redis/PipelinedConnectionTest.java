@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisCommandExecutionException;
-import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.monolock.store.StoreProblem.Reason;
@@ -196,16 +195,8 @@ class PipelinedConnectionTest extends StoreOnRedis {
                     : CompletableFuture.failedFuture(
                         new RedisCommandExecutionException("WRONGPASS")),
             CompletableFuture::completedFuture);
-    String[] none = {};
 
-    Mono<Long> call =
-        new ScriptCall<Long, Long>(
-            shared,
-            RedisLockStore.VERSION,
-            ScriptOutputType.INTEGER,
-            none,
-            none,
-            (answer, over) -> answer);
+    Mono<Object> call = new ScriptCall<>(shared, Handshake.REQUEST, (answer, over) -> answer);
 
     assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
@@ -216,14 +207,7 @@ class PipelinedConnectionTest extends StoreOnRedis {
         new ReconnectingConnection(
             () -> CompletableFuture.completedFuture(connection),
             opened -> CompletableFuture.completedFuture(opened));
-    ScriptCall<Long, Long> call =
-        new ScriptCall<>(
-            shared,
-            LuaScript.load("release"),
-            ScriptOutputType.INTEGER,
-            new String[0],
-            new String[0],
-            (answer, over) -> answer);
+    ScriptCall<Object> call = new ScriptCall<>(shared, Handshake.REQUEST, (answer, over) -> answer);
     assertThat(failure(call).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
 }

@@ -86,7 +86,7 @@ class PushesInVainTest {
       wakeUps
           .attempt(keys, StoreOnRedis.BOB)
           .answered(new Grant.Busy(Optional.empty(), ahead, false));
-      wakeUps.pushed("order:1");
+      wakeUps.onInvalidated("order:1");
     }
 
     assertThat(woken).hasValue(3 * WakeUps.CREDIT);

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.ScriptOutputType;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
@@ -291,12 +290,13 @@ class ServerStatesTest extends StoreOnRedis {
   @Test
   void anAnswerThatCannotBeReadEndsTheCall() {
     Mono<Boolean> call =
-        new ScriptCall<Long, Boolean>(
-            store.scripts.topology.route("lock:a", Topology.Purpose.ANY),
-            LuaScript.load("remaining"),
-            ScriptOutputType.INTEGER,
-            new String[] {"lock:a"},
-            new String[] {ALICE},
+        new ScriptCall<>(
+            store.topology.route("lock:a", Topology.Purpose.ANY),
+            new ScriptRequest(
+                LuaScript.load("remaining"),
+                ScriptRequest.ReplyType.INTEGER,
+                new String[] {"lock:a"},
+                ALICE),
             (answer, over) -> List.<Boolean>of().get(0));
 
     assertThat(failure(call).isInDoubt()).isTrue();

@@ -86,8 +86,7 @@ class SilentConnectionTest extends StoreOnRedis {
 
   @Test
   void oneThatIsAskedAfterALongTimeIsNotSilentYet() {
-    PipelinedConnection connection =
-        store.scripts.topology.route("lock:a", Topology.Purpose.ANY).usable();
+    PipelinedConnection connection = store.topology.route("lock:a", Topology.Purpose.ANY).usable();
     long idleSince = System.nanoTime();
     await().until(() -> System.nanoTime() > idleSince);
 

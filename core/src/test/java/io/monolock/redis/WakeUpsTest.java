@@ -493,12 +493,12 @@ class WakeUpsTest extends StoreOnRedis {
           }
         };
     wakeUps.of(AB, new String[] {"lock:a", "lock:b"}, () -> false).subscribe(slow);
-    wakeUps.pushed("lock:a");
-    wakeUps.pushedAll();
+    wakeUps.onInvalidated("lock:a");
+    wakeUps.onAllInvalidated();
     assertThat(notifications).isEmpty();
     slow.request(5);
     assertThat(notifications).containsExactly(AB);
-    wakeUps.pushed("lock:b");
+    wakeUps.onInvalidated("lock:b");
     assertThat(notifications).hasSize(2);
   }
 

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+/** A script with its keys and arguments. All keys are on the server that has the first. */
+final class ScriptRequest {
+
+  /** The type of a script's reply: a {@code Long}, a {@code List} or a {@code String}. */
+  enum ReplyType {
+    INTEGER,
+    LIST,
+    STATUS
+  }
+
+  private final LuaScript script;
+  private final ReplyType type;
+  private final String[] keys;
+  private final String[] args;
+
+  /** The arrays are not copied, and must not be changed afterwards. */
+  ScriptRequest(LuaScript script, ReplyType type, String[] keys, String... args) {
+    this.script = script;
+    this.type = type;
+    this.keys = keys;
+    this.args = args;
+  }
+
+  LuaScript script() {
+    return script;
+  }
+
+  ReplyType type() {
+    return type;
+  }
+
+  String[] keys() {
+    return keys;
+  }
+
+  String[] args() {
+    return args;
+  }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import io.monolock.redis.Topology.Purpose;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/** Runs scripts over the Lettuce connections of a topology. */
+final class TopologyTransport implements ScriptTransport {
+
+  private final Topology topology;
+  private final @Nullable ReplicaRequirement replicas;
+
+  TopologyTransport(Topology topology, @Nullable ReplicaRequirement replicas) {
+    this.topology = topology;
+    this.replicas = replicas;
+  }
+
+  @Override
+  public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
+    Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.ANY);
+    return new ScriptCall<>(route, request, (reply, connection) -> decoder.apply(reply));
+  }
+
+  @Override
+  public <T> Mono<T> runReplicated(
+      ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant) {
+    ReplicaRequirement required = replicas;
+    if (required == null) {
+      return run(request, false, decoder);
+    }
+    return new ScriptCall<Mono<T>>(
+            topology.route(request.keys()[0], Purpose.GRANT),
+            request,
+            (reply, connection) -> {
+              T result = decoder.apply(reply);
+              return isGrant.test(result)
+                  ? connection.replicaAcks.of(required).thenReturn(result)
+                  : Mono.just(result);
+            })
+        .flatMap(Function.identity());
+  }
+
+  @Override
+  public boolean requiresReplicas() {
+    return replicas != null;
+  }
+
+  @Override
+  public boolean openTracked(String key) {
+    return topology.openWait(key);
+  }
+
+  @Override
+  public @Nullable Executor beforeNextWrite(String key) {
+    PipelinedConnection connection = topology.route(key, Purpose.ANY).usable();
+    return connection == null ? null : connection::inLoop;
+  }
+}
