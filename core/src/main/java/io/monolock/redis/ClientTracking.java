@@ -2,7 +2,6 @@
 package io.monolock.redis;
 
 import io.lettuce.core.TrackingArgs;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.push.PushMessage;
 import io.lettuce.core.codec.StringCodec;
@@ -44,9 +43,9 @@ final class ClientTracking implements ReconnectingConnection.SetUp {
   }
 
   @Override
-  public CompletionStage<?> prepare(StatefulRedisConnection<String, String> connection) {
-    connection.addListener(this::pushed);
-    RedisAsyncCommands<String, String> redis = connection.async();
+  public CompletionStage<?> prepare(PipelinedConnection connection) {
+    connection.lettuce.addListener(this::pushed);
+    RedisAsyncCommands<String, String> redis = connection.lettuce.async();
     return redis
         .<Map<String, Object>>dispatch(CommandType.HELLO, new GenericMapOutput<>(StringCodec.UTF8))
         .thenCompose(

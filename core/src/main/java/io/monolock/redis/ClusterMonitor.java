@@ -1,41 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisURI;
-import io.lettuce.core.cluster.RedisClusterClient;
-import io.lettuce.core.cluster.SlotHash;
-import io.lettuce.core.cluster.models.partitions.Partitions;
-import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
-import io.lettuce.core.cluster.models.partitions.RedisClusterNode.NodeFlag;
-import io.monolock.redis.Topology.Purpose;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.atomic.AtomicReferenceArray;
-import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Which master of a cluster has which hash slot, as far as is known.
+ * Keeps a cluster's {@link SlotMap} current, and has the connections to each primary.
  *
- * <p>Lettuce is asked for it, when it is first needed and whenever a server shows that it is out of
- * date. That takes long while a server hangs, so only calls for which no server is known wait for
- * it. What servers say meanwhile of single slots is kept here.
+ * <p>The map is refreshed when it is first needed and whenever a node shows that it is out of date.
+ * Only calls for which no node is known wait for that.
  */
 final class ClusterMonitor {
 
@@ -46,28 +33,28 @@ final class ClusterMonitor {
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final Duration LONGEST_CALL = Duration.ofSeconds(10);
 
-  private final RedisClusterClient cluster;
-  private final Consumer<RedisURI> seen;
+  private final Function<Set<Address>, Flux<SlotMap>> views;
   private final Function<Address, RedisNode> nodes;
-  private final AtomicReference<@Nullable Set<Address>> knownOwners = new AtomicReference<>();
   private final PrimaryChanges changes = new PrimaryChanges();
   private final Map<Address, Master> masters = new ConcurrentHashMap<>();
-  private final AtomicReferenceArray<@Nullable Master> bySlot =
-      new AtomicReferenceArray<>(SlotHash.SLOT_COUNT);
+  private final AtomicReference<SlotMap> slots = new AtomicReference<>(SlotMap.EMPTY);
+
+  /** The latest refresh. An earlier one ends when it starts. */
+  private final Disposable.Swap refresh = Disposables.swap();
+
+  /** The nodes that have been announced as owners; none before the first view. */
+  private volatile List<Address> announced = List.of();
 
   private Awaited<Boolean> renewal = Awaited.failed(ErrorMapping.closed()); // guarded by this
   private long renewedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private volatile boolean closed; // written under this
 
   /**
-   * @param cluster is asked for the view
-   * @param seen gets how Lettuce connects to each server
+   * @param views starts a refresh, given the known nodes
    * @param nodes makes the connections to a server, which are opened when they are needed
    */
-  ClusterMonitor(
-      RedisClusterClient cluster, Consumer<RedisURI> seen, Function<Address, RedisNode> nodes) {
-    this.cluster = cluster;
-    this.seen = seen;
+  ClusterMonitor(Function<Set<Address>, Flux<SlotMap>> views, Function<Address, RedisNode> nodes) {
+    this.views = views;
     this.nodes = nodes;
   }
 
@@ -77,21 +64,19 @@ final class ClusterMonitor {
   }
 
   @Nullable Master owner(int slot) {
-    return bySlot.get(slot);
+    Address owner = slots.get().owner(slot);
+    return owner == null ? null : master(owner);
   }
 
   /** A server has said that another one has a slot. */
   void moved(int slot, Master to) {
-    bySlot.set(slot, to);
+    slots.updateAndGet(map -> map.moved(slot, to.address));
     renew();
   }
 
   /** All that have slots. */
   Stream<Master> owners() {
-    return IntStream.range(0, bySlot.length())
-        .mapToObj(bySlot::get)
-        .filter(Objects::nonNull)
-        .distinct();
+    return slots.get().owners().stream().map(this::master);
   }
 
   /** All that have slots, or may be getting some, and were needed. */
@@ -100,6 +85,10 @@ final class ClusterMonitor {
   }
 
   Master master(Address address) {
+    Master known = masters.get(address);
+    if (known != null) {
+      return known;
+    }
     Master master =
         masters.computeIfAbsent(address, any -> new Master(address, nodes.apply(address)));
     if (closed) {
@@ -113,10 +102,7 @@ final class ClusterMonitor {
     return renewal.isWaitedFor();
   }
 
-  /**
-   * The view that is being loaded, from now on or after a pause unless it is under way. One that
-   * takes long may never come, as a provider of credentials hangs: then it is asked for once more.
-   */
+  /** Returns the refresh that is in progress, or starts one after a pause. */
   Awaited<Boolean> renew() {
     Awaited<Boolean> begun;
     long pause;
@@ -125,12 +111,11 @@ final class ClusterMonitor {
         return Awaited.failed(ErrorMapping.closed());
       }
       long now = System.nanoTime();
-      boolean isLate = !renewal.isDone() && now - renewedAt > LONGEST_CALL.toNanos();
       // what comes while calls get it waits behind them
-      if (!isLate && (!renewal.isDone() || renewal.isWaitedFor())) {
+      if (!renewal.isDone() || renewal.isWaitedFor()) {
         return renewal;
       }
-      begun = isLate ? renewal : new Awaited<>();
+      begun = new Awaited<>();
       renewal = begun;
       pause = Math.max(0, renewedAt + PAUSE.toNanos() - now);
       renewedAt = now + pause;
@@ -140,57 +125,37 @@ final class ClusterMonitor {
   }
 
   private void load(Awaited<Boolean> result) {
-    CompletionStage<?> unused =
-        ConnectionFactory.apart(cluster::refreshPartitionsAsync)
-            .thenRun(() -> accept(cluster.getPartitions()))
-            .handle((done, e) -> e == null ? result.complete(true) : notLoaded(result, e));
+    refresh.update(
+        Flux.defer(() -> views.apply(slots.get().nodes()))
+            .subscribe(
+                view -> {
+                  boolean isFirst = !result.isDone();
+                  accept(
+                      slots.updateAndGet(
+                          map -> isFirst ? map.replacedBy(view) : map.mergedWith(view)));
+                  result.complete(true);
+                },
+                e -> {
+                  LOG.debug("Could not refresh the cluster topology", RedactedError.of(e));
+                  result.fail(e);
+                },
+                () -> result.complete(true)));
   }
 
-  private static boolean notLoaded(Awaited<Boolean> result, Throwable e) {
-    LOG.debug("Could not refresh the cluster topology", RedactedError.of(e));
-    return result.fail(e);
-  }
-
-  private void accept(Partitions all) {
-    // others are named without an address, as they came back without their files
-    List<RedisClusterNode> present =
-        all.stream().filter(node -> node.getUri() != null && hasAddress(node.getUri())).toList();
-    Set<Address> owners = new HashSet<>();
-    for (RedisClusterNode node : present) {
-      seen.accept(node.getUri());
-      if (!node.hasNoSlots()) {
-        Master master = master(Address.of(node.getUri()));
-        node.forEachSlot(slot -> bySlot.set(slot, master));
-        owners.add(master.address);
-      }
-    }
-    Set<Address> addresses =
-        present.stream()
-            .filter(ClusterMonitor::mayHaveSlots)
-            .map(node -> Address.of(node.getUri()))
-            .collect(Collectors.toSet());
-    masters().filter(master -> !addresses.contains(master.address)).forEach(this::dismiss);
-    Set<Address> before = knownOwners.getAndSet(owners);
+  private void accept(SlotMap map) {
+    List<Address> owners = map.owners();
+    owners.forEach(this::master);
+    masters().filter(master -> !map.mayHaveSlots(master.address)).forEach(this::dismiss);
+    List<Address> before = announced;
+    announced = owners;
     owners.stream()
-        .filter(owner -> before != null && !before.contains(owner))
+        .filter(owner -> !before.isEmpty() && !before.contains(owner))
         .forEach(changes::publish);
-  }
-
-  private static boolean hasAddress(RedisURI uri) {
-    return uri.getPort() > 0 && uri.getHost() != null && !uri.getHost().isEmpty();
-  }
-
-  /** Whether a server has slots or, as a master that works, may be getting some. */
-  private static boolean mayHaveSlots(RedisClusterNode node) {
-    return !node.hasNoSlots() || (node.is(NodeFlag.UPSTREAM) && !node.is(NodeFlag.FAIL));
   }
 
   /** Gives up a server that is no longer a master of the cluster, after its last calls. */
   private void dismiss(Master master) {
     masters.remove(master.address, master);
-    for (int slot = 0; slot < bySlot.length(); slot++) {
-      bySlot.compareAndSet(slot, master, null);
-    }
     master.node.replaced();
 
     Future<?> unused = SharedTimer.after(LONGEST_CALL, () -> close(master));
@@ -216,9 +181,8 @@ final class ClusterMonitor {
         masters()
             .map(master -> master.node.overdue(timeout))
             .reduce(Duration.ZERO, RedisNode::longer);
-    if (masters().anyMatch(master -> master.node.to(Purpose.ANY).isOverdue())) {
-      renew();
-    }
+    // A node that does not answer may have been replaced.
+    renew();
     return missed;
   }
 
@@ -229,6 +193,7 @@ final class ClusterMonitor {
       last = renewal;
     }
     last.fail(ErrorMapping.closed());
+    refresh.dispose();
     // what is left of dismissed ones ends with the client
     return Flux.fromStream(this::masters)
         .flatMapDelayError(master -> master.node.close(), Integer.MAX_VALUE, 1)

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -21,34 +17,30 @@ import reactor.core.publisher.Mono;
  * after a reconnect, to another server, or after a redirection. An acquisition would take effect
  * long after its caller had gone. So there is a {@link RedisNode} for each master, which treats a
  * lost connection as it does for a lone server, and only redirections are followed, by {@link
- * SlotRoute}. Lettuce's client provides the {@linkplain ClusterMonitor view of the cluster}, its
- * options and its threads.
+ * SlotRoute}. Lettuce's client provides the seed nodes, its options and its threads.
  */
 final class ClusterTopology implements Topology {
-
-  private final RedisClusterClient cluster;
-  private final @Nullable RedisURI settings;
-  private final RedisClient client;
+  private final ClusterNodes nodes;
+  private final InvalidationListener listener;
   private final ClusterMonitor view;
-  private volatile @Nullable RedisURI seen;
 
   /**
-   * @param settings how to connect to each server; null to use what the view shows of that
+   * @param settings how to connect to each server; null to use the settings of the seeds
    */
   ClusterTopology(
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
-    this.cluster = cluster;
-    this.settings = settings;
-    this.client = RedisClient.create(cluster.getResources());
-    this.view =
-        new ClusterMonitor(
-            cluster, this::seen, address -> new RedisNode(new NodeConnections(address), listener));
+    this.nodes = new ClusterNodes(cluster, settings);
+    this.listener = listener;
+    this.view = new ClusterMonitor(nodes::views, this::node);
   }
 
-  private void seen(RedisURI uri) {
-    if (seen == null || RedisUris.areIn(uri)) {
-      seen = uri;
-    }
+  private RedisNode node(Address address) {
+    return new RedisNode(new NodeConnections(address), listener, key -> isOwner(address, key));
+  }
+
+  private boolean isOwner(Address address, String key) {
+    ClusterMonitor.Master owner = view.owner(HashSlots.of(key));
+    return owner != null && owner.address().equals(address);
   }
 
   @Override
@@ -62,9 +54,15 @@ final class ClusterTopology implements Topology {
     return master != null && master.node().openWait();
   }
 
+  /** Refreshes first: a command without keys is never redirected to a new primary. */
   @Override
   public Flux<ReconnectingConnection> primaries() {
-    return owners().concatMap(RedisNode::primaries);
+    return Commands.result(view::renew).thenMany(owners()).concatMap(RedisNode::primaries);
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    return owners().flatMap(RedisNode::warnings).distinct().onErrorComplete();
   }
 
   @Override
@@ -86,10 +84,7 @@ final class ClusterTopology implements Topology {
     return owners().flatMap(node -> node.warmUp(replicated)).then();
   }
 
-  /**
-   * The masters that have slots. The view is loaded only if there is none, as that takes long while
-   * any server hangs, be it a replica.
-   */
+  /** Returns the nodes that have slots, after a refresh if none is known. */
   private Flux<RedisNode> owners() {
     Flux<RedisNode> known = Flux.fromStream(() -> view.owners().map(ClusterMonitor.Master::node));
     return known.switchIfEmpty(Commands.result(view::renew).thenMany(known));
@@ -102,8 +97,7 @@ final class ClusterTopology implements Topology {
 
   @Override
   public Mono<Void> close() {
-    return Mono.defer(view::close)
-        .then(Mono.fromFuture(() -> client.shutdownAsync(0, 0, TimeUnit.SECONDS)));
+    return Mono.defer(view::close).then(nodes.close());
   }
 
   /** Opens connections to one of the servers. */
@@ -115,41 +109,22 @@ final class ClusterTopology implements Topology {
       this.address = address;
     }
 
-    private RedisURI uri() {
-      RedisURI known = settings == null ? seen : settings;
-      RedisURI.Builder uri = known == null ? RedisURI.builder() : RedisURI.builder(known);
-      return uri.withHost(address.host()).withPort(address.port()).build();
-    }
-
     @Override
-    public CompletionStage<StatefulRedisConnection<String, String>> open() {
-      RedisURI uri = uri();
-      // they may have been set after the store was made
-      client.setOptions(cluster.getOptions());
-      return ConnectionFactory.connect(client, uri)
-          .exceptionallyCompose(
-              e -> {
-                // another server may have taken its place, which waiters learn from the view only
-                view.renew();
-                return CompletableFuture.failedFuture(
-                    settings != null || RedisUris.areIn(uri) ? e : RedisUris.maybeMissing(e));
+    public CompletionStage<PipelinedConnection> open(Attempt attempt) {
+      return nodes
+          .connect(address, attempt)
+          .whenComplete(
+              (connection, e) -> {
+                if (e != null) {
+                  // another server may have taken its place, which waiters learn from the view only
+                  view.renew();
+                }
               });
     }
 
     @Override
-    public boolean leadsTo(String name) {
-      ClusterMonitor.Master owner = view.owner(HashSlots.of(name));
-      return owner != null && owner.address().equals(address);
-    }
-
-    @Override
-    public boolean credentialsMayChange() {
-      return RedisUris.mayChange(uri());
-    }
-
-    @Override
     public Duration timeout() {
-      return ConnectionFactory.timeout(uri());
+      return nodes.timeout(address);
     }
   }
 }

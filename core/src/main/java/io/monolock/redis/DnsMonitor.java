@@ -1,84 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Transports;
+import io.monolock.redis.Observation.Lookup;
 import io.netty.channel.EventLoopGroup;
 import io.netty.resolver.AddressResolver;
 import io.netty.resolver.DefaultAddressResolverGroup;
-import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Detects that a host name no longer resolves to an address that it had before. It uses the
- * client's resolvers and their caches, so it sees what a new connection would see.
+ * Reports the addresses of a host name. It uses the client's resolvers and their caches, so it sees
+ * what a new connection would see.
  */
-final class DnsMonitor {
+final class DnsMonitor implements Monitor {
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
-  private static final Duration TIMEOUT = Duration.ofSeconds(1);
-
-  private final RedisClient client;
-  private final List<RedisURI> named;
-  private final Runnable onChange;
-  private final Map<Address, Set<SocketAddress>> known = new ConcurrentHashMap<>();
+  private final ClientResources resources;
+  private final Connector connector;
+  private final RedisURI uri;
   private @Nullable EventLoopGroup eventLoops; // guarded by this
   private @Nullable AddressResolver<?> resolver; // guarded by this
   private boolean closed; // guarded by this
 
-  DnsMonitor(RedisClient client, List<RedisURI> servers, Runnable onChange) {
-    this.client = client;
-    this.named = servers.stream().filter(DnsMonitor::hasName).toList();
-    this.onChange = onChange;
+  DnsMonitor(ClientResources resources, Connector connector, RedisURI uri) {
+    this.resources = resources;
+    this.connector = connector;
+    this.uri = uri;
   }
 
-  private static boolean hasName(RedisURI uri) {
-    String host = uri.getHost();
-    return host != null && !NetUtil.isValidIpV4Address(host) && !NetUtil.isValidIpV6Address(host);
+  @Override
+  public Mono<Observation> observe() {
+    Address name = RedisUris.addressOf(uri);
+    return Commands.of(connector.apart(this::resolve))
+        .onErrorComplete()
+        .timeout(SharedTimer.over(TIMEOUT), Mono.empty())
+        .defaultIfEmpty(List.of())
+        .map(
+            addresses ->
+                new Lookup(
+                    name,
+                    addresses.stream()
+                        .map(address -> endpoint(Endpoint.of(name), address))
+                        .distinct()
+                        .toList()));
   }
 
-  boolean isEmpty() {
-    return named.isEmpty();
-  }
-
-  /** Resolves all names. Never fails: a DNS outage is no reason to leave a working server. */
-  Mono<Void> check() {
-    return Flux.fromIterable(named)
-        .flatMap(
-            uri ->
-                Commands.of(
-                        ConnectionFactory.apart(() -> resolve(uri))
-                            .thenAccept(addresses -> compare(uri, Set.copyOf(addresses))))
-                    .onErrorComplete()
-                    .timeout(SharedTimer.over(TIMEOUT), Mono.empty()))
-        .then();
-  }
-
-  private void compare(RedisURI uri, Set<SocketAddress> addresses) {
-    Set<SocketAddress> before = known.put(Address.of(uri), addresses);
-    if (before != null && !addresses.containsAll(before)) {
-      onChange.run();
-    }
+  /** Adds the address to which a name was resolved, unless a proxy is left to resolve it. */
+  static Endpoint endpoint(Endpoint name, @Nullable SocketAddress address) {
+    return address instanceof InetSocketAddress inet && !inet.isUnresolved()
+        ? name.resolvedTo(inet)
+        : name;
   }
 
   /** May block. */
-  private CompletableFuture<List<? extends SocketAddress>> resolve(RedisURI uri) {
-    ClientResources resources = client.getResources();
+  private CompletableFuture<List<? extends SocketAddress>> resolve() {
     SocketAddress address = resources.socketAddressResolver().resolve(uri);
     if (!(address instanceof InetSocketAddress name) || !name.isUnresolved()) {
       return CompletableFuture.completedFuture(List.of(address));
@@ -116,7 +103,6 @@ final class DnsMonitor {
     if (closed) {
       throw ErrorMapping.closed();
     }
-    ClientResources resources = client.getResources();
     if (eventLoops == null) {
       // The client's own event loops; the provider counts references.
       eventLoops = resources.eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
@@ -127,20 +113,15 @@ final class DnsMonitor {
     return resolver;
   }
 
-  Mono<Void> close() {
-    return isEmpty()
-        ? Mono.empty()
-        : Mono.defer(() -> Commands.of(ConnectionFactory.apart(this::release)));
+  @Override
+  public Mono<Void> close() {
+    return Mono.defer(() -> Commands.of(connector.apart(this::release)));
   }
 
   /** May block. */
   private synchronized CompletableFuture<Void> release() {
     if (!closed && eventLoops != null && !eventLoops.isShuttingDown()) {
-      var unused =
-          client
-              .getResources()
-              .eventLoopGroupProvider()
-              .release(eventLoops, 0, 2, TimeUnit.SECONDS);
+      var unused = resources.eventLoopGroupProvider().release(eventLoops, 0, 2, TimeUnit.SECONDS);
     }
     closed = true;
     return CompletableFuture.completedFuture(null);

@@ -6,13 +6,11 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.security.cert.CertificateException;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Maps error answers of the server and exceptions of Lettuce to {@link StoreFailure}. */
@@ -26,6 +24,9 @@ final class ErrorMapping {
       Pattern.compile(
           "(?i)(?:SSL\\w*Exception|alert).*?(?:certificate|unknown_ca|access_denied"
               + "|handshake_failure)|PKIX path");
+
+  private static final String SHUT_DOWN =
+      "The RedisClient is shut down; close the locker before the client";
 
   private ErrorMapping() {}
 
@@ -108,7 +109,8 @@ final class ErrorMapping {
       return failure;
     }
     Throwable shown = RedactedError.of(error);
-    // Lettuce's cluster client has the answers of the servers only in its message
+    // If the seeds are unreadable, Lettuce's refresh has the answers of the servers only in its
+    // message
     ErrorReply answer =
         isIn(error, "Cannot retrieve cluster partitions")
             ? ErrorReply.of(error.getMessage())
@@ -139,8 +141,7 @@ final class ErrorMapping {
         (error instanceof RejectedExecutionException || error instanceof IllegalStateException)
             && (isIn(error, "terminated") || isIn(error, "shut down"));
     return isShutDown
-        ? unavailable(
-            false, "The RedisClient is shut down; close the locker before the client", shown)
+        ? unavailable(false, SHUT_DOWN, shown)
         : unavailable(true, "Could not connect to Redis", shown);
   }
 
@@ -163,18 +164,9 @@ final class ErrorMapping {
         null);
   }
 
-  /** The failure of a connection attempt; permanent only if it is permanent for every Sentinel. */
-  static StoreFailure noSentinel(Collection<StoreFailure> failures) {
-    StoreFailure first = failures.iterator().next();
-    boolean isTransient = failures.stream().anyMatch(StoreFailure::isTransient);
-    return new StoreFailure(
-        isTransient || first.isInDoubt() ? Reason.UNAVAILABLE : first.reason(),
-        isTransient,
-        failures.stream()
-            .map(StoreFailure::getMessage)
-            .distinct()
-            .collect(Collectors.joining("; ", "No Sentinel named the primary: ", "")),
-        first);
+  /** The failure of a call after the application has shut its client down. */
+  static StoreFailure clientShutDown() {
+    return new StoreFailure(Reason.UNAVAILABLE, false, SHUT_DOWN, null);
   }
 
   /** The failure of a call after the store was closed. */

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.api.StatefulRedisConnection;
-import io.monolock.redis.ScriptRequest.ReplyType;
+import io.lettuce.core.ScriptOutputType;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
-import reactor.core.publisher.Mono;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Refuses a server that is too old, or has commands disabled, before the first call.
@@ -20,9 +18,10 @@ import reactor.core.publisher.Mono;
  */
 final class Handshake {
 
-  // With an argument, as some proxies refuse a script that has neither keys nor arguments.
-  static final ScriptRequest REQUEST =
-      new ScriptRequest(LuaScript.load("version"), ReplyType.STATUS, new String[0], "GETEX");
+  private static final LuaScript SCRIPT = LuaScript.load("version");
+
+  /** Some proxies refuse a script that has neither keys nor arguments. */
+  private static final String ARGUMENT = "GETEX";
 
   private Handshake() {}
 
@@ -30,10 +29,10 @@ final class Handshake {
   static void load() {}
 
   /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
-  static CompletionStage<Optional<String>> of(StatefulRedisConnection<String, String> connection) {
-    return Mono.from(ScriptCall.command(connection.reactive(), REQUEST, true))
-        .cast(String.class)
-        .toFuture()
+  static CompletableFuture<Optional<String>> of(PipelinedConnection connection) {
+    return connection
+        .<String>send(
+            redis -> redis.eval(SCRIPT.text(), ScriptOutputType.STATUS, new String[0], ARGUMENT))
         .handle(
             (runId, e) -> {
               if (e != null) {

@@ -3,44 +3,51 @@ package io.monolock.redis;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.cluster.RedisClusterClient;
 import java.lang.reflect.Field;
-import java.util.concurrent.CompletableFuture;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Connects to the URI that a {@link RedisClient} was created with. */
+/** Reads the URIs that a Lettuce client was created with, for which there is no public method. */
 final class LettuceInternals {
-
   private static final Logger LOG = LoggerFactory.getLogger(LettuceInternals.class);
 
   private LettuceInternals() {}
 
-  static ConnectionFactory connectionFactory(RedisClient client) {
-    // Lettuce has only a blocking method for the client's own URI.
-    ConnectionFactory direct =
-        () -> CompletableFuture.completedFuture(client.connect(StringCodec.UTF8));
-    RedisURI uri = read(client);
-    if (uri != null && SentinelConnectionFactory.areIn(uri)) {
-      return new SentinelConnectionFactory(client, uri);
-    }
-    return uri != null && (uri.getHost() != null || uri.getSocket() != null)
-        ? PrimaryFinder.fixed(client, uri, direct)
-        : direct;
-  }
-
-  /** Lettuce has no accessor for the URI, and a failover cannot be followed without it. */
-  private static @Nullable RedisURI read(RedisClient client) {
+  /** Returns the client's URI, or null if it has none or it cannot be read. */
+  static @Nullable RedisURI uriOf(RedisClient client) {
     try {
       Field field = RedisClient.class.getDeclaredField("redisURI");
       field.setAccessible(true);
-      return (RedisURI) field.get(client);
+      RedisURI uri = (RedisURI) field.get(client);
+      boolean namesServer =
+          uri.getHost() != null || uri.getSocket() != null || RedisUris.namesSentinels(uri);
+      return namesServer ? uri : null;
     } catch (ReflectiveOperationException | RuntimeException e) {
       LOG.warn(
           "Cannot read the RedisURI of the RedisClient, so Sentinel failovers and DNS changes are not followed. Use RedisLockStore.create(client, uri)",
           e);
       return null;
+    }
+  }
+
+  /** Returns the client's seed nodes, or none if they cannot be read. */
+  static List<RedisURI> seedsOf(RedisClusterClient client) {
+    try {
+      Method method = RedisClusterClient.class.getDeclaredMethod("getInitialUris");
+      method.setAccessible(true);
+      return StreamSupport.stream(((Iterable<?>) method.invoke(client)).spliterator(), false)
+          .map(RedisURI.class::cast)
+          .toList();
+    } catch (ReflectiveOperationException | RuntimeException e) {
+      LOG.warn(
+          "Cannot read the seed nodes of the RedisClusterClient, so an unresponsive node delays topology refreshes. With a password or TLS, use RedisLockStore.builder(client, uri)",
+          e);
+      return List.of();
     }
   }
 }

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import reactor.core.publisher.Mono;
 
@@ -18,21 +15,8 @@ final class MonitorConnection {
 
   private final ReconnectingConnection connection;
 
-  /** Calls {@code onShutdown} when the client shuts down, which its resources may outlive. */
-  MonitorConnection(RedisClient client, RedisURI uri, Runnable onShutdown) {
-    this(
-        ConnectionFactory.of(client, uri),
-        new ReconnectingConnection.SetUp() {
-          @Override
-          public CompletionStage<?> prepare(StatefulRedisConnection<String, String> opened) {
-            return CompletableFuture.completedFuture(opened);
-          }
-
-          @Override
-          public void closedExternally() {
-            onShutdown.run();
-          }
-        });
+  MonitorConnection(ConnectionFactory factory) {
+    this.connection = new ReconnectingConnection(factory);
   }
 
   MonitorConnection(ConnectionFactory factory, ReconnectingConnection.SetUp setUp) {
@@ -46,7 +30,14 @@ final class MonitorConnection {
   <T> Mono<T> query(Function<PipelinedConnection, CompletableFuture<T>> query) {
     Mono<T> reply =
         Mono.defer(() -> Commands.of(open().thenCompose(query))).onErrorMap(ErrorMapping::ofCall);
-    return Commands.within(TIMEOUT, reply, connection::overdue);
+    // The loss of one connection says nothing about the server.
+    Mono<T> repeated = reply.onErrorResume(MonitorConnection::isConnectionLoss, e -> reply);
+    return Commands.within(TIMEOUT, repeated, connection::overdue);
+  }
+
+  private static boolean isConnectionLoss(Throwable error) {
+    return error instanceof StoreFailure failure
+        && failure.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME;
   }
 
   private CompletableFuture<PipelinedConnection> open() {

@@ -10,15 +10,18 @@ import io.lettuce.core.RedisFuture;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
-import io.netty.util.internal.ThreadExecutorMap;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -41,23 +44,14 @@ import org.reactivestreams.Subscriber;
  */
 final class PipelinedConnection implements RedisConnectionStateListener {
 
-  /** Decides what failures on this connection mean for the next one. */
-  interface Owner {
-
-    /** The connection was reset or has timed out; it was last known to work at that time. */
-    default void onDead(long silentSince) {}
-
-    /** The server no longer accepts the connection's login. */
-    default void onLoggedOut() {}
-
-    /** The Lettuce connection was closed directly, as it is when its client shuts down. */
-    default void onClosedExternally() {}
-
-    /** Whether a denied key or command should replace the connection. */
-    default boolean reconnectsAfterDenial() {
-      return false;
-    }
-  }
+  /**
+   * How a connection was opened.
+   *
+   * @param remote the server's address, if known
+   * @param loop the event loop; in rare cases another thread, but always the same one
+   * @param hasOutdatedLogin whether the credentials provider may have moved on since
+   */
+  record Link(@Nullable SocketAddress remote, Executor loop, BooleanSupplier hasOutdatedLogin) {}
 
   private static final Duration LONGEST_RETIREMENT = Duration.ofSeconds(10);
 
@@ -65,7 +59,8 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   final RedisReactiveCommands<String, String> commands;
   final ReplicaAcks replicaAcks;
 
-  private final Owner owner;
+  private final Link link;
+  private final List<ConnectionEvents> observers = new CopyOnWriteArrayList<>();
   private final boolean coalesces;
   private final AtomicBoolean closing = new AtomicBoolean();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -78,28 +73,26 @@ final class PipelinedConnection implements RedisConnectionStateListener {
 
   private volatile long readyAt = aliveAt;
 
-  /** The event loop of the connection; in rare cases another thread, but always the same one. */
-  private Executor loop = SharedTimer::now;
-
-  PipelinedConnection(StatefulRedisConnection<String, String> lettuce) {
-    this(lettuce, new Owner() {});
-  }
-
-  PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Owner owner) {
-    this.owner = owner;
+  PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
+    this.link = link;
     this.lettuce = lettuce;
     this.commands = lettuce.reactive();
     this.replicaAcks = new ReplicaAcks(this);
     this.coalesces = !lettuce.getResources().tracing().isEnabled();
+    lettuce.addListener(this);
+  }
+
+  Link link() {
+    return link;
+  }
+
+  void observe(ConnectionEvents observer) {
+    observers.add(observer);
   }
 
   /** Makes the connection ready for calls. Until then, Lettuce sends each command at once. */
   void ready() {
     readyAt = System.nanoTime();
-    Executor current = ThreadExecutorMap.currentExecutor();
-    if (current != null) {
-      loop = current;
-    }
     // time limits are the engine's, so Lettuce needs no timer for each command
     lettuce.setTimeout(Duration.ZERO);
     lettuce.setAutoFlushCommands(!coalesces);
@@ -180,15 +173,19 @@ final class PipelinedConnection implements RedisConnectionStateListener {
       reportDead();
       retire();
     } else if (LoginBackoff.isLoggedOut(e)) {
-      owner.onLoggedOut();
+      observers.forEach(ConnectionEvents::onLoggedOut);
+      retire();
+    } else if (ErrorReply.isOfReplica(e)) {
+      // Not every demoted primary closes its connections.
+      observers.forEach(ConnectionEvents::onReadOnly);
       retire();
     }
   }
 
   /** Reports the failure of a command that the ACL user is expected to be allowed to run. */
   void requiredCommandFailed(@Nullable Throwable e) {
-    if (e != null && isOpen() && ErrorReply.isDenial(e) && owner.reconnectsAfterDenial()) {
-      retire();
+    if (e != null && isOpen() && ErrorReply.isDenial(e)) {
+      observers.forEach(ConnectionEvents::onDenied);
     }
   }
 
@@ -205,7 +202,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
 
   private void reportDead() {
     if (!ended.isDone() && !isIdle()) {
-      owner.onDead(aliveAt);
+      observers.forEach(observer -> observer.onDead(aliveAt));
     }
   }
 
@@ -250,7 +247,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
   /** Does something in the event loop, after what it is doing now. */
   void inLoop(Runnable task) {
     try {
-      loop.execute(task);
+      link.loop.execute(task);
     } catch (RejectedExecutionException e) {
       // the client is being shut down
       task.run();
@@ -282,7 +279,7 @@ final class PipelinedConnection implements RedisConnectionStateListener {
     if (lost.isClosed()) {
       // by us, or by the client because it is shut down
       if (!closing.getAndSet(true)) {
-        owner.onClosedExternally();
+        observers.forEach(ConnectionEvents::onClosedExternally);
       }
       ended.complete(null);
     } else {

@@ -1,54 +1,91 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisClient;
-import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import reactor.core.Disposable;
-import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 
-/** Repeats topology checks until the store is closed or the client is shut down. */
+/**
+ * Asks one monitor once a second and on request, so that a silent server delays no other. Confined
+ * to the thread of {@link SharedTimer}.
+ */
 final class Polling {
-
   private static final Logger LOG = LoggerFactory.getLogger(Polling.class);
   private static final Duration INTERVAL = Duration.ofSeconds(1);
 
-  private final RedisClient client;
-  private final AtomicBoolean started = new AtomicBoolean();
-  private final Disposable.Composite loops = Disposables.composite();
+  private final Monitor monitor;
+  private final Consumer<Observation> observer;
 
-  Polling(RedisClient client) {
-    this.client = client;
+  /** Completes when the check that has not started yet has ended. */
+  private CompletableFuture<Void> next = new CompletableFuture<>();
+
+  private @Nullable CompletableFuture<Void> current;
+  private Future<?> timer = CompletableFuture.completedFuture(null);
+  private boolean isRequested;
+  private boolean isStopped;
+
+  /**
+   * Creates a monitor, without asking it yet.
+   *
+   * @param monitor is given a task that requests a check from any thread
+   */
+  Polling(Function<Runnable, Monitor> monitor, Consumer<Observation> observer) {
+    this.observer = observer;
+    this.monitor = monitor.apply(() -> SharedTimer.now(this::request));
   }
 
-  /** Starts one loop per check, so that a silent server delays no other. Later calls do nothing. */
-  void start(List<Mono<Void>> checks) {
-    if (started.getAndSet(true)) {
+  /** Requests a check; completes when one that starts from now on has been reported. */
+  CompletableFuture<Void> check() {
+    CompletableFuture<Void> result = next;
+    request();
+    return result;
+  }
+
+  void request() {
+    isRequested = true;
+    if (current != null || isStopped) {
       return;
     }
-    for (Mono<Void> check : checks) {
-      Disposable loop =
-          SharedTimer.over(INTERVAL)
-              .then(Mono.defer(() -> isRunning() ? check : Mono.empty()))
-              .onErrorComplete(StoreFailure.class)
-              .repeat(this::isRunning)
-              .subscribe(nothing -> {}, e -> LOG.error("Stopped watching for Redis failovers", e));
-      if (!loops.add(loop)) {
-        loop.dispose();
-      }
+    isRequested = false;
+    timer.cancel(false);
+    CompletableFuture<Void> started = next;
+    current = started;
+    next = new CompletableFuture<>();
+    CompletableFuture<?> unused =
+        Mono.defer(monitor::observe)
+            .toFuture()
+            .whenCompleteAsync((seen, e) -> report(seen, e, started), SharedTimer::now);
+  }
+
+  private void report(
+      @Nullable Observation seen, @Nullable Throwable error, CompletableFuture<Void> check) {
+    if (isStopped) {
+      return;
     }
+    current = null;
+    timer = SharedTimer.after(isRequested ? Duration.ZERO : INTERVAL, this::request);
+    if (seen != null) {
+      observer.accept(seen);
+    } else {
+      LOG.error("A check for Redis failovers failed", error);
+    }
+    check.complete(null);
   }
 
-  private boolean isRunning() {
-    return !client.getResources().eventExecutorGroup().isShuttingDown();
-  }
-
-  void stop() {
-    loops.dispose();
+  /** Closes the monitor; an observation that is still in progress is discarded. */
+  CompletableFuture<Void> stop() {
+    isStopped = true;
+    timer.cancel(false);
+    next.complete(null);
+    if (current != null) {
+      current.complete(null);
+    }
+    return monitor.close().onErrorComplete().toFuture();
   }
 }

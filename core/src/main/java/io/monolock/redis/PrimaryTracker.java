@@ -1,164 +1,189 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisException;
-import io.lettuce.core.api.StatefulRedisConnection;
+import io.monolock.redis.Observation.Connected;
+import io.monolock.redis.Observation.Disconnected;
+import io.monolock.redis.Observation.Primary;
+import io.monolock.redis.Observation.Replica;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import reactor.core.publisher.Flux;
 
 /**
- * Keeps all connections of a store on one primary.
+ * Applies the decisions of a {@link PrimaryPolicy} to a store's data connections.
  *
- * <p>A former primary can stay writable after a failover, so a store with connections to both
- * servers could grant a lock twice. Every connection is therefore admitted here before its first
- * call. When the primary changes, all admitted connections are closed, which fails their calls in
- * flight and discards late replies.
+ * <p>A former primary can stay writable, so a store with connections to two servers could grant a
+ * lock twice. A connection is therefore admitted only to the chosen server. When the store leaves
+ * that server, its connections are closed, which fails their calls in flight and discards late
+ * replies, and only then is the change announced.
  *
- * <p>Each change starts a new generation. A connection attempt from an earlier generation may have
- * used an outdated address, so it cannot move the store back.
+ * <p>Confined to the thread of {@link SharedTimer}.
  */
 final class PrimaryTracker {
-
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryTracker.class);
 
-  private record Origin(Address address, long generation) {}
+  /** A problem that comes back within this time is not logged again. */
+  private static final long WARNING_PAUSE = Duration.ofMinutes(1).toNanos();
 
-  private final PrimaryChanges changes = new PrimaryChanges();
+  /** Receives the effects of the decisions. */
+  interface Listener {
+    /** The policy has processed an observation. */
+    void onDecision();
 
-  // All mutable state is guarded by this.
-  private final IdentityHashMap<StatefulRedisConnection<?, ?>, Origin> candidates =
-      new IdentityHashMap<>();
-  private final List<StatefulRedisConnection<?, ?>> admitted = new ArrayList<>();
-  private @Nullable Address address;
-  private @Nullable String runId;
-  private long generation;
-  private boolean inDoubt;
+    void onPrimaryChanged(Address primary);
 
-  Flux<String> changes() {
-    return changes.asFlux();
+    /** A data connection has led to a replica. */
+    void onReplica();
+
+    /** The application has closed a data connection, by shutting its client down. */
+    void onClientShutdown();
   }
 
-  synchronized long generation() {
-    return generation;
-  }
+  private final Listener listener;
+  private final List<PipelinedConnection> admitted = new ArrayList<>();
 
-  /** Records where a new connection leads, and the generation in which its attempt started. */
-  synchronized void opened(
-      StatefulRedisConnection<?, ?> connection, Address target, long startedIn) {
-    candidates.keySet().removeIf(each -> !each.isOpen());
-    candidates.put(connection, new Origin(target, startedIn));
-  }
+  /** Connections that take no more calls, but may still deliver replies. */
+  private final List<PipelinedConnection> retired = new ArrayList<>();
+
+  private final Map<String, Long> warnedAt = new HashMap<>();
+  private PrimaryPolicy policy;
+  private boolean hasAdmitted;
+  private boolean isClosed;
+  private boolean owesAnnouncement;
 
   /**
-   * Admits a connection, and moves the store if the connection reached a different server.
+   * Creates a tracker.
    *
-   * @param serverId the server's {@code run_id}, or null if it is not revealed
-   * @throws RedisException if the connection is closed or may lead to a former primary
+   * @param isRestart whether the store has used a primary before
    */
-  void admit(StatefulRedisConnection<?, ?> connection, @Nullable String serverId) {
-    Origin origin;
-    List<StatefulRedisConnection<?, ?>> former = null;
-    synchronized (this) {
-      origin = candidates.remove(connection);
-      if (origin == null || !connection.isOpen()) {
-        throw new RedisException("Connection lost as soon as it was opened");
-      }
-      boolean moved = address != null && !isCurrent(origin.address, serverId);
-      if (origin.generation != generation && (moved || inDoubt || serverId == null)) {
-        throw new RedisException("The primary changed while the connection was being opened");
-      }
-      if (moved) {
-        former = nextGeneration();
-      }
-      address = origin.address;
-      runId = moved || serverId != null ? serverId : runId;
-      inDoubt = false;
-      admitted.removeIf(each -> !each.isOpen());
-      admitted.add(connection);
+  PrimaryTracker(PrimaryPolicy policy, boolean isRestart, Listener listener) {
+    this.policy = policy;
+    this.listener = listener;
+    this.hasAdmitted = isRestart;
+    this.owesAnnouncement = isRestart;
+  }
+
+  /** Returns the current state, which accounts for all connections that have ended. */
+  PrimaryPolicy policy() {
+    List<PipelinedConnection> ended = admitted.stream().filter(each -> !each.isOpen()).toList();
+    retired.removeIf(PipelinedConnection::isClosed);
+    retired.addAll(ended);
+    if (admitted.removeAll(ended) && admitted.isEmpty()) {
+      apply(new Disconnected());
     }
-    if (former != null) {
-      announce(origin.address, former);
+    return policy;
+  }
+
+  void observe(Observation observation) {
+    PrimaryPolicy unused = policy();
+    apply(observation);
+    listener.onDecision();
+  }
+
+  /** Reports a new data connection, and returns whether calls may use it. */
+  boolean admit(PipelinedConnection connection, Primary primary) {
+    PrimaryPolicy unused = policy();
+    apply(new Connected(primary));
+    // Later, so that the caller has the connection before it learns of a new term.
+    SharedTimer.now(listener::onDecision);
+    if (isClosed || !isChosen(primary.server())) {
+      return false;
     }
+    hasAdmitted = true;
+    admitted.add(connection);
+    long term = policy.term();
+    connection.observe(
+        new ConnectionEvents() {
+          @Override
+          public void onReadOnly() {
+            SharedTimer.now(() -> demoted(primary, term));
+          }
+
+          @Override
+          public void onClosedExternally() {
+            SharedTimer.now(listener::onClientShutdown);
+          }
+        });
+    connection.whenEnded(() -> SharedTimer.now(() -> observe(new Observation.Tick())));
+    return true;
   }
 
-  private boolean isCurrent(Address target, @Nullable String serverId) {
-    return (runId != null && serverId != null)
-        ? runId.equals(serverId)
-        : !inDoubt && target.equals(address);
+  boolean isChosen(String server) {
+    return policy.decision() instanceof Decision.Use use && server.equals(use.server());
   }
 
-  /** Moves the store to a primary that the Sentinels have named. */
-  void moveTo(Address target) {
-    List<StatefulRedisConnection<?, ?>> former;
-    synchronized (this) {
-      former = nextGeneration();
-      if (address == null) {
-        return; // no call has been sent yet
-      }
-      address = target;
-      runId = null;
-    }
-    announce(target, former);
-  }
-
-  /** Records that the address may now lead to another server. The next connection decides. */
-  synchronized void doubt() {
-    generation++;
-    inDoubt = true;
-  }
-
-  synchronized boolean isInDoubt() {
-    return inDoubt;
-  }
-
-  /** Closes all connections because their server could not be confirmed as the only primary. */
-  void leave(Throwable reason) {
-    List<StatefulRedisConnection<?, ?>> former;
-    synchronized (this) {
-      if (admitted.isEmpty()) {
-        return;
-      }
-      former = nextGeneration();
-      inDoubt = true;
-    }
-    CompletableFuture<Void> unused = close(former);
-    SharedTimer.now(
-        () ->
-            LOG.warn(
-                "Locking is suspended until the Redis primary is confirmed: {}",
-                reason.getMessage()));
-  }
-
-  private List<StatefulRedisConnection<?, ?>> nextGeneration() {
-    generation++;
-    List<StatefulRedisConnection<?, ?>> former = List.copyOf(admitted);
+  /** Closes all data connections, and admits no more. */
+  void close() {
+    isClosed = true;
+    retired.addAll(admitted);
     admitted.clear();
-    return former;
+    CompletableFuture<Void> unused = closeRetired();
+  }
+
+  boolean hasAdmitted() {
+    return hasAdmitted;
+  }
+
+  private void demoted(Primary primary, long term) {
+    if (policy.term() == term) {
+      ledToReplica(new Replica(primary.endpoint(), primary.server(), null));
+    }
+  }
+
+  void ledToReplica(Observation replica) {
+    listener.onReplica();
+    observe(replica);
+  }
+
+  private void apply(Observation observation) {
+    long now = System.nanoTime();
+    long term = policy.term();
+    policy = policy.apply(observation, now);
+    if (policy.term() != term) {
+      admitted.forEach(PipelinedConnection::retire);
+      retired.addAll(admitted);
+      admitted.clear();
+      owesAnnouncement = hasAdmitted && !isClosed;
+    }
+    if (policy.decision() instanceof Decision.Conflict) {
+      CompletableFuture<Void> unused = closeRetired();
+    } else if (owesAnnouncement && policy.decision() instanceof Decision.Use use) {
+      owesAnnouncement = false;
+      announce(use.endpoint().name());
+    }
+    warn(now);
   }
 
   /** Waits for the connections to close, so that no grant is delivered after the announcement. */
-  private void announce(Address target, List<StatefulRedisConnection<?, ?>> former) {
+  private void announce(Address primary) {
     CompletableFuture<?> unused =
-        close(former)
+        closeRetired()
             .whenCompleteAsync(
                 (closed, e) -> {
-                  LOG.info("The Redis primary changed or restarted; locks now use {}", target);
-                  changes.publish(target);
+                  LOG.info("The Redis primary changed or restarted; locks now use {}", primary);
+                  listener.onPrimaryChanged(primary);
                 },
                 SharedTimer::now);
   }
 
-  private static CompletableFuture<Void> close(List<StatefulRedisConnection<?, ?>> connections) {
-    return CompletableFuture.allOf(
-        connections.stream()
-            .filter(StatefulRedisConnection::isOpen)
-            .map(StatefulRedisConnection::closeAsync)
-            .toArray(CompletableFuture<?>[]::new));
+  private CompletableFuture<Void> closeRetired() {
+    CompletableFuture<?>[] closing =
+        retired.stream().map(PipelinedConnection::ending).toArray(CompletableFuture<?>[]::new);
+    retired.clear();
+    return CompletableFuture.allOf(closing);
+  }
+
+  private void warn(long now) {
+    warnedAt.values().removeIf(time -> now - time > WARNING_PAUSE);
+    for (PrimaryPolicy.Warning warning : policy.warnings()) {
+      if (warnedAt.put(warning.problem(), now) == null) {
+        LOG.warn("{}: {}", warning.problem(), warning.detail());
+      }
+    }
   }
 }

@@ -2,11 +2,11 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisException;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +22,6 @@ import reactor.core.publisher.Mono;
  * Lettuce from reconnecting. It is closed in Lettuce's own thread, between the events of the
  * channel, so that no command is missed.
  *
- * <p>A connection is closed, too, when its server answers that it is a replica: another server has
- * become the primary, and not every replica closes the connections it had before.
- *
  * <p>While the server is down, all calls wait for the same connection and fail with it. Attempts to
  * open it begin at least a pause apart, or many callers that try again would connect without end.
  *
@@ -32,7 +29,7 @@ import reactor.core.publisher.Mono;
  * callers have given up meanwhile, another one begins beside it, as another server may have got the
  * address; the first connection that is ready is used, and all others are closed.
  */
-final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
+final class ReconnectingConnection implements Route {
 
   private static final Duration PAUSE = Duration.ofMillis(100);
 
@@ -52,7 +49,7 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
   interface SetUp {
 
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
-    CompletionStage<?> prepare(StatefulRedisConnection<String, String> connection);
+    CompletionStage<?> prepare(PipelinedConnection connection);
 
     /** From now on, calls go over the connection that was prepared. */
     default void usable() {}
@@ -60,11 +57,13 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     /** A connection that calls went over is closed. */
     default void lost() {}
 
-    /** See {@link PipelinedConnection.Owner#onClosedExternally}. */
-    default void closedExternally() {}
-
-    /** See {@link PipelinedConnection.Owner#onDead}. */
+    /** See {@link ConnectionEvents#onDead}. */
     default void foundDead(long silentSince) {}
+  }
+
+  /** Creates a connection that needs no preparation. */
+  ReconnectingConnection(ConnectionFactory factory) {
+    this(factory, CompletableFuture::completedFuture);
   }
 
   /**
@@ -121,16 +120,6 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     return isDone && (connection == null || !connection.isOpen());
   }
 
-  /** Leaves a server that answers as a replica, which may never close the connection by itself. */
-  @Override
-  public @Nullable Route after(PipelinedConnection connection, Throwable failure) {
-    if (ErrorReply.isOfReplica(failure)) {
-      factory.ledToReplica();
-      connection.retire();
-    }
-    return null;
-  }
-
   /**
    * Called when a call got no answer for that long. A connection is given up if it may be dead, as
    * calls are unanswered and none was answered for about that long; calls under way fail. Calls
@@ -159,26 +148,6 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
       beginAfterPause(awaited);
     }
     awaited.expire(latest, Objects.requireNonNullElseGet(rejection, ErrorMapping::notReadyYet));
-  }
-
-  @Override
-  public void onDead(long silentSince) {
-    setUp.foundDead(silentSince);
-  }
-
-  @Override
-  public void onClosedExternally() {
-    setUp.closedExternally();
-  }
-
-  @Override
-  public void onLoggedOut() {
-    loginBackoff.onRejected(System.nanoTime());
-  }
-
-  @Override
-  public boolean reconnectsAfterDenial() {
-    return factory.credentialsMayChange() && loginBackoff.reconnectsAfterDenial(System.nanoTime());
   }
 
   /** Retires the connection unless it has been used since that time. */
@@ -266,8 +235,9 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
         SharedTimer.after(timeout, () -> failed(awaited, begun, notOpenAfter(timeout)));
     awaited.whenDone((any, e) -> SharedTimer.cancel(limit));
     CompletionStage<?> unused =
-        ConnectionFactory.apart(factory::open)
-            .thenCompose(opened -> prepared(opened, awaited))
+        factory
+            .open(new Opening(awaited, begun))
+            .thenCompose(connection -> setUp.prepare(connection).thenApply(any -> connection))
             .handle(
                 (connection, e) ->
                     e == null ? ready(connection, awaited) : failed(awaited, begun, e));
@@ -292,19 +262,6 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     return new RedisException("Connection not open after %,d ms".formatted(timeout.toMillis()));
   }
 
-  private CompletionStage<PipelinedConnection> prepared(
-      StatefulRedisConnection<String, String> opened, Awaited<PipelinedConnection> awaited) {
-    PipelinedConnection connection = new PipelinedConnection(opened, this);
-    opened.addListener(connection);
-    awaited.whenDone(
-        (used, e) -> {
-          if (!connection.equals(used)) {
-            connection.end();
-          }
-        });
-    return setUp.prepare(opened).thenApply(any -> connection);
-  }
-
   private boolean ready(PipelinedConnection connection, Awaited<PipelinedConnection> awaited) {
     if (!connection.isOpen()) {
       // lost before there was a listener, or while it was prepared
@@ -319,5 +276,64 @@ final class ReconnectingConnection implements Route, PipelinedConnection.Owner {
     setUp.usable();
     connection.whenEnded(setUp::lost);
     return true;
+  }
+
+  private final class Opening implements ConnectionFactory.Attempt {
+    private final Awaited<PipelinedConnection> awaited;
+    private final long begun;
+
+    Opening(Awaited<PipelinedConnection> awaited, long begun) {
+      this.awaited = awaited;
+      this.begun = begun;
+    }
+
+    @Override
+    public void own(PipelinedConnection connection) {
+      connection.observe(new Observer(connection, awaited));
+      awaited.whenDone(
+          (used, e) -> {
+            if (!connection.equals(used)) {
+              connection.end();
+            }
+          });
+    }
+
+    @Override
+    public boolean isSuperseded() {
+      synchronized (ReconnectingConnection.this) {
+        return begun != begunAt || awaited.isDone();
+      }
+    }
+  }
+
+  private final class Observer implements ConnectionEvents {
+    private final PipelinedConnection connection;
+    private final Awaited<PipelinedConnection> awaited;
+
+    Observer(PipelinedConnection connection, Awaited<PipelinedConnection> awaited) {
+      this.awaited = awaited;
+      this.connection = connection;
+    }
+
+    @Override
+    public void onDead(long silentSince) {
+      // A connection that was never used may have led to another server.
+      if (connection.equals(awaited.value())) {
+        setUp.foundDead(silentSince);
+      }
+    }
+
+    @Override
+    public void onLoggedOut() {
+      loginBackoff.onRejected(System.nanoTime());
+    }
+
+    @Override
+    public void onDenied() {
+      if (loginBackoff.reconnectsAfterDenial(System.nanoTime())
+          && connection.link().hasOutdatedLogin().getAsBoolean()) {
+        connection.retire();
+      }
+    }
   }
 }

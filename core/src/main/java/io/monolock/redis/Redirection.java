@@ -29,13 +29,13 @@ record Redirection(boolean asking, @Nullable String host, int port) {
     String host = answer.group(2);
     return new Redirection(
         answer.group(1).equals("ASK"),
-        host.isEmpty() || host.equals("?") ? null : host,
+        host.isEmpty() ? null : host,
         Integer.parseInt(answer.group(3)));
   }
 
   /** Whether the answering server knows how to reach the other one. */
-  boolean hasPort() {
-    return port > 0 && port < 65_536;
+  boolean hasAddress() {
+    return !"?".equals(host) && port > 0 && port < 65_536;
   }
 
   /** The address of the other server, given that of the answering one. */

@@ -18,7 +18,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BiFunction;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -89,9 +88,8 @@ public final class RedisLockStore implements LockStore {
   /**
    * Creates a store on the client's default server or Sentinels.
    *
-   * <p>Prefer {@link #create(RedisClient, RedisURI)}. This method reads the client's URI by
-   * reflection. For a single server, each connection attempt occupies a background thread, and the
-   * store does not follow a replica to its primary.
+   * <p>The store behaves like that of {@link #create(RedisClient, RedisURI)}. This method reads the
+   * client's URI by reflection; if that fails, the store logs a warning and follows no failover.
    *
    * @param client a client created with a {@link RedisURI}; otherwise every call fails with a
    *     {@link StoreFailure} of reason {@code MISUSE}
@@ -138,8 +136,8 @@ public final class RedisLockStore implements LockStore {
    * It follows slot migrations and refreshes the topology itself, so the client's topology refresh
    * is not required.
    *
-   * <p>A cluster client does not always expose its credentials and TLS settings. If the cluster
-   * needs them, use {@link #builder(RedisClusterClient, RedisURI)}.
+   * <p>The credentials, TLS settings and timeout are those of the client's seed nodes. Locks are in
+   * database 0, whatever a URI selects.
    *
    * @param client a client created with one or more seed nodes
    * @return a new store
@@ -156,7 +154,10 @@ public final class RedisLockStore implements LockStore {
    */
   public static Builder builder(RedisClient client) {
     Objects.requireNonNull(client, "client must not be null");
-    return on(settings -> LettuceInternals.connectionFactory(client));
+    RedisURI uri = LettuceInternals.uriOf(client);
+    return uri == null
+        ? new Builder((settings, listener) -> PrimaryTopology.ofUnknownUri(client, listener))
+        : builder(client, uri);
   }
 
   /**
@@ -169,11 +170,7 @@ public final class RedisLockStore implements LockStore {
   public static Builder builder(RedisClient client, RedisURI uri) {
     Objects.requireNonNull(client, "client must not be null");
     Objects.requireNonNull(uri, "uri must not be null");
-    return on(
-        settings ->
-            SentinelConnectionFactory.areIn(uri)
-                ? new SentinelConnectionFactory(client, uri)
-                : new PrimaryFinder(client, List.of(uri), false, settings.trustsReplicas));
+    return on(client, List.of(uri), false);
   }
 
   /**
@@ -186,8 +183,8 @@ public final class RedisLockStore implements LockStore {
   public static Builder builder(RedisClient client, Collection<RedisURI> uris) {
     Objects.requireNonNull(client, "client must not be null");
     List<RedisURI> servers = List.copyOf(uris);
-    PrimaryFinder.check(servers);
-    return on(settings -> new PrimaryFinder(client, servers, true, settings.trustsReplicas));
+    Servers.checkList(servers);
+    return on(client, servers, true);
   }
 
   /**
@@ -206,8 +203,8 @@ public final class RedisLockStore implements LockStore {
    * connection settings.
    *
    * @param client a client created with one or more seed nodes
-   * @param uri the credentials, TLS settings, timeout and client name; its host and port are
-   *     ignored
+   * @param uri the credentials, TLS settings, timeout and client name; its host, port and database
+   *     are ignored
    * @return a builder with default settings
    */
   public static Builder builder(RedisClusterClient client, RedisURI uri) {
@@ -216,8 +213,14 @@ public final class RedisLockStore implements LockStore {
     return new Builder((settings, wakeUps) -> new ClusterTopology(client, uri, wakeUps));
   }
 
-  private static Builder on(Function<Builder, ConnectionFactory> factory) {
-    return new Builder((settings, wakeUps) -> new RedisNode(factory.apply(settings), wakeUps));
+  private static Builder on(RedisClient client, List<RedisURI> uris, boolean isList) {
+    return new Builder(
+        (settings, listener) ->
+            new PrimaryTopology(
+                client,
+                new Servers(uris, isList, settings.trustsReplicas),
+                settings.keyPrefix,
+                listener));
   }
 
   /** Settings of a store. A builder can build several stores. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.redis.ReconnectingConnection.SetUp;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -10,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -25,6 +25,7 @@ final class RedisNode implements Topology {
   private static final Duration PAUSE = Duration.ofMillis(500);
 
   private final ConnectionFactory factory;
+  private final Predicate<String> hasKey;
   private final InvalidationListener listener;
   private final ClientTracking tracking;
   private final ReconnectingConnection work;
@@ -38,7 +39,13 @@ final class RedisNode implements Topology {
   /** Whether waiters are to be woken from here no more. */
   private volatile boolean isOver;
 
+  /** Creates a node that has all keys. */
   RedisNode(ConnectionFactory factory, InvalidationListener listener) {
+    this(factory, listener, key -> true);
+  }
+
+  RedisNode(ConnectionFactory factory, InvalidationListener listener, Predicate<String> hasKey) {
+    this.hasKey = hasKey;
     this.factory = factory;
     this.tracking = new ClientTracking(listener, this::openWaitAgain);
     this.listener = listener;
@@ -56,8 +63,8 @@ final class RedisNode implements Topology {
         factory,
         new SetUp() {
           @Override
-          public CompletionStage<?> prepare(StatefulRedisConnection<String, String> connection) {
-            return factory.verify(connection).thenCompose(verified -> setUp.prepare(connection));
+          public CompletionStage<?> prepare(PipelinedConnection connection) {
+            return setUp.prepare(connection);
           }
 
           @Override
@@ -74,7 +81,6 @@ final class RedisNode implements Topology {
           public void foundDead(long silentSince) {
             // A firewall that dropped one idle connection has probably dropped the others,
             // and the retry of the failed call must not run into one of them.
-            factory.foundDead();
             all().forEach(other -> other.retireIfIdleSince(silentSince));
           }
         });
@@ -82,7 +88,7 @@ final class RedisNode implements Topology {
 
   @Override
   public Flux<String> primaryChanges() {
-    return factory.primaryChanges();
+    return Flux.never();
   }
 
   ReconnectingConnection to(Purpose purpose) {
@@ -111,7 +117,7 @@ final class RedisNode implements Topology {
   private void openWaitAgain() {
     if (!isOver
         && wait.usable() == null
-        && listener.hasWaiter(factory::leadsTo)
+        && listener.hasWaiter(hasKey)
         && !isOpeningWait.getAndSet(true)) {
       wait.awaited()
           .whenDone(
@@ -147,7 +153,7 @@ final class RedisNode implements Topology {
 
   @Override
   public Mono<StoreHealth> health() {
-    return health(factory.topology());
+    return health("standalone");
   }
 
   /**
@@ -194,9 +200,7 @@ final class RedisNode implements Topology {
   @Override
   public Mono<Void> close() {
     isOver = true;
-    return Mono.whenDelayError(
-        Stream.concat(all().map(ReconnectingConnection::close), Stream.of(factory.close()))
-            .toList());
+    return Mono.whenDelayError(all().map(ReconnectingConnection::close).toList());
   }
 
   private Stream<ReconnectingConnection> all() {

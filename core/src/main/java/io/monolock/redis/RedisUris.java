@@ -1,43 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
-import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.StaticCredentialsProvider;
+import io.netty.util.NetUtil;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
-/** How to authenticate to servers, as far as that is known, and may be told to them. */
+/** Reads and derives Lettuce URIs. */
 final class RedisUris {
-
-  static final String HINT =
-      "; a RedisClusterClient does not expose its credentials or TLS settings, so pass them with RedisLockStore.builder(client, uri)";
-
   private RedisUris() {}
 
-  /** Whether the URI says how to authenticate, or to use TLS. */
-  static boolean areIn(RedisURI uri) {
-    return uri.isSsl() || secretIsIn(uri);
+  static Address addressOf(RedisURI uri) {
+    return uri.getSocket() == null
+        ? new Address(uri.getHost(), uri.getPort())
+        : new Address(uri.getSocket(), 0);
   }
 
-  /** Whether the URI has a password, or may get one. */
-  static boolean secretIsIn(RedisURI uri) {
+  /** Returns a URI for an address with the credentials, TLS settings and database of another. */
+  static RedisURI at(Address address, RedisURI settings) {
+    RedisURI uri =
+        RedisURI.builder(settings).withHost(address.host()).withPort(address.port()).build();
+    uri.setSocket(null);
+    return uri;
+  }
+
+  static boolean namesSentinels(RedisURI uri) {
+    return uri.getSentinelMasterId() != null && !uri.getSentinels().isEmpty();
+  }
+
+  /** Returns whether the server is given by a name, rather than an IP address or a socket. */
+  static boolean hasHostName(RedisURI uri) {
+    String host = uri.getHost();
+    return uri.getSocket() == null
+        && host != null
+        && !NetUtil.isValidIpV4Address(host)
+        && !NetUtil.isValidIpV6Address(host);
+  }
+
+  /** Returns the timeout of a URI, or the default if it has none. */
+  static Duration timeout(RedisURI uri) {
+    Duration timeout = uri.getTimeout();
+    return timeout.isZero() || timeout.isNegative() ? RedisURI.DEFAULT_TIMEOUT_DURATION : timeout;
+  }
+
+  /** Returns whether the URI has a password, or may get one. */
+  static boolean hasSecret(RedisURI uri) {
     RedisCredentialsProvider provider = uri.getCredentialsProvider();
     return provider instanceof StaticCredentialsProvider known
         ? known.resolveCredentialsNow().hasPassword()
         : provider != null;
   }
 
-  /** Whether the credentials come from a provider that may return different ones later. */
-  static boolean mayChange(RedisURI uri) {
-    RedisCredentialsProvider provider = uri.getCredentialsProvider();
-    // Lettuce 7 wraps a fixed password in a lambda of RedisURI.
-    return provider != null
-        && !(provider instanceof StaticCredentialsProvider)
-        && !provider.getClass().getName().startsWith(RedisURI.class.getName());
-  }
-
-  /** The failure to connect with a URI in which there are none. */
-  static RedisException maybeMissing(Throwable failure) {
-    return new RedisException(failure.getMessage() + HINT, failure);
+  static boolean areEqual(@Nullable RedisCredentials one, @Nullable RedisCredentials other) {
+    return one != null
+        && other != null
+        && Objects.equals(one.getUsername(), other.getUsername())
+        && Arrays.equals(one.getPassword(), other.getPassword());
   }
 }

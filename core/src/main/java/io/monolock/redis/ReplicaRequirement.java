@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
@@ -63,8 +62,9 @@ final class ReplicaRequirement {
   }
 
   /** Fails if the user may not ask, so that nothing is granted then. */
-  static CompletionStage<?> permitted(StatefulRedisConnection<String, String> connection) {
+  static CompletionStage<?> permitted(PipelinedConnection connection) {
     return connection
+        .lettuce
         .async()
         .waitForReplication(0, 0)
         .exceptionally(

@@ -47,13 +47,12 @@ final class ScriptCall<T> extends Mono<T> {
    *
    * @param byText whether to send the script itself, after which the server knows its hash
    */
-  static Publisher<Object> command(
+  private static Publisher<Object> command(
       RedisScriptingReactiveCommands<String, String> redis, ScriptRequest request, boolean byText) {
     ScriptOutputType type =
         switch (request.type()) {
           case INTEGER -> ScriptOutputType.INTEGER;
           case LIST -> ScriptOutputType.MULTI;
-          case STATUS -> ScriptOutputType.STATUS;
         };
     return byText
         ? redis.eval(request.script().text(), type, request.keys(), request.args())

@@ -4,11 +4,10 @@ package io.monolock.redis;
 /** A script with its keys and arguments. All keys are on the server that has the first. */
 final class ScriptRequest {
 
-  /** The type of a script's reply: a {@code Long}, a {@code List} or a {@code String}. */
+  /** The type of a script's reply: a {@code Long} or a {@code List}. */
   enum ReplyType {
     INTEGER,
-    LIST,
-    STATUS
+    LIST
   }
 
   private final LuaScript script;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
@@ -9,10 +8,14 @@ import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.monolock.redis.Observation.NoVote;
+import io.monolock.redis.Observation.Vote;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -24,13 +27,10 @@ import reactor.core.publisher.Mono;
  * One Sentinel, with a connection for queries and another for failover events (RESP2 allows no
  * queries on a subscribed connection). Only {@code SENTINEL GET-MASTER-ADDR-BY-NAME} is required.
  */
-final class SentinelMonitor {
-
-  /** The primary according to one Sentinel, and the configuration epoch of that answer. */
-  record Report(Address primary, long epoch) {}
-
+final class SentinelMonitor implements Monitor {
   private static final Logger LOG = LoggerFactory.getLogger(SentinelMonitor.class);
 
+  private final int index;
   private final String masterName;
   private final Address address;
   private final Runnable onEvent;
@@ -38,43 +38,54 @@ final class SentinelMonitor {
   private final MonitorConnection events;
 
   /** The connection on which an ACL denied {@code SENTINEL MASTER}. */
-  private volatile @Nullable PipelinedConnection epochDenied;
+  private volatile @Nullable PipelinedConnection detailsDenied;
 
   /**
    * Creates the connections, without opening them.
    *
+   * @param index the Sentinel's position in the configured list
    * @param onEvent called when the Sentinel's answer may have changed
-   * @param onShutdown called when the client shuts down
    */
   SentinelMonitor(
-      RedisClient client, RedisURI uri, String masterName, Runnable onEvent, Runnable onShutdown) {
+      MonitorClient client, RedisURI uri, int index, String masterName, Runnable onEvent) {
+    this.index = index;
     this.masterName = masterName;
-    this.address = Address.of(uri);
+    this.address = RedisUris.addressOf(uri);
     this.onEvent = onEvent;
-    this.queries = new MonitorConnection(client, uri, onShutdown);
+    this.queries = new MonitorConnection(attempt -> client.connect(uri, null, attempt));
     this.events =
         new MonitorConnection(
-            () -> client.connectPubSubAsync(StringCodec.UTF8, uri).thenApply(open -> open),
-            connection -> subscribe((StatefulRedisPubSubConnection<String, String>) connection));
+            attempt -> client.connectPubSub(uri, attempt),
+            connection ->
+                subscribe((StatefulRedisPubSubConnection<String, String>) connection.lettuce));
   }
 
   /** Asks for the primary, and restores the subscription if it was lost. */
-  Mono<Report> ask() {
+  @Override
+  public Mono<Observation> observe() {
     // The epoch is read first, so that an old address is never paired with a new epoch.
     return queries
         .query(
             connection ->
-                epoch(connection)
-                    .thenCombine(send(connection, "GET-MASTER-ADDR-BY-NAME"), this::report)
-                    .whenComplete((report, e) -> connection.requiredCommandFailed(e)))
+                details(connection)
+                    .thenCombine(send(connection, "GET-MASTER-ADDR-BY-NAME"), this::vote)
+                    .whenComplete((vote, e) -> connection.requiredCommandFailed(e)))
         .doOnNext(
-            report ->
+            vote ->
                 events
                     .query(CompletableFuture::completedFuture)
-                    .subscribe(open -> {}, this::logNoEvents));
+                    .subscribe(open -> {}, this::logNoEvents))
+        .onErrorResume(e -> Mono.just(noVote(ErrorMapping.ofCall(e))));
   }
 
-  private Report report(long epoch, List<Object> hostAndPort) {
+  private Observation noVote(StoreFailure failure) {
+    if (failure.isInDoubt()) {
+      events.reconnect(); // whatever silenced one connection has probably silenced both
+    }
+    return new NoVote(index, failure);
+  }
+
+  private Observation vote(Map<String, String> details, List<Object> hostAndPort) {
     if (hostAndPort.size() != 2) {
       throw new StoreFailure(
           Reason.UNAVAILABLE,
@@ -83,23 +94,43 @@ final class SentinelMonitor {
               .formatted(address, LockKeys.escaped(masterName)),
           null);
     }
-    return new Report(
-        new Address("" + hostAndPort.get(0), Integer.parseInt("" + hostAndPort.get(1))), epoch);
+    String host = "" + hostAndPort.get(0);
+    String port = "" + hostAndPort.get(1);
+    String epoch = details.get("config-epoch");
+    // The details of a failover's leader still describe the former primary.
+    boolean isDown =
+        host.equals(details.get("ip"))
+            && port.equals(details.get("port"))
+            && details.getOrDefault("flags", "").contains("s_down");
+    return new Vote(
+        index,
+        new Address(host, Integer.parseInt(port)),
+        epoch == null ? Vote.HIDDEN_EPOCH : Long.parseLong(epoch),
+        isDown);
   }
 
-  private CompletableFuture<Long> epoch(PipelinedConnection connection) {
-    if (connection.equals(epochDenied)) {
-      return CompletableFuture.completedFuture(SentinelVotes.UNKNOWN_EPOCH);
+  /** Returns the reply to {@code SENTINEL MASTER}, or nothing if it is not available. */
+  private CompletableFuture<Map<String, String>> details(PipelinedConnection connection) {
+    if (connection.equals(detailsDenied)) {
+      return CompletableFuture.completedFuture(Map.of());
     }
     return send(connection, "MASTER")
-        .thenApply(fields -> Long.valueOf("" + fields.get(fields.lastIndexOf("config-epoch") + 1)))
+        .thenApply(SentinelMonitor::toMap)
         .exceptionally(
             e -> {
               if (ErrorReply.isDenial(e)) {
-                epochDenied = connection;
+                detailsDenied = connection;
               }
-              return SentinelVotes.UNKNOWN_EPOCH;
+              return Map.of();
             });
+  }
+
+  private static Map<String, String> toMap(List<Object> fields) {
+    Map<String, String> map = new HashMap<>();
+    for (int i = 0; i + 1 < fields.size(); i += 2) {
+      map.put("" + fields.get(i), "" + fields.get(i + 1));
+    }
+    return map;
   }
 
   private CompletableFuture<List<Object>> send(PipelinedConnection connection, String subcommand) {
@@ -138,13 +169,8 @@ final class SentinelMonitor {
         "Could not subscribe to Sentinel {}; relying on polling", address, RedactedError.of(e));
   }
 
-  /** Makes the next query use new connections. */
-  void reconnect() {
-    queries.reconnect();
-    events.reconnect();
-  }
-
-  Mono<Void> close() {
+  @Override
+  public Mono<Void> close() {
     return Mono.whenDelayError(queries.close(), events.close());
   }
 }

@@ -112,7 +112,7 @@ final class SlotRoute implements Route {
       }
       return null;
     }
-    if (!redirection.hasPort()) {
+    if (!redirection.hasAddress()) {
       return new Detour(
           asked, null, unsettled("the owner of slot " + slot + " has no known address"));
     }

@@ -82,7 +82,8 @@ class IdleConnectionTest {
         Mono.defer(() -> store.acquire(KEY, StoreOnRedis.ALICE, "", OPTIONS.ttl(), false));
     CompletableFuture<Grant> grant = attempt.retry(1).toFuture();
     if (!reset) {
-      ((RedisNode) store.topology).to(Topology.Purpose.ATTEMPT).overdue(Duration.ZERO);
+      ((ReconnectingConnection) store.topology.route("job", Topology.Purpose.ATTEMPT))
+          .overdue(Duration.ZERO);
     }
 
     assertThat(grant).succeedsWithin(Duration.ofSeconds(15)).isInstanceOf(Grant.Granted.class);

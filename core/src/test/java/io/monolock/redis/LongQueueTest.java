@@ -217,7 +217,9 @@ class LongQueueTest extends StoreOnRedis {
 
   /** A round trip on the tracked connection, whose reply follows all earlier pushes. */
   private static void receivePushes(RedisLockStore store) {
-    result(Commands.ping(((RedisNode) store.topology).to(Topology.Purpose.ATTEMPT)));
+    result(
+        Commands.ping(
+            (ReconnectingConnection) store.topology.route("lock:a", Topology.Purpose.ATTEMPT)));
   }
 
   @ParameterizedTest

@@ -8,7 +8,6 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.resource.ClientResources;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.store.Grant;
@@ -17,21 +16,11 @@ import io.monolock.store.StoreFailure;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisServer;
-import io.netty.resolver.AbstractAddressResolver;
-import io.netty.resolver.AddressResolver;
-import io.netty.resolver.AddressResolverGroup;
-import io.netty.util.concurrent.EventExecutor;
-import io.netty.util.concurrent.Promise;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -63,10 +52,9 @@ class OnePrimaryTest {
   }
 
   private RedisLockStore storeOnName() {
-    dns.port = proxy.port();
-    ClientResources resources = ClientResources.builder().addressResolverGroup(dns).build();
-    lockers.closing(() -> resources.shutdown(0, 2, TimeUnit.SECONDS).await());
-    return started(RedisLockStore.create(lockers.closing(RedisClient.create(resources, NAME))));
+    dns.answer(proxy.port());
+    return started(
+        RedisLockStore.create(lockers.closing(RedisClient.create(dns.resources(lockers), NAME))));
   }
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
@@ -86,7 +74,7 @@ class OnePrimaryTest {
     CompletableFuture<Grant> late = acquire(store, "late").toFuture();
     await().atMost(LIMIT).until(() -> former.commandAsLong("EXISTS", "late") == 1);
 
-    dns.port = promoted.port();
+    dns.answer(promoted.port());
 
     assertMoved(store);
     replies.release();
@@ -103,7 +91,7 @@ class OnePrimaryTest {
     Stream.of(former, promoted).forEach(each -> each.command("ACL", "SETUSER", "default", "-info"));
     RedisLockStore store = storeOnName();
 
-    dns.port = promoted.port();
+    dns.answer(promoted.port());
 
     assertMoved(store);
   }
@@ -114,13 +102,63 @@ class OnePrimaryTest {
   void dnsOutageOrAnotherAddressOfTheSameServerKeepsTheConnection(boolean outage) {
     RedisLockStore store = storeOnName();
 
-    dns.port = outage ? 0 : former.port();
-    int lookups = dns.lookups.get() + (outage ? 2 : 4);
-    await().atMost(LIMIT).until(() -> dns.lookups.get() >= lookups);
+    dns.answer(outage ? new int[0] : new int[] {former.port()});
+    int lookups = dns.lookups() + (outage ? 2 : 4);
+    await().atMost(LIMIT).until(() -> dns.lookups() >= lookups);
 
     assertThat(get(acquire(store, "next"))).isInstanceOf(Grant.Granted.class);
     assertThat(proxy.connections()).isOne();
     assertThat(changes).isEmpty();
+  }
+
+  @Test
+  @Tag("thorough")
+  void storeEndsOnTheNewPrimaryAfterDnsAnswersHaveAlternated() {
+    RedisLockStore store = storeOnName();
+    dns.answer(promoted.port());
+    assertMoved(store);
+
+    dns.rotate(proxy.port(), promoted.port());
+    dns.awaitLookups(3);
+    dns.answer(promoted.port());
+    dns.awaitLookups(2);
+
+    get(acquire(store, "last"));
+    assertThat(promoted.commandAsLong("EXISTS", "last")).isOne();
+    assertThat(changes).hasSize(1);
+  }
+
+  @Test
+  @Tag("thorough")
+  void distantSecondPrimarySuspendsLockingToo() {
+    promoted.command("REPLICAOF", former.host(), "" + former.port());
+    FaultProxy distant = lockers.closing(FaultProxy.before(promoted));
+    distant.delayReplies(Duration.ofMillis(600));
+    RedisLockStore store =
+        started(
+            RedisLockStore.create(
+                lockers.client(), List.of(OnPair.uri(former), RedisURI.create(distant.uri()))));
+
+    promoted.command("REPLICAOF", "NO", "ONE");
+
+    await()
+        .atMost(LIMIT)
+        .during(Duration.ofSeconds(2))
+        .untilAsserted(
+            () ->
+                assertThat(StoreOnRedis.failure(acquire(store, "first")))
+                    .hasMessageContaining("claim to be the primary"));
+  }
+
+  @Test
+  void clientWithItsOwnUriFollowsAReplicaToo() {
+    promoted.command("REPLICAOF", former.host(), "" + former.port());
+    RedisLockStore store =
+        lockers.store(RedisLockStore.create(lockers.closing(RedisClient.create(promoted.uri()))));
+
+    OnPair.inTime(acquire(store, "first"));
+
+    assertThat(former.commandAsLong("EXISTS", "first")).isOne();
   }
 
   @Test
@@ -140,7 +178,7 @@ class OnePrimaryTest {
   void heldLockThatTheNewPrimaryLacksIsLostLongBeforeItsNextRefresh() {
     Lock lock = get(lockers.over(storeOnName()).acquire("held", OPTIONS));
 
-    dns.port = promoted.port();
+    dns.answer(promoted.port());
 
     await().atMost(LIMIT).untilAsserted(() -> assertThat(lock.isValid()).isFalse());
   }
@@ -196,42 +234,5 @@ class OnePrimaryTest {
     get(store.warmUp());
     OnPair.inTime(acquire(store, "first"));
     return started(store);
-  }
-
-  /** Resolves every name to a port on the loopback interface, and fails while that port is 0. */
-  private static final class StubDns extends AddressResolverGroup<InetSocketAddress> {
-
-    final AtomicInteger lookups = new AtomicInteger();
-    volatile int port;
-
-    private InetSocketAddress lookUp() throws UnknownHostException {
-      lookups.incrementAndGet();
-      if (port == 0) {
-        throw new UnknownHostException("outage");
-      }
-      return new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
-    }
-
-    @Override
-    protected AddressResolver<InetSocketAddress> newResolver(EventExecutor executor) {
-      return new AbstractAddressResolver<>(executor, InetSocketAddress.class) {
-        @Override
-        protected boolean doIsResolved(InetSocketAddress address) {
-          return !address.isUnresolved();
-        }
-
-        @Override
-        protected void doResolve(InetSocketAddress name, Promise<InetSocketAddress> result)
-            throws UnknownHostException {
-          result.trySuccess(lookUp());
-        }
-
-        @Override
-        protected void doResolveAll(InetSocketAddress name, Promise<List<InetSocketAddress>> result)
-            throws UnknownHostException {
-          result.trySuccess(List.of(lookUp()));
-        }
-      };
-    }
   }
 }

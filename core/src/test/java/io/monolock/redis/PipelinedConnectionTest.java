@@ -28,6 +28,9 @@ class PipelinedConnectionTest extends StoreOnRedis {
 
   private static final Duration LIMIT = Duration.ofMillis(50);
 
+  private static final ScriptRequest REQUEST =
+      new ScriptRequest(LuaScript.load("release"), ScriptRequest.ReplyType.INTEGER, new String[0]);
+
   private final DefaultEventExecutor loop = new DefaultEventExecutor();
   private final List<Thread> flushes = new CopyOnWriteArrayList<>();
   private volatile Runnable duringFlush = () -> {};
@@ -35,7 +38,12 @@ class PipelinedConnectionTest extends StoreOnRedis {
   private volatile Flux<Long> reply = Flux.never();
 
   private final StatefulRedisConnection<String, String> connection = connection();
-  private final PipelinedConnection link = new PipelinedConnection(connection);
+  private final PipelinedConnection link = pipelined();
+
+  private PipelinedConnection pipelined() {
+    return new PipelinedConnection(
+        connection, new PipelinedConnection.Link(null, loop, () -> false));
+  }
 
   @AfterEach
   void endLoop() throws InterruptedException {
@@ -168,13 +176,11 @@ class PipelinedConnectionTest extends StoreOnRedis {
     Race.run(
         300,
         () -> {
-          CompletableFuture<StatefulRedisConnection<String, String>> opening =
-              new CompletableFuture<>();
-          ReconnectingConnection shared =
-              new ReconnectingConnection(() -> opening, CompletableFuture::completedFuture);
+          CompletableFuture<PipelinedConnection> opening = new CompletableFuture<>();
+          ReconnectingConnection shared = new ReconnectingConnection(attempt -> opening);
           Awaited<PipelinedConnection> awaited = shared.awaited();
           return Race.between(
-                  () -> opening.complete(connection),
+                  () -> opening.complete(pipelined()),
                   () -> {
                     while (!awaited.isDone()) {
                       shared.awaited();
@@ -189,14 +195,14 @@ class PipelinedConnectionTest extends StoreOnRedis {
     reply = Flux.error(new RedisCommandExecutionException("NOAUTH Authentication required."));
     ReconnectingConnection shared =
         new ReconnectingConnection(
-            () ->
+            attempt ->
                 open
-                    ? CompletableFuture.completedFuture(connection)
+                    ? CompletableFuture.completedFuture(link)
                     : CompletableFuture.failedFuture(
                         new RedisCommandExecutionException("WRONGPASS")),
             CompletableFuture::completedFuture);
 
-    Mono<Object> call = new ScriptCall<>(shared, Handshake.REQUEST, (answer, over) -> answer);
+    Mono<Object> call = new ScriptCall<>(shared, REQUEST, (answer, over) -> answer);
 
     assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
@@ -204,10 +210,8 @@ class PipelinedConnectionTest extends StoreOnRedis {
   @Test
   void aCallThatIsLostByAConnectionThatEndsIsNotForgotten() {
     ReconnectingConnection shared =
-        new ReconnectingConnection(
-            () -> CompletableFuture.completedFuture(connection),
-            opened -> CompletableFuture.completedFuture(opened));
-    ScriptCall<Object> call = new ScriptCall<>(shared, Handshake.REQUEST, (answer, over) -> answer);
+        new ReconnectingConnection(attempt -> CompletableFuture.completedFuture(link));
+    ScriptCall<Object> call = new ScriptCall<>(shared, REQUEST, (answer, over) -> answer);
     assertThat(failure(call).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
 }

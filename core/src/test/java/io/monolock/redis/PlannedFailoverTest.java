@@ -12,6 +12,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.Observation.Vote;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.ServerNode;
@@ -23,6 +24,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import reactor.core.publisher.Mono;
 
 /** A Sentinel failover after which the former primary stays writable. */
 class PlannedFailoverTest {
@@ -93,21 +95,24 @@ class PlannedFailoverTest {
   void failoverEventsTriggerAQueryWithoutPolling() {
     AtomicInteger events = new AtomicInteger();
     ServerNode observer = group.sentinels().get(1);
+    MonitorClient client = new MonitorClient(lockers.client(), new Connector());
+    lockers.closing(() -> client.close().join());
     SentinelMonitor sentinel =
         new SentinelMonitor(
-            lockers.client(),
+            client,
             RedisURI.create(observer.uri()),
+            0,
             group.masterName(),
-            events::incrementAndGet,
-            () -> {});
+            events::incrementAndGet);
     lockers.closing(() -> get(sentinel.close()));
-    long epoch = get(sentinel.ask().retry(5)).epoch();
+    Mono<Long> currentEpoch = sentinel.observe().cast(Vote.class).map(Vote::epoch);
+    long epoch = get(currentEpoch.retry(5));
     await().atMost(LIMIT).until(() -> subscribers(observer) == 1);
 
     group.beginPlannedFailover();
 
     await().atMost(LIMIT).until(() -> events.get() > 0);
-    assertThat(get(sentinel.ask()).epoch()).isGreaterThan(epoch);
+    assertThat(get(currentEpoch)).isGreaterThan(epoch);
   }
 
   @Test

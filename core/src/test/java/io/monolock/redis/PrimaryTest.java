@@ -18,6 +18,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
@@ -166,15 +168,12 @@ class PrimaryTest extends OnPair {
   }
 
   @Test
-  void aUserWhoMayNotAskForRolesIsRefused() {
+  void aUserWhoMayNotAskForRolesFindsAListedPrimaryButNoUpstream() {
     for (RedisServer server : List.of(pair.primary(), pair.replica())) {
       server.command("ACL", "SETUSER", "default", "-role");
     }
     try {
-      assertThat(failure(storeOnBoth().acquire(A, ALICE, "", LONG, false)))
-          .hasMessageContaining("role")
-          .extracting(StoreFailure::reason)
-          .isEqualTo(Reason.PERMISSION);
+      assertThat(acquire(storeOnBoth(), A, ALICE)).isInstanceOf(Granted.class);
       assertThat(failure(inVain(storeOn(pair.replica())))).hasMessageContaining("READONLY");
     } finally {
       pair.primary().command("ACL", "SETUSER", "default", "+role");
@@ -303,7 +302,7 @@ class PrimaryTest extends OnPair {
 
   @ParameterizedTest(name = "all servers known: {0}")
   @ValueSource(booleans = {true, false})
-  void aPrimaryThatHangsLeavesNoConnectionsAtItsReplica(boolean ofAll) {
+  void aPrimaryThatHangsLeavesOnlyAMonitorAtItsReplica(boolean ofAll) {
     try (FaultProxy replica = FaultProxy.before(pair.replica())) {
       RedisURI uri = RedisURI.create(replica.uri());
       RedisLockStore store =
@@ -316,19 +315,25 @@ class PrimaryTest extends OnPair {
         result(store.acquire(A, ALICE, "", LONG, false).onErrorComplete());
       }
       pair.primary().pause();
-      long before = replica.accepted();
 
       for (int looked = 1; looked <= 3; looked++) {
-        long after = before + looked;
+        long before = roleQueries();
         CompletableFuture<Grant> call = store.acquire(A, ALICE, "", LONG, false).toFuture();
-        await().until(() -> replica.accepted() >= after);
+        await().until(() -> roleQueries() > before);
         store.overdue(Duration.ZERO);
         assertThat(call).isCompletedExceptionally();
       }
 
-      await().untilAsserted(() -> assertThat(replica.connections()).isZero());
+      await().untilAsserted(() -> assertThat(replica.connections()).isOne());
       pair.primary().resume();
     }
+  }
+
+  private long roleQueries() {
+    Matcher calls =
+        Pattern.compile("cmdstat_role:calls=(\\d+)")
+            .matcher(pair.replica().commandAsString("INFO", "commandstats"));
+    return calls.find() ? Long.parseLong(calls.group(1)) : 0;
   }
 
   @Test

@@ -36,16 +36,16 @@ class RedirectionTest {
     assertThat(in("MOVED 3999 fd00::2:6381")).isEqualTo(new Redirection(false, "fd00::2", 6381));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"MOVED 3999 :6381", "MOVED 3999 ?:6381"})
-  void withoutAHostItIsThatOfTheServerWhichSaysSo(String answer) {
-    assertThat(in(answer).from(SAYS)).isEqualTo(new Address("10.0.0.1", 6381));
+  @Test
+  void withoutAHostItIsThatOfTheServerWhichSaysSo() {
+    assertThat(in("MOVED 3999 :6381").from(SAYS)).isEqualTo(new Address("10.0.0.1", 6381));
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"MOVED 3999 :0", "MOVED 3999 a:0", "ASK 3999 a:65536"})
+  @ValueSource(
+      strings = {"MOVED 3999 :0", "MOVED 3999 a:0", "ASK 3999 a:65536", "MOVED 3999 ?:6381"})
   void aServerMayNotKnowHowToReachTheOther(String answer) {
-    assertThat(in(answer).hasPort()).isFalse();
+    assertThat(in(answer).hasAddress()).isFalse();
   }
 
   @ParameterizedTest

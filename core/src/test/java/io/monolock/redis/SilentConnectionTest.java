@@ -171,16 +171,17 @@ class SilentConnectionTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("a server that hangs takes no thread of the application's pools")
-  void connectingBlocksNoThreadOfAPool() {
+  @DisplayName("a server that hangs takes no thread")
+  void connectingBlocksNoThread() {
     RedisClient client = RedisClient.create(proxy.uri());
     RedisLockStore blocking = RedisLockStore.create(client);
+    long accepted = proxy.accepted();
     proxy.blackHole(true);
     CompletableFuture<?> call = blocking.acquire(A, BOB, "", LONG, false).toFuture();
 
-    await().until(() -> !threadsThatConnect().isEmpty());
+    await().until(() -> proxy.accepted() > accepted);
 
-    assertThat(threadsThatConnect()).containsOnly("monolock-redis-connect");
+    await().until(() -> threadsThatConnect().isEmpty());
     assertThat(call).isNotDone();
     result(blocking.close());
     client.shutdown(Duration.ZERO, Duration.ZERO);
@@ -194,7 +195,7 @@ class SilentConnectionTest extends StoreOnRedis {
                     .anyMatch(
                         call ->
                             call.getClassName().equals(RedisClient.class.getName())
-                                && call.getMethodName().equals("connect")))
+                                && call.getMethodName().startsWith("connect")))
         .map(thread -> thread.getKey().getName())
         .collect(Collectors.toSet());
   }

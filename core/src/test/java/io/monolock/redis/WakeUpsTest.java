@@ -9,7 +9,6 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
@@ -27,7 +26,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
@@ -442,8 +440,8 @@ class WakeUpsTest extends StoreOnRedis {
         .flatMap(this::waitAndGo, 64)
         .blockLast(LONG);
 
-    assertThat(store).extracting("scripts.wakeUps.bySet").asInstanceOf(MAP).isEmpty();
-    assertThat(store).extracting("scripts.wakeUps.byKey").asInstanceOf(MAP).isEmpty();
+    assertThat(store).extracting("locks.wakeUps.bySet").asInstanceOf(MAP).isEmpty();
+    assertThat(store).extracting("locks.wakeUps.byKey").asInstanceOf(MAP).isEmpty();
     server.command("FLUSHALL");
     assertThat(trackedKeys()).isZero();
   }
@@ -541,20 +539,12 @@ class WakeUpsTest extends StoreOnRedis {
   void aServerWhoseKeysNobodyWaitsForIsNotConnectedToAgain() {
     AtomicInteger opened = new AtomicInteger();
     ConnectionFactory down =
-        new ConnectionFactory() {
-          @Override
-          public CompletionStage<StatefulRedisConnection<String, String>> open() {
-            opened.incrementAndGet();
-            return CompletableFuture.failedFuture(new RedisException("by test"));
-          }
-
-          @Override
-          public boolean leadsTo(String name) {
-            return false;
-          }
+        attempt -> {
+          opened.incrementAndGet();
+          return CompletableFuture.failedFuture(new RedisException("by test"));
         };
     WakeUps wakeUps = new WakeUps();
-    RedisNode node = new RedisNode(down, wakeUps);
+    RedisNode node = new RedisNode(down, wakeUps, key -> false);
     Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::openWait).subscribe();
 
     await().during(Duration.ofSeconds(2)).until(() -> opened.get() == 1);
@@ -569,7 +559,9 @@ class WakeUpsTest extends StoreOnRedis {
     try (CapturedLog log = new CapturedLog()) {
       for (int master = 0; master < 3; master++) {
         ClientTracking tracking = new ClientTracking(wakeUps, () -> {});
-        assertThat(tracking.prepare(old.connect())).succeedsWithin(TIMEOUT);
+        var link = new PipelinedConnection.Link(null, Runnable::run, () -> false);
+        assertThat(tracking.prepare(new PipelinedConnection(old.connect(), link)))
+            .succeedsWithin(TIMEOUT);
       }
       assertThat(log.lines("WARN")).hasSize(1);
     } finally {
