@@ -118,7 +118,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <excludePackageNames>io.monolock.engine:io.monolock.engine.*</excludePackageNames>
+          <excludePackageNames>io.monolock.engine:io.monolock.engine.*:io.monolock.redis.*</excludePackageNames>
         </configuration>
       </plugin>
       <!--

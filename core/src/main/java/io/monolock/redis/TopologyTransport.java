@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.redis.Topology.Purpose;
+import io.monolock.redis.command.ScriptTransport;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.ReplicaRequirement;
+import io.monolock.redis.connection.Route;
+import io.monolock.redis.connection.ScriptCall;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.support.ScriptRequest;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
  * The Redis lock store, built on Lettuce. {@link io.monolock.redis.RedisLockStore} is the only
- * public type.
+ * public API; the subpackages are internal.
  *
  * <p>Each operation is an atomic Lua script that can safely be repeated with the same token.
  * Retries belong to the engine, which knows whether the caller is still waiting, so commands are
@@ -10,22 +10,12 @@
  * <p>A suggested reading order:
  *
  * <ol>
- *   <li>Scripts: {@code acquire.lua} and {@code release.lua} in this package's resources. Each
- *       script documents its keys, arguments and reply. {@code LuaScript} resolves the modules that
- *       a script includes.
- *   <li>Operations: {@code RedisLockStore} and its views {@code FairLocks} and {@code SharedLocks}.
- *       {@code KeyNames} names the keys, {@code ScriptSender} picks the connection and {@code
- *       ScriptReplies} decodes the result. {@code ExtensionBatches} and {@code SharedBatches}
- *       combine concurrent calls. {@code Inspection} and {@code Listing} serve administrators.
- *   <li>Wake-ups: {@code ClientTracking} receives invalidations, {@code WakeUps} routes them, and
- *       {@code QueueWatch} chooses the key that a queued waiter watches.
- *   <li>Connections: a {@code ScriptCall} gets a {@code PipelinedConnection} from its {@code
- *       Route}. {@code ReconnectingConnection} replaces failed connections, and {@code ReplicaAcks}
- *       shares one {@code WAIT} among grants.
- *   <li>Servers: a {@code Topology} is one {@code RedisNode}, located by a {@code
- *       ConnectionFactory}, or a {@code ClusterTopology} with one node per primary.
- *   <li>Errors: {@code ErrorMapping} and {@code ErrorReply} classify failures, and {@code
- *       RedactedError} removes secrets from them.
+ *   <li>{@code acquire.lua} and {@code release.lua} in this package's resources. Each script
+ *       documents its keys, arguments and reply.
+ *   <li>{@code waiting} and {@code command}: the lock operations, which know nothing about
+ *       connections.
+ *   <li>{@code TopologyTransport}, which joins them to {@code connection}.
+ *   <li>{@code primary} or {@code cluster}: how the server is found.
  * </ol>
  *
  * <p>Calls signal on Lettuce's I/O threads, and timers run on the thread of {@code SharedTimer}.

@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;

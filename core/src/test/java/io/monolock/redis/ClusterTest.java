@@ -10,6 +10,7 @@ import io.monolock.LockActivity;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.support.HashSlots;
 import io.monolock.store.StoreHealth;
 import io.monolock.test.DroppedSignals;
 import io.monolock.test.RedisCluster;

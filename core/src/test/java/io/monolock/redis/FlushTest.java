@@ -4,6 +4,8 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.Topology;
 import io.monolock.store.LockKeys;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
+import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.support.HashSlots;
 import io.monolock.store.LockKeys;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;

@@ -12,6 +12,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.connection.Commands;
+import io.monolock.redis.connection.ReconnectingConnection;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.waiting.QueueGate;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.WaiterToken;

@@ -8,6 +8,7 @@ import static io.monolock.redis.LockType.READER;
 import static io.monolock.redis.LockType.token;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.redis.command.KeyNames;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.Holder;

@@ -8,6 +8,7 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.support.HashSlots;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.ServerNode;

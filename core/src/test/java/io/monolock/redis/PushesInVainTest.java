@@ -11,6 +11,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.test.RedisServer;

@@ -5,6 +5,7 @@ import static io.monolock.redis.LockType.token;
 import static io.monolock.redis.LockType.turn;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.redis.waiting.QueueGate;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;

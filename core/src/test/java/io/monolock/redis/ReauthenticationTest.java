@@ -12,6 +12,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.connection.LoginBackoff;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.FaultProxy;

@@ -14,6 +14,7 @@ import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.ScriptCall;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;

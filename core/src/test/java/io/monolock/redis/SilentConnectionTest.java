@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.Topology;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;

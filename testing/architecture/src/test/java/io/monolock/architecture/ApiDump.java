@@ -22,8 +22,11 @@ record ApiDump(String text) {
   private static final Pattern DECLARATION =
       Pattern.compile("\\s*(.*?) (?:class (\\S+)(?: : (.*))? \\{|((?:fun|field) .*))");
 
-  /** The engine's subpackages have public classes only so that they can use each other. */
-  private static final Pattern INTERNAL = Pattern.compile(".*/io/monolock/engine/\\w+/.*");
+  /**
+   * Subpackages of the engine and the Redis store have public classes only so that they can use
+   * each other.
+   */
+  private static final Pattern INTERNAL = Pattern.compile(".*/io/monolock/(engine|redis)/\\w+/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 

@@ -33,11 +33,16 @@ import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.StoreLockerBuilder;
+import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -47,6 +52,7 @@ import org.jspecify.annotations.NullMarked;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Which package may use which, what no class may do, and what is public. */
 @AnalyzeClasses(packages = "io.monolock", importOptions = ArchitectureTest.PublishedModules.class)
@@ -78,6 +84,15 @@ class ArchitectureTest {
   private static final String STORE = "io.monolock.store";
   private static final String MEMORY = "io.monolock.memory";
   private static final String REDIS = "io.monolock.redis";
+  private static final String WHOLE_REDIS = REDIS + "..";
+  private static final String REDIS_INTERNALS = REDIS + ".*..";
+  private static final String REDIS_WAITING = REDIS + ".waiting";
+  private static final String REDIS_COMMAND = REDIS + ".command";
+  private static final String REDIS_CLUSTER = REDIS + ".cluster";
+  private static final String REDIS_PRIMARY = REDIS + ".primary";
+  private static final String REDIS_POLICY = REDIS_PRIMARY + ".policy";
+  private static final String REDIS_CONNECTION = REDIS + ".connection";
+  private static final String REDIS_SUPPORT = REDIS + ".support";
   private static final String QUORUM = "io.monolock.quorum";
   private static final String MICROMETER = "io.monolock.micrometer";
   private static final String REACTOR = "io.monolock.reactor";
@@ -97,6 +112,13 @@ class ArchitectureTest {
           STORE,
           MEMORY,
           REDIS,
+          REDIS_WAITING,
+          REDIS_COMMAND,
+          REDIS_CLUSTER,
+          REDIS_PRIMARY,
+          REDIS_POLICY,
+          REDIS_CONNECTION,
+          REDIS_SUPPORT,
           QUORUM,
           MICROMETER,
           REACTOR,
@@ -189,7 +211,67 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule redisUsesOnlyTheStoreInterface =
-      packageUsesOnly(REDIS, resideInAPackage(STORE));
+      packageUsesOnly(WHOLE_REDIS, resideInAPackage(STORE));
+
+  @ArchTest
+  static void redisLayersDependOnlyOnLowerOnes(JavaClasses classes) {
+    Map.of(
+            REDIS_WAITING, List.of(REDIS_COMMAND, REDIS_SUPPORT, STORE),
+            REDIS_COMMAND, List.of(REDIS_SUPPORT, STORE),
+            REDIS_CLUSTER, List.of(REDIS_CONNECTION, REDIS_SUPPORT, STORE),
+            REDIS_PRIMARY, List.of(REDIS_POLICY, REDIS_CONNECTION, REDIS_SUPPORT, STORE),
+            REDIS_POLICY, List.of(REDIS_SUPPORT, STORE),
+            REDIS_CONNECTION, List.of(REDIS_SUPPORT, STORE),
+            REDIS_SUPPORT, List.of(STORE))
+        .forEach(
+            (layer, lower) ->
+                packageUsesOnly(layer, resideInAnyPackage(lower.toArray(String[]::new)))
+                    .check(classes));
+  }
+
+  @ArchTest
+  static final ArchRule redisInternalsStayInTheRedisStore =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage(WHOLE_REDIS)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(REDIS_INTERNALS);
+
+  @ArchTest
+  static final ArchRule scriptsWaitingAndThePrimaryPolicyUseNoLettuceAndNoSystemTime =
+      noClasses()
+          .that()
+          .resideInAnyPackage(REDIS_WAITING, REDIS_COMMAND, REDIS_POLICY)
+          .should()
+          .dependOnClassesThat(
+              resideInAnyPackage("io.lettuce..", "io.netty..")
+                  .or(equivalentTo(SharedTimer.class))
+                  .or(equivalentTo(Schedulers.class))
+                  .or(equivalentTo(Instant.class)))
+          .orShould()
+          .accessTargetWhere(
+              JavaAccess.Predicates.target(nameMatching("nanoTime|currentTimeMillis"))
+                  .and(JavaAccess.Predicates.targetOwner(equivalentTo(System.class))));
+
+  @ArchTest
+  static final ArchRule primaryPolicyHasNoInputOutputOrThreads =
+      noClasses()
+          .that()
+          .resideInAPackage(REDIS_POLICY)
+          .should()
+          .dependOnClassesThat(
+              resideInAnyPackage(
+                      "reactor..",
+                      "org.slf4j..",
+                      "java.net..",
+                      "java.nio..",
+                      "java.util.concurrent..")
+                  // resolved addresses are values
+                  .and(
+                      not(
+                          equivalentTo(InetSocketAddress.class)
+                              .or(equivalentTo(InetAddress.class)))));
 
   @ArchTest
   static final ArchRule quorumUsesOnlyTheStoreInterface =
@@ -245,7 +327,7 @@ class ArchitectureTest {
   static final ArchRule lettuceStaysInTheRedisStoreAndItsConfiguration =
       noClasses()
           .that()
-          .resideOutsideOfPackages(REDIS, "io.monolock.spring.redis")
+          .resideOutsideOfPackages(WHOLE_REDIS, "io.monolock.spring.redis")
           .should()
           .dependOnClassesThat()
           .resideInAPackage("io.lettuce..");
@@ -342,7 +424,7 @@ class ArchitectureTest {
           .and()
           .areNotInterfaces()
           .and()
-          .resideOutsideOfPackage(ENGINE_INTERNALS)
+          .resideOutsideOfPackages(ENGINE_INTERNALS, REDIS_INTERNALS)
           .and()
           // which is there to be extended
           .doNotHaveSimpleName("DelegatingLockStore")

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.cluster;
+
+import io.monolock.redis.connection.PrimaryChanges;
+import io.monolock.redis.connection.ReconnectingConnection;
+import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.Awaited;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.RedactedError;
+import io.monolock.redis.support.SharedTimer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * Keeps a cluster's {@link SlotMap} current, and has the connections to each primary.
+ *
+ * <p>The map is refreshed when it is first needed and whenever a node shows that it is out of date.
+ * Only calls for which no node is known wait for that.
+ */
+final class ClusterMonitor {
+
+  /** A master, with the connections to it. */
+  record Master(Address address, RedisNode node) {}
+
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
+  private static final Duration PAUSE = Duration.ofMillis(500);
+  private static final Duration LONGEST_CALL = Duration.ofSeconds(10);
+
+  private final Function<Set<Address>, Flux<SlotMap>> views;
+  private final Function<Address, RedisNode> nodes;
+  private final PrimaryChanges changes = new PrimaryChanges();
+  private final Map<Address, Master> masters = new ConcurrentHashMap<>();
+  private final AtomicReference<SlotMap> slots = new AtomicReference<>(SlotMap.EMPTY);
+
+  /** The latest refresh. An earlier one ends when it starts. */
+  private final Disposable.Swap refresh = Disposables.swap();
+
+  /** The nodes that have been announced as owners; none before the first view. */
+  private volatile List<Address> announced = List.of();
+
+  private Awaited<Boolean> renewal = Awaited.failed(ErrorMapping.closed()); // guarded by this
+  private long renewedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
+  private volatile boolean closed; // written under this
+
+  /**
+   * @param views starts a refresh, given the known nodes
+   * @param nodes makes the connections to a server, which are opened when they are needed
+   */
+  ClusterMonitor(Function<Set<Address>, Flux<SlotMap>> views, Function<Address, RedisNode> nodes) {
+    this.views = views;
+    this.nodes = nodes;
+  }
+
+  /** Emits the address of each node that starts to serve slots, as a promoted replica does. */
+  Flux<String> primaryChanges() {
+    return changes.asFlux();
+  }
+
+  @Nullable Master owner(int slot) {
+    Address owner = slots.get().owner(slot);
+    return owner == null ? null : master(owner);
+  }
+
+  /** A server has said that another one has a slot. */
+  void moved(int slot, Master to) {
+    slots.updateAndGet(map -> map.moved(slot, to.address));
+    renew();
+  }
+
+  /** All that have slots. */
+  Stream<Master> owners() {
+    return slots.get().owners().stream().map(this::master);
+  }
+
+  /** All that have slots, or may be getting some, and were needed. */
+  Stream<Master> masters() {
+    return masters.values().stream();
+  }
+
+  Master master(Address address) {
+    Master known = masters.get(address);
+    if (known != null) {
+      return known;
+    }
+    Master master =
+        masters.computeIfAbsent(address, any -> new Master(address, nodes.apply(address)));
+    if (closed) {
+      // a server that was named too late opens no connections either
+      close(master);
+    }
+    return master;
+  }
+
+  synchronized boolean isWaitedFor() {
+    return renewal.isWaitedFor();
+  }
+
+  /** Returns the refresh that is in progress, or starts one after a pause. */
+  Awaited<Boolean> renew() {
+    Awaited<Boolean> begun;
+    long pause;
+    synchronized (this) {
+      if (closed) {
+        return Awaited.failed(ErrorMapping.closed());
+      }
+      long now = System.nanoTime();
+      // what comes while calls get it waits behind them
+      if (!renewal.isDone() || renewal.isWaitedFor()) {
+        return renewal;
+      }
+      begun = new Awaited<>();
+      renewal = begun;
+      pause = Math.max(0, renewedAt + PAUSE.toNanos() - now);
+      renewedAt = now + pause;
+    }
+    Future<?> unused = SharedTimer.after(Duration.ofNanos(pause), () -> load(begun));
+    return begun;
+  }
+
+  private void load(Awaited<Boolean> result) {
+    refresh.update(
+        Flux.defer(() -> views.apply(slots.get().nodes()))
+            .subscribe(
+                view -> {
+                  boolean isFirst = !result.isDone();
+                  accept(
+                      slots.updateAndGet(
+                          map -> isFirst ? map.replacedBy(view) : map.mergedWith(view)));
+                  result.complete(true);
+                },
+                e -> {
+                  LOG.debug("Could not refresh the cluster topology", RedactedError.of(e));
+                  result.fail(e);
+                },
+                () -> result.complete(true)));
+  }
+
+  private void accept(SlotMap map) {
+    List<Address> owners = map.owners();
+    owners.forEach(this::master);
+    masters().filter(master -> !map.mayHaveSlots(master.address)).forEach(this::dismiss);
+    List<Address> before = announced;
+    announced = owners;
+    owners.stream()
+        .filter(owner -> !before.isEmpty() && !before.contains(owner))
+        .forEach(changes::publish);
+  }
+
+  /** Gives up a server that is no longer a master of the cluster, after its last calls. */
+  private void dismiss(Master master) {
+    masters.remove(master.address, master);
+    master.node.replaced();
+
+    Future<?> unused = SharedTimer.after(LONGEST_CALL, () -> close(master));
+  }
+
+  private static void close(Master master) {
+    master
+        .node
+        .close()
+        .subscribe(
+            nothing -> {},
+            e -> LOG.warn("Could not close the connections to {}", master.address, e));
+  }
+
+  /** As {@code Topology.overdue}. */
+  Duration overdue(Duration timeout) {
+    Awaited<Boolean> renewal;
+    synchronized (this) {
+      renewal = this.renewal;
+    }
+    renewal.expire(ReconnectingConnection.latest(timeout), ErrorMapping.notReadyYet());
+    Duration missed =
+        masters()
+            .map(master -> master.node.overdue(timeout))
+            .reduce(Duration.ZERO, RedisNode::longer);
+    // A node that does not answer may have been replaced.
+    renew();
+    return missed;
+  }
+
+  Mono<Void> close() {
+    Awaited<Boolean> last;
+    synchronized (this) {
+      closed = true;
+      last = renewal;
+    }
+    last.fail(ErrorMapping.closed());
+    refresh.dispose();
+    // what is left of dismissed ones ends with the client
+    return Flux.fromStream(this::masters)
+        .flatMapDelayError(master -> master.node.close(), Integer.MAX_VALUE, 1)
+        .then();
+  }
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.cluster;
+
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.FluxSink;
+import reactor.core.publisher.Mono;
+
+/**
+ * One refresh of a cluster's topology. It asks a few nodes at a time until one of them knows slots,
+ * so that no unresponsive node delays it. Confined to the thread of {@link SharedTimer}.
+ */
+final class ClusterRefresh {
+  private static final int NODES_AT_A_TIME = 3;
+  private static final Duration INTERVAL = Duration.ofMillis(250);
+
+  /** How long a node may take before it is asked again, or its late answer is dropped. */
+  private static final Duration PATIENCE = Duration.ofSeconds(3);
+
+  private final List<Address> nodes;
+  private final Function<Address, Mono<SlotMap>> query;
+  private final FluxSink<SlotMap> sink;
+  private final Deque<Address> rotation;
+  private final Disposable.Composite queries = Disposables.composite();
+
+  /** When each node was last asked, unless it has answered or failed since. */
+  private final Map<Address, Long> pendingSince = new HashMap<>();
+
+  private final Map<Address, StoreFailure> failures = new LinkedHashMap<>();
+  private final Set<Address> withoutSlots = new HashSet<>();
+  private boolean hasView;
+
+  private ClusterRefresh(
+      List<Address> nodes, Function<Address, Mono<SlotMap>> query, FluxSink<SlotMap> sink) {
+    this.nodes = nodes;
+    this.query = query;
+    this.sink = sink;
+    this.rotation = new ArrayDeque<>(nodes);
+  }
+
+  /**
+   * Emits the first view with slots, and then those of the nodes that were already asked. Completes
+   * empty if the nodes know no slots, and fails if none answers.
+   *
+   * @param nodes in the order in which to ask them; not empty
+   * @param query fails with a {@link StoreFailure}, at the latest after its timeout
+   */
+  static Flux<SlotMap> of(List<Address> nodes, Function<Address, Mono<SlotMap>> query) {
+    return Flux.create(
+        sink -> {
+          ClusterRefresh refresh = new ClusterRefresh(nodes, query, sink);
+          sink.onDispose(refresh.queries);
+          SharedTimer.now(refresh::askRegularly);
+        });
+  }
+
+  /** Returns the seeds and the known nodes, arranged so that each step asks one seed. */
+  static List<Address> order(List<Address> known, List<Address> seeds) {
+    Deque<Address> others = new ArrayDeque<>(known);
+    others.removeAll(seeds);
+    List<Address> order = new ArrayList<>();
+    for (Address seed : seeds) {
+      order.add(seed);
+      for (int i = 1; i < NODES_AT_A_TIME && !others.isEmpty(); i++) {
+        order.add(others.remove());
+      }
+    }
+    order.addAll(others);
+    return order.stream().distinct().toList();
+  }
+
+  private void askRegularly() {
+    if (hasView || queries.isDisposed()) {
+      return;
+    }
+    long now = System.nanoTime();
+    rotation.stream()
+        .filter(node -> !pendingSince.containsKey(node) || isOverdue(node, now))
+        .limit(NODES_AT_A_TIME)
+        .toList()
+        .forEach(node -> ask(node, now));
+    Future<?> unused = SharedTimer.after(INTERVAL, this::askRegularly);
+  }
+
+  private boolean isOverdue(Address node, long now) {
+    return now - pendingSince.getOrDefault(node, now) > PATIENCE.toNanos();
+  }
+
+  private void ask(Address node, long now) {
+    rotation.remove(node);
+    rotation.add(node);
+    pendingSince.put(node, now);
+    Disposable running =
+        Mono.defer(() -> query.apply(node))
+            .subscribe(
+                view -> SharedTimer.now(() -> answered(node, view)),
+                e -> SharedTimer.now(() -> failed(node, ErrorMapping.ofConnecting(e))));
+    if (!queries.add(running)) {
+      running.dispose();
+    }
+  }
+
+  private void answered(Address node, SlotMap view) {
+    if (queries.isDisposed()) {
+      return;
+    }
+    pendingSince.remove(node);
+    if (view.owners().isEmpty()) {
+      withoutSlots.add(node);
+    } else {
+      if (!hasView) {
+        hasView = true;
+        Future<?> unused = SharedTimer.after(PATIENCE, sink::complete);
+      }
+      sink.next(view);
+    }
+    endIfComplete();
+  }
+
+  private void failed(Address node, StoreFailure failure) {
+    pendingSince.remove(node);
+    failures.put(node, failure);
+    endIfComplete();
+  }
+
+  private void endIfComplete() {
+    boolean allResponded =
+        nodes.stream().allMatch(node -> failures.containsKey(node) || withoutSlots.contains(node));
+    if (hasView ? pendingSince.isEmpty() : (allResponded && !withoutSlots.isEmpty())) {
+      sink.complete();
+    } else if (!hasView && allResponded && !queries.isDisposed()) {
+      sink.error(mostTelling());
+    }
+  }
+
+  /** An error that retries cannot cure says more than a refused connection to another node. */
+  private StoreFailure mostTelling() {
+    return failures.values().stream()
+        .min(Comparator.comparing(StoreFailure::isTransient))
+        .orElseThrow();
+  }
+}

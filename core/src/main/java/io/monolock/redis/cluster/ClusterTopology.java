@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.cluster;
+
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.cluster.RedisClusterClient;
+import io.monolock.redis.connection.Commands;
+import io.monolock.redis.connection.ConnectionFactory;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.ReconnectingConnection;
+import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.connection.Route;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.HashSlots;
+import io.monolock.redis.support.InvalidationListener;
+import io.monolock.store.StoreHealth;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * The masters of a cluster, each with its connections.
+ *
+ * <p>The connections of Lettuce's cluster client send a command again whose caller has given up:
+ * after a reconnect, to another server, or after a redirection. An acquisition would take effect
+ * long after its caller had gone. So there is a {@link RedisNode} for each master, which treats a
+ * lost connection as it does for a lone server, and only redirections are followed, by {@link
+ * SlotRoute}. Lettuce's client provides the seed nodes, its options and its threads.
+ */
+public final class ClusterTopology implements Topology {
+  private final ClusterNodes nodes;
+  private final InvalidationListener listener;
+  private final ClusterMonitor view;
+
+  /**
+   * @param settings how to connect to each server; null to use the settings of the seeds
+   */
+  public ClusterTopology(
+      RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
+    this.nodes = new ClusterNodes(cluster, settings);
+    this.listener = listener;
+    this.view = new ClusterMonitor(nodes::views, this::node);
+  }
+
+  private RedisNode node(Address address) {
+    return new RedisNode(new NodeConnections(address), listener, key -> isOwner(address, key));
+  }
+
+  private boolean isOwner(Address address, String key) {
+    ClusterMonitor.Master owner = view.owner(HashSlots.of(key));
+    return owner != null && owner.address().equals(address);
+  }
+
+  @Override
+  public Route route(String key, Purpose purpose) {
+    return new SlotRoute(view, HashSlots.of(key), purpose);
+  }
+
+  @Override
+  public boolean openWait(String key) {
+    ClusterMonitor.Master master = view.owner(HashSlots.of(key));
+    return master != null && master.node().openWait();
+  }
+
+  /** Refreshes first: a command without keys is never redirected to a new primary. */
+  @Override
+  public Flux<ReconnectingConnection> primaries() {
+    return Commands.result(view::renew).thenMany(owners()).concatMap(RedisNode::primaries);
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    return owners().flatMap(RedisNode::warnings).distinct().onErrorComplete();
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return view.primaryChanges();
+  }
+
+  @Override
+  public Mono<StoreHealth> health() {
+    return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::both);
+  }
+
+  private static StoreHealth both(StoreHealth one, StoreHealth other) {
+    return one.wakeUps().orElse(true) && other.wakeUps().isPresent() ? other : one;
+  }
+
+  @Override
+  public Mono<Void> warmUp(boolean replicated) {
+    return owners().flatMap(node -> node.warmUp(replicated)).then();
+  }
+
+  /** Returns the nodes that have slots, after a refresh if none is known. */
+  private Flux<RedisNode> owners() {
+    Flux<RedisNode> known = Flux.fromStream(() -> view.owners().map(ClusterMonitor.Master::node));
+    return known.switchIfEmpty(Commands.result(view::renew).thenMany(known));
+  }
+
+  @Override
+  public Duration overdue(Duration timeout) {
+    return view.overdue(timeout);
+  }
+
+  @Override
+  public Mono<Void> close() {
+    return Mono.defer(view::close).then(nodes.close());
+  }
+
+  /** Opens connections to one of the servers. */
+  private final class NodeConnections implements ConnectionFactory {
+
+    private final Address address;
+
+    NodeConnections(Address address) {
+      this.address = address;
+    }
+
+    @Override
+    public CompletionStage<PipelinedConnection> open(Attempt attempt) {
+      return nodes
+          .connect(address, attempt)
+          .whenComplete(
+              (connection, e) -> {
+                if (e != null) {
+                  // another server may have taken its place, which waiters learn from the view only
+                  view.renew();
+                }
+              });
+    }
+
+    @Override
+    public Duration timeout() {
+      return nodes.timeout(address);
+    }
+  }
+}

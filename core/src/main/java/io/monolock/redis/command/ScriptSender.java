@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.command;
+
+import static io.monolock.redis.support.ScriptRequest.ReplyType.INTEGER;
+import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
+
+import io.monolock.redis.command.ScriptReplies.Reply;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptRequest;
+import io.monolock.redis.support.ScriptRequest.ReplyType;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.Transfer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/** Sends the scripts of a store and decodes their replies. */
+public final class ScriptSender {
+  /** The key in which a quorum member records when it may last have lost data. */
+  public static final String MARKER = "monolock:beginning";
+
+  private static final LuaScript WATCH = LuaScript.load("watch");
+
+  /** The argument of every acquisition script that selects a dry run, and its value. */
+  private static final int DRY_RUN_INDEX = 4;
+
+  private static final String DRY_RUN = "2";
+
+  /** The scripts that grant locks in one mode, and the type of their replies. */
+  public record GrantScripts(
+      LuaScript acquire, LuaScript acquireAsMember, LuaScript transfer, ReplyType type) {
+
+    public static GrantScripts load(String acquire, String transfer, ReplyType type) {
+      return new GrantScripts(
+          LuaScript.load(acquire),
+          LuaScript.wrapped("acquire_as_member", acquire),
+          LuaScript.load(transfer),
+          type);
+    }
+  }
+
+  /** Receives the reply to a waiter's attempt before the waiter does. */
+  public interface Listener {
+    void onReply(Reply reply, boolean wasTracked);
+  }
+
+  private final ScriptTransport transport;
+  private final KeyNames keyNames;
+  private volatile boolean isMember;
+
+  public ScriptSender(ScriptTransport transport, KeyNames keyNames) {
+    this.transport = transport;
+    this.keyNames = keyNames;
+  }
+
+  public KeyNames keyNames() {
+    return keyNames;
+  }
+
+  /** Makes each grant report the incarnation of the server, as a quorum needs it. */
+  public void becomeMember() {
+    isMember = true;
+  }
+
+  public boolean isMember() {
+    return isMember;
+  }
+
+  public boolean requiresReplicas() {
+    return transport.requiresReplicas();
+  }
+
+  /** Runs a script that returns 1 if it did what it is for. */
+  public Mono<Boolean> isDone(LuaScript script, String[] names, String... args) {
+    return transport.run(
+        new ScriptRequest(script, INTEGER, names, args), false, ScriptSender::isOne);
+  }
+
+  public Mono<Long> integer(LuaScript script, String[] names, String... args) {
+    return transport.run(new ScriptRequest(script, INTEGER, names, args), false, Long.class::cast);
+  }
+
+  public Mono<List<?>> list(LuaScript script, String[] names, String... args) {
+    return transport.run(
+        new ScriptRequest(script, LIST, names, args), false, reply -> (List<?>) reply);
+  }
+
+  /** Runs a script that returns one integer for each of the given number of calls. */
+  public Mono<List<Long>> integers(int calls, LuaScript script, String[] names, String... args) {
+    return transport.run(
+        new ScriptRequest(script, LIST, names, args),
+        false,
+        reply ->
+            ((List<?>) reply)
+                .subList(0, calls).stream()
+                    .map(Long.class::cast)
+                    .map(Objects::requireNonNull)
+                    .toList());
+  }
+
+  /** Tracks a ticket, and emits whether it exists. */
+  public Mono<Boolean> track(String ticket) {
+    return transport.run(
+        new ScriptRequest(WATCH, INTEGER, new String[] {ticket}), true, ScriptSender::isOne);
+  }
+
+  private static boolean isOne(Object reply) {
+    return (Long) reply == 1;
+  }
+
+  /** See {@link ScriptTransport#beforeNextWrite}. */
+  public @Nullable Executor beforeNextWrite(LockKeys keys) {
+    return transport.beforeNextWrite(keyNames.first(keys));
+  }
+
+  /** See {@link ScriptTransport#openTracked}. */
+  public boolean openTracked(LockKeys keys) {
+    return transport.openTracked(keyNames.first(keys));
+  }
+
+  /**
+   * Sends an acquisition. A grant that waits for replicas is not tracked, so in that case a waiter
+   * first makes a tracked dry run.
+   *
+   * @param waiter null unless the attempt is to be tracked
+   */
+  public Mono<Reply> acquire(
+      @Nullable Listener waiter, GrantScripts scripts, String[] names, String... args) {
+    ScriptRequest request =
+        isMember
+            ? new ScriptRequest(scripts.acquireAsMember, LIST, withMarker(names), args)
+            : new ScriptRequest(scripts.acquire, scripts.type, names, args);
+    if (!transport.requiresReplicas()) {
+      Function<Object, Reply> decoder =
+          waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
+      return transport.run(request, waiter != null, decoder);
+    }
+    Mono<Reply> acquisition = replicated(request).map(reply -> report(reply, waiter, false));
+    if (waiter == null) {
+      return acquisition;
+    }
+    String[] dryRun = args.clone();
+    dryRun[DRY_RUN_INDEX] = DRY_RUN;
+    return transport
+        .run(new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode)
+        .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
+  }
+
+  private static Reply report(Reply reply, @Nullable Listener waiter, boolean wasTracked) {
+    if (waiter != null) {
+      waiter.onReply(reply, wasTracked);
+    }
+    return reply;
+  }
+
+  private String[] withMarker(String[] names) {
+    String[] all = Arrays.copyOf(names, names.length + 1);
+    all[names.length] = keyNames.name(MARKER);
+    return all;
+  }
+
+  /** Sends a transfer, followed by the acquisition if the current holder does not hold all keys. */
+  public Mono<Transfer> transfer(
+      @Nullable Listener waiter,
+      GrantScripts scripts,
+      String[] names,
+      boolean fenced,
+      Supplier<Mono<Grant>> acquisition,
+      String... args) {
+    return replicated(new ScriptRequest(scripts.transfer, scripts.type, names, args))
+        .flatMap(
+            reply ->
+                reply.isNotHeld()
+                    ? acquisition.get().map(grant -> new Transfer(false, grant))
+                    : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
+  }
+
+  private Mono<Reply> replicated(ScriptRequest request) {
+    return transport.runReplicated(request, Reply::decode, Reply::isGranted);
+  }
+}

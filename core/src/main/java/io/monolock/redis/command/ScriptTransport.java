@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.command;
+
+import io.monolock.redis.support.ScriptRequest;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/**
+ * The only way in which the locking code reaches Redis. An implementation reports changes of
+ * tracked keys to an {@code InvalidationListener}.
+ *
+ * <p>A script is sent on subscription and takes effect even if the subscriber cancels. Its result
+ * fails only with {@code StoreFailure}, also if the decoder throws. Keys are Redis names.
+ */
+public interface ScriptTransport {
+
+  /**
+   * Runs a script.
+   *
+   * @param tracked whether to track the keys that it reads, provided that {@link #openTracked} has
+   *     returned true
+   */
+  <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder);
+
+  /**
+   * Runs a script without tracking. If its result is a grant, it is emitted once the required
+   * replicas have it.
+   */
+  <T> Mono<T> runReplicated(
+      ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant);
+
+  /** Returns whether grants must be made with {@link #runReplicated}. */
+  boolean requiresReplicas();
+
+  /** Returns whether the key's server can track now. If not, starts to prepare that. */
+  boolean openTracked(String key);
+
+  /**
+   * Returns an executor that runs a task just before the next write to the key's server, so that
+   * calls can be combined without delaying them. Returns null if there is no connection.
+   */
+  @Nullable Executor beforeNextWrite(String key);
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.TrackingArgs;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.api.push.PushMessage;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.GenericMapOutput;
+import io.lettuce.core.protocol.CommandType;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.InvalidationListener;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the server push a message when a key changes that was read over a connection: released,
+ * expired, deleted or overwritten, by any client. After one push the key must be read again.
+ *
+ * <p>Redis calls this client-side caching. It needs RESP3: over RESP2 the server says that it
+ * tracks, but pushes nothing. Where it is not available, the connection is used without it, and
+ * waiters only try again by themselves.
+ */
+public final class ClientTracking implements ReconnectingConnection.SetUp {
+
+  private static final Long RESP3 = 3L;
+
+  private final InvalidationListener listener;
+  private final Runnable reopen;
+  private volatile boolean tracked;
+  private volatile @Nullable Boolean works;
+
+  /**
+   * @param listener the waiters to wake
+   * @param reopen opens the next tracked connection, if there are waiters
+   */
+  public ClientTracking(InvalidationListener listener, Runnable reopen) {
+    this.listener = listener;
+    this.reopen = reopen;
+  }
+
+  @Override
+  public CompletionStage<?> prepare(PipelinedConnection connection) {
+    connection.lettuce.addListener(this::pushed);
+    RedisAsyncCommands<String, String> redis = connection.lettuce.async();
+    return redis
+        .<Map<String, Object>>dispatch(CommandType.HELLO, new GenericMapOutput<>(StringCodec.UTF8))
+        .thenCompose(
+            hello ->
+                RESP3.equals(hello.get("proto"))
+                    ? redis.clientTracking(TrackingArgs.Builder.enabled())
+                    : CompletableFuture.failedFuture(oldProtocol()))
+        .thenAccept(ok -> tracked = true)
+        .exceptionally(this::missing);
+  }
+
+  private static StoreFailure oldProtocol() {
+    return new StoreFailure(Reason.MISUSE, false, "The connection uses RESP2", null);
+  }
+
+  /** A transient failure fails the connection, so that another one tries again. */
+  private @Nullable Void missing(Throwable e) {
+    StoreFailure failure = ErrorMapping.ofCall(e);
+    if (failure.isTransient()) {
+      throw failure;
+    }
+    listener.onTrackingUnavailable(String.valueOf(failure.getMessage()));
+    tracked = false;
+    return null;
+  }
+
+  /** Whether waiters are woken now; null when there is no tracked connection. */
+  @Nullable Boolean works() {
+    return works;
+  }
+
+  private void pushed(PushMessage message) {
+    if (!message.getType().equals("invalidate")) {
+      return;
+    }
+    if (message.getContent().get(1) instanceof List<?> keys) {
+      keys.forEach(key -> listener.onInvalidated(StringCodec.UTF8.decodeKey((ByteBuffer) key)));
+    } else {
+      // the server was emptied
+      listener.onAllInvalidated();
+    }
+  }
+
+  @Override
+  public void usable() {
+    works = tracked;
+    listener.onAllInvalidated();
+  }
+
+  @Override
+  public void lost() {
+    works = null;
+    reopen.run();
+  }
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.RedisURI;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+
+/** Opens the connections of a {@link ReconnectingConnection}. */
+@FunctionalInterface
+public interface ConnectionFactory {
+
+  /** One attempt to open a connection. Several may be in progress, and the first to end is used. */
+  interface Attempt {
+
+    /** Takes ownership of a connection, which is closed unless it becomes the one that is used. */
+    void own(PipelinedConnection connection);
+
+    /** Returns whether a later attempt has started, or no connection is needed any more. */
+    boolean isSuperseded();
+  }
+
+  /** Starts to open a connection. Does not block. */
+  CompletionStage<PipelinedConnection> open(Attempt attempt);
+
+  /** Returns how long that may take, until the connection is ready for calls. */
+  default Duration timeout() {
+    return RedisURI.DEFAULT_TIMEOUT_DURATION;
+  }
+}

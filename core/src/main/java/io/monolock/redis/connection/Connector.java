@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisConnectionStateListener;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.resource.EventLoopGroupProvider;
+import io.lettuce.core.resource.Transports;
+import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.PipelinedConnection.Link;
+import io.monolock.redis.support.SharedTimer;
+import io.netty.channel.EventLoopGroup;
+import io.netty.util.concurrent.EventExecutor;
+import java.net.SocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Opens Lettuce connections without blocking the caller.
+ *
+ * <p>Lettuce may block while it starts to connect, so each start has a thread of its own. That
+ * thread has the context class loader of this object's creator, because the application's event
+ * loops inherit it if the connection is their first.
+ */
+public final class Connector {
+  private final @Nullable ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
+
+  /** Opens a connection for commands. */
+  public CompletionStage<PipelinedConnection> connect(
+      RedisClient client, RedisURI uri, Attempt attempt) {
+    return connect(client, uri, () -> client.connectAsync(StringCodec.UTF8, uri), attempt);
+  }
+
+  /**
+   * Opens a connection once the credentials provider has answered. Lettuce asks it again and keeps
+   * a thread until then, so a provider that hangs would take ever more threads.
+   *
+   * @param start tells the client to connect; may block
+   */
+  public CompletionStage<PipelinedConnection> connect(
+      RedisClient client,
+      RedisURI uri,
+      Supplier<CompletionStage<? extends StatefulRedisConnection<String, String>>> start,
+      Attempt attempt) {
+    return apart(() -> uri.getCredentialsProvider().resolveCredentials().toFuture())
+        .thenCompose(login -> apart(() -> connectNow(client, start, () -> isOutdated(login, uri))))
+        .thenApply(
+            connection -> {
+              attempt.own(connection);
+              return connection;
+            });
+  }
+
+  /** A provider that does not answer at once is assumed to have other credentials. */
+  private static boolean isOutdated(@Nullable RedisCredentials login, RedisURI uri) {
+    CompletableFuture<Boolean> differs =
+        CompletableFuture.completedFuture(uri.getCredentialsProvider())
+            .thenCompose(provider -> provider.resolveCredentials().toFuture())
+            .handle((current, e) -> e != null || !RedisUris.areEqual(login, current));
+    return differs.getNow(true);
+  }
+
+  private static CompletionStage<PipelinedConnection> connectNow(
+      RedisClient client,
+      Supplier<CompletionStage<? extends StatefulRedisConnection<String, String>>> start,
+      BooleanSupplier hasOutdatedLogin) {
+    EventLoopGroupProvider provider = client.getResources().eventLoopGroupProvider();
+    EventLoopGroup loops = provider.allocate(Transports.eventLoopGroupClass());
+    try {
+      Links links = new Links(loops, hasOutdatedLogin);
+      client.addListener(links);
+      return CompletableFuture.completedFuture(start)
+          .thenCompose(Supplier::get)
+          .whenComplete((opened, e) -> client.removeListener(links))
+          .thenApply(opened -> new PipelinedConnection(opened, links.of(opened)));
+    } finally {
+      // The provider counts references, and the client has its own by now.
+      var unused = provider.release(loops, 0, 2, TimeUnit.SECONDS);
+    }
+  }
+
+  /** Runs a task that may block on a thread of its own; a slow one would exhaust a pool. */
+  public <T> CompletableFuture<T> apart(Supplier<? extends CompletionStage<T>> task) {
+    return CompletableFuture.supplyAsync(task, this::start).thenCompose(Function.identity());
+  }
+
+  private void start(Runnable task) {
+    Thread thread = new Thread(task, "monolock-redis-connect");
+    thread.setDaemon(true);
+    thread.setContextClassLoader(classLoader);
+    thread.start();
+  }
+
+  /** Records the address and event loop of the connections that a client opens meanwhile. */
+  private static final class Links implements RedisConnectionStateListener {
+    private final List<EventExecutor> loops;
+    private final BooleanSupplier hasOutdatedLogin;
+    private final Map<Object, Link> links = new ConcurrentHashMap<>();
+
+    Links(EventLoopGroup loops, BooleanSupplier hasOutdatedLogin) {
+      this.loops = StreamSupport.stream(loops.spliterator(), false).toList();
+      this.hasOutdatedLogin = hasOutdatedLogin;
+    }
+
+    @Override
+    public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress remote) {
+      links.put(connection, new Link(remote, currentLoop(), hasOutdatedLogin));
+    }
+
+    Link of(StatefulRedisConnection<String, String> connection) {
+      return links.getOrDefault(connection, new Link(null, currentLoop(), hasOutdatedLogin));
+    }
+
+    private Executor currentLoop() {
+      return loops.stream()
+          .filter(EventExecutor::inEventLoop)
+          .<Executor>map(loop -> loop)
+          .findFirst()
+          .orElse(SharedTimer::now);
+    }
+  }
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.monolock.redis.support.SharedTimer;
+import java.time.Duration;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import reactor.core.publisher.Mono;
+
+/** Detects a server that may evict lock keys. Locks have a TTL, so every eviction policy can. */
+final class EvictionCheck {
+
+  private static final Pattern POLICY =
+      Pattern.compile("(?m)^maxmemory_policy:((?:allkeys|volatile)-[\\w-]+)");
+  private static final Duration TIMEOUT = Duration.ofSeconds(1);
+
+  private EvictionCheck() {}
+
+  /**
+   * Emits a warning if the server has an evicting policy, and nothing if it does not reveal its
+   * policy. Reads {@code INFO}, because most managed services disable {@code CONFIG}.
+   */
+  static Mono<String> warning(ReconnectingConnection server) {
+    return Commands.send(server, redis -> redis.info("memory"))
+        .onErrorComplete()
+        .timeout(SharedTimer.over(TIMEOUT), Mono.empty())
+        .map(POLICY::matcher)
+        .filter(Matcher::find)
+        .map(
+            policy ->
+                "Redis has maxmemory-policy "
+                    + policy.group(1)
+                    + ": when it reaches maxmemory it can evict a held lock and grant it again. Set maxmemory-policy to noeviction");
+  }
+}

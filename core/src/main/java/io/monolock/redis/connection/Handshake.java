@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.ScriptOutputType;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.ErrorReply;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Refuses a server that is too old, or has commands disabled, before the first call.
+ *
+ * <p>Such a server would grant a free key, which needs only {@code SET}, and then be unable to
+ * release or extend it. So over each connection a script first calls what that takes without
+ * arguments: a server that knows the command answers that they are missing, before it looks at the
+ * user and the keys, and does nothing. A proxy, or a service that looks into scripts, may refuse
+ * this script and no other one; that says nothing of the server.
+ */
+public final class Handshake {
+
+  private static final LuaScript SCRIPT = LuaScript.load("version");
+
+  /** Some proxies refuse a script that has neither keys nor arguments. */
+  private static final String ARGUMENT = "GETEX";
+
+  private Handshake() {}
+
+  /** Loads the script on the calling thread, because an event loop must not read a file. */
+  public static void load() {}
+
+  /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
+  public static CompletableFuture<Optional<String>> of(PipelinedConnection connection) {
+    return connection
+        .<String>send(
+            redis -> redis.eval(SCRIPT.text(), ScriptOutputType.STATUS, new String[0], ARGUMENT))
+        .handle(
+            (runId, e) -> {
+              if (e != null) {
+                failIfRefused(e);
+              }
+              return Optional.ofNullable(runId).filter(id -> !id.equals("OK"));
+            });
+  }
+
+  private static void failIfRefused(Throwable error) {
+    StoreFailure failure = ErrorMapping.ofCall(error);
+    boolean notReady =
+        failure.isTransient()
+            && failure.reason() != Reason.UNKNOWN_OUTCOME
+            && !ErrorReply.isSlotUnavailable(error);
+    if (notReady || failure.reason() == Reason.PERMISSION) {
+      throw failure;
+    }
+  }
+}

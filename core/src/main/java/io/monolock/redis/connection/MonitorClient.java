@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.metrics.CommandLatencyRecorder;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.SocketAddressResolver;
+import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.support.ErrorMapping;
+import java.net.SocketAddress;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A private client on the threads and options of the application's client. Its commands produce no
+ * traces, metrics or events, and it can connect to one particular address of a host name.
+ */
+public final class MonitorClient {
+  private final RedisClient application;
+  private final Connector connector;
+
+  /** The addresses of the connections that are being opened, by their copies of the URI. */
+  private final Map<RedisURI, SocketAddress> pinned =
+      Collections.synchronizedMap(new IdentityHashMap<>());
+
+  private @Nullable RedisClient client; // guarded by this
+  private boolean closed; // guarded by this
+
+  public MonitorClient(RedisClient application, Connector connector) {
+    this.application = application;
+    this.connector = connector;
+  }
+
+  /**
+   * Opens a connection.
+   *
+   * @param address one address of the URI's host, with that host's name for TLS; null for any
+   */
+  public CompletionStage<PipelinedConnection> connect(
+      RedisURI uri, @Nullable SocketAddress address, Attempt attempt) {
+    if (address == null) {
+      return withClient(own -> connector.connect(own, uri, attempt));
+    }
+    RedisURI copy = RedisURI.builder(uri).build();
+    return withClient(
+        own ->
+            connector.connect(
+                own,
+                copy,
+                () -> {
+                  pinned.put(copy, address);
+                  return CompletableFuture.completedFuture(own)
+                      .thenCompose(any -> own.connectAsync(StringCodec.UTF8, copy))
+                      .whenComplete((opened, e) -> pinned.remove(copy));
+                },
+                attempt));
+  }
+
+  /** Opens a connection for subscriptions. */
+  public CompletionStage<PipelinedConnection> connectPubSub(RedisURI uri, Attempt attempt) {
+    return withClient(
+        own ->
+            connector.connect(
+                own, uri, () -> own.connectPubSubAsync(StringCodec.UTF8, uri), attempt));
+  }
+
+  private CompletionStage<PipelinedConnection> withClient(
+      Function<RedisClient, CompletionStage<PipelinedConnection>> connect) {
+    return connector.apart(() -> connect.apply(client()));
+  }
+
+  private synchronized RedisClient client() {
+    if (closed) {
+      throw ErrorMapping.closed();
+    }
+    if (client == null) {
+      client = RedisClient.create(resources(application.getResources()));
+    }
+    // The options may have been set after the store was created.
+    client.setOptions(application.getOptions().mutate().autoReconnect(false).build());
+    return client;
+  }
+
+  /** {@code mutate()} would start other event loops, and take ownership of the executor. */
+  private ClientResources resources(ClientResources shared) {
+    return ClientResources.builder()
+        .eventLoopGroupProvider(shared.eventLoopGroupProvider())
+        .eventExecutorGroup(shared.eventExecutorGroup())
+        .timer(shared.timer())
+        .nettyCustomizer(shared.nettyCustomizer())
+        .addressResolverGroup(shared.addressResolverGroup())
+        .commandLatencyRecorder(CommandLatencyRecorder.disabled())
+        .socketAddressResolver(
+            new SocketAddressResolver() {
+              @Override
+              public SocketAddress resolve(RedisURI uri) {
+                SocketAddress address = pinned.get(uri);
+                return address != null ? address : shared.socketAddressResolver().resolve(uri);
+              }
+            })
+        .build();
+  }
+
+  /** Closes all connections, and gives back the application's event loops. */
+  public CompletableFuture<Void> close() {
+    return connector.apart(
+        () -> {
+          RedisClient own = takeClient();
+          if (own == null) {
+            return CompletableFuture.completedFuture(null);
+          }
+          var unused = own.getResources().shutdown(0, 0, TimeUnit.SECONDS);
+          return own.shutdownAsync(0, 2, TimeUnit.SECONDS);
+        });
+  }
+
+  private synchronized @Nullable RedisClient takeClient() {
+    closed = true;
+    return client;
+  }
+}

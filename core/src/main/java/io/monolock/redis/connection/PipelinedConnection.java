@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.RedisConnectionStateListener;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisFuture;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.monolock.redis.support.ErrorReply;
+import io.monolock.redis.support.SharedTimer;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import org.reactivestreams.Subscriber;
+
+/**
+ * A Lettuce connection that many calls share at the same time. It is closed once, because it is
+ * lost or no longer wanted, and it counts its unanswered calls.
+ *
+ * <h2>When calls are sent</h2>
+ *
+ * <p>Commands stay in the buffer of Lettuce until it is flushed: half of what a call costs a busy
+ * server is the reading and writing of packets, so calls that are made together are sent together.
+ * Only a task on the event loop of the connection flushes, or calls would be written in another
+ * order than they were made. There is at most one such task; it clears its flag before it flushes,
+ * so a call that finds the flag set is in the buffer in time.
+ *
+ * <p>With tracing each call is sent by itself: Lettuce may have to wait for the trace before it
+ * writes the command, and does not flush it then.
+ */
+public final class PipelinedConnection implements RedisConnectionStateListener {
+
+  /**
+   * How a connection was opened.
+   *
+   * @param remote the server's address, if known
+   * @param loop the event loop; in rare cases another thread, but always the same one
+   * @param hasOutdatedLogin whether the credentials provider may have moved on since
+   */
+  public record Link(
+      @Nullable SocketAddress remote, Executor loop, BooleanSupplier hasOutdatedLogin) {}
+
+  private static final Duration LONGEST_RETIREMENT = Duration.ofSeconds(10);
+
+  public final StatefulRedisConnection<String, String> lettuce;
+  final RedisReactiveCommands<String, String> commands;
+  public final ReplicaAcks replicaAcks;
+
+  private final Link link;
+  private final List<ConnectionEvents> observers = new CopyOnWriteArrayList<>();
+  private final boolean coalesces;
+  private final AtomicBoolean closing = new AtomicBoolean();
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final AtomicInteger unanswered = new AtomicInteger();
+  private final AtomicBoolean flushing = new AtomicBoolean();
+  private final Runnable flushAll = this::flushAll;
+
+  /** When the last answer came or, if later, the first call after all others had been answered. */
+  private volatile long aliveAt = System.nanoTime();
+
+  private volatile long readyAt = aliveAt;
+
+  public PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
+    this.link = link;
+    this.lettuce = lettuce;
+    this.commands = lettuce.reactive();
+    this.replicaAcks = new ReplicaAcks(this);
+    this.coalesces = !lettuce.getResources().tracing().isEnabled();
+    lettuce.addListener(this);
+  }
+
+  public Link link() {
+    return link;
+  }
+
+  public void observe(ConnectionEvents observer) {
+    observers.add(observer);
+  }
+
+  /** Makes the connection ready for calls. Until then, Lettuce sends each command at once. */
+  public void ready() {
+    readyAt = System.nanoTime();
+    // time limits are the engine's, so Lettuce needs no timer for each command
+    lettuce.setTimeout(Duration.ZERO);
+    lettuce.setAutoFlushCommands(!coalesces);
+    if (coalesces && renewsCredentials()) {
+      flushAgain();
+    }
+  }
+
+  /** For how long calls have been made over it. */
+  Duration age() {
+    return Duration.ofNanos(System.nanoTime() - readyAt);
+  }
+
+  private boolean renewsCredentials() {
+    return lettuce.getOptions().getReauthenticateBehaviour()
+        == ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS;
+  }
+
+  /** Lettuce does not flush new credentials itself, which concern an idle connection, too. */
+  private void flushAgain() {
+    if (isOpen()) {
+      flush();
+      Future<?> unused = SharedTimer.after(Duration.ofSeconds(1), this::flushAgain);
+    }
+  }
+
+  /**
+   * Makes a call and flushes it, now or together with others.
+   *
+   * @param command a command of {@link #commands}, written when its answer is requested
+   * @param subscriber requests the answer at once, and calls {@link #answered} when it has come
+   */
+  public <A> void ask(Publisher<A> command, Subscriber<? super A> subscriber) {
+    begin();
+    command.subscribe(subscriber);
+    if (coalesces) {
+      flush();
+    }
+  }
+
+  /** Sends a command that is no script, now. */
+  public <A> CompletableFuture<A> send(
+      Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
+    begin();
+    CompletableFuture<A> answer = command.apply(lettuce.async()).toCompletableFuture();
+    if (coalesces) {
+      flush();
+    }
+    if (!isOpen()) {
+      // Lettuce may have accepted the command just after it had failed all others
+      answer.completeExceptionally(new RedisException("Connection closed"));
+    }
+    return answer.whenComplete(
+        (any, e) -> {
+          failed(e);
+          answered();
+        });
+  }
+
+  private void begin() {
+    if (unanswered.getAndIncrement() == 0) {
+      aliveAt = System.nanoTime();
+    }
+  }
+
+  /**
+   * Retires the connection if a failure shows that it is unusable, before the caller can retry on
+   * it. Lettuce fails a command with a reset before it reports the disconnect, and its own command
+   * timeout, if configured, hides a silent connection from the engine.
+   */
+  void failed(@Nullable Throwable e) {
+    if (e == null) {
+      return;
+    }
+    if (e instanceof RedisCommandTimeoutException
+        || e instanceof IOException
+        || e.getCause() instanceof IOException) {
+      reportDead();
+      retire();
+    } else if (LoginBackoff.isLoggedOut(e)) {
+      observers.forEach(ConnectionEvents::onLoggedOut);
+      retire();
+    } else if (ErrorReply.isOfReplica(e)) {
+      // Not every demoted primary closes its connections.
+      observers.forEach(ConnectionEvents::onReadOnly);
+      retire();
+    }
+  }
+
+  /** Reports the failure of a command that the ACL user is expected to be allowed to run. */
+  public void requiredCommandFailed(@Nullable Throwable e) {
+    if (e != null && isOpen() && ErrorReply.isDenial(e)) {
+      observers.forEach(ConnectionEvents::onDenied);
+    }
+  }
+
+  /** Whether a failed command had no effect, and would now be sent with a new login. */
+  boolean mayResendAfter(Throwable e) {
+    return !isOpen() && LoginBackoff.wasNotExecuted(e);
+  }
+
+  /** Closes a connection that does not reply. Its calls in flight fail. */
+  void endAsDead() {
+    reportDead();
+    end();
+  }
+
+  private void reportDead() {
+    if (!ended.isDone() && !isIdle()) {
+      observers.forEach(observer -> observer.onDead(aliveAt));
+    }
+  }
+
+  /** Whether nothing has been sent or received since that time. */
+  boolean isIdleSince(long time) {
+    return isIdle() && aliveAt - time <= 0;
+  }
+
+  /**
+   * Whether this side has closed it, as happens when the primary changes. Replies are void then.
+   */
+  public boolean isClosed() {
+    return lettuce instanceof RedisChannelHandler<?, ?> handler && handler.isClosed();
+  }
+
+  /** One of the calls was answered, or has failed. */
+  public void answered() {
+    boolean isIdle = unanswered.decrementAndGet() == 0;
+    aliveAt = System.nanoTime();
+    if (isIdle) {
+      replicaAcks.askWhenIdle();
+      if (ended.isDone()) {
+        end();
+      }
+    }
+  }
+
+  /**
+   * The command just sent blocks the connection for that long, so its silence means nothing until
+   * then.
+   */
+  void expectSilence(Duration most) {
+    aliveAt = System.nanoTime() + most.toNanos();
+  }
+
+  private void flush() {
+    if (!flushing.get() && flushing.compareAndSet(false, true)) {
+      inLoop(flushAll);
+    }
+  }
+
+  /** Does something in the event loop, after what it is doing now. */
+  public void inLoop(Runnable task) {
+    try {
+      link.loop.execute(task);
+    } catch (RejectedExecutionException e) {
+      // the client is being shut down
+      task.run();
+    }
+  }
+
+  private void flushAll() {
+    flushing.set(false);
+    lettuce.flushCommands();
+  }
+
+  /** Whether all calls are answered. */
+  boolean isIdle() {
+    return unanswered.get() == 0;
+  }
+
+  /** Whether calls may be made over it. */
+  public boolean isOpen() {
+    return !ended.isDone() && lettuce.isOpen();
+  }
+
+  /** Whether calls are unanswered and none was answered since. */
+  public boolean isSilent(long since) {
+    return unanswered.get() > 0 && aliveAt - since <= 0;
+  }
+
+  @Override
+  public void onRedisDisconnected(RedisChannelHandler<?, ?> lost) {
+    if (lost.isClosed()) {
+      // by us, or by the client because it is shut down
+      if (!closing.getAndSet(true)) {
+        observers.forEach(ConnectionEvents::onClosedExternally);
+      }
+      ended.complete(null);
+    } else {
+      endAsDead();
+    }
+  }
+
+  public void whenEnded(Runnable action) {
+    CompletableFuture<Void> unused = ended.thenRun(action);
+  }
+
+  /** Closes it when the calls that are under way are answered; there will be no more. */
+  public void retire() {
+    if (ended.complete(null)) {
+      Future<?> unused = SharedTimer.after(LONGEST_RETIREMENT, this::end);
+    }
+    if (isIdle()) {
+      end();
+    }
+  }
+
+  public void end() {
+    CompletableFuture<Void> unused = ending();
+  }
+
+  public CompletableFuture<Void> ending() {
+    ended.complete(null);
+    return closing.compareAndSet(false, true) && !isClosed()
+        ? lettuce.closeAsync()
+        : CompletableFuture.completedFuture(null);
+  }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisCredentialsProvider;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.StaticCredentialsProvider;
+import io.monolock.redis.support.Address;
+import io.netty.util.NetUtil;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and derives Lettuce URIs. */
+public final class RedisUris {
+  private RedisUris() {}
+
+  public static Address addressOf(RedisURI uri) {
+    return uri.getSocket() == null
+        ? new Address(uri.getHost(), uri.getPort())
+        : new Address(uri.getSocket(), 0);
+  }
+
+  /** Returns a URI for an address with the credentials, TLS settings and database of another. */
+  public static RedisURI at(Address address, RedisURI settings) {
+    RedisURI uri =
+        RedisURI.builder(settings).withHost(address.host()).withPort(address.port()).build();
+    uri.setSocket(null);
+    return uri;
+  }
+
+  public static boolean namesSentinels(RedisURI uri) {
+    return uri.getSentinelMasterId() != null && !uri.getSentinels().isEmpty();
+  }
+
+  /** Returns whether the server is given by a name, rather than an IP address or a socket. */
+  public static boolean hasHostName(RedisURI uri) {
+    String host = uri.getHost();
+    return uri.getSocket() == null
+        && host != null
+        && !NetUtil.isValidIpV4Address(host)
+        && !NetUtil.isValidIpV6Address(host);
+  }
+
+  /** Returns the timeout of a URI, or the default if it has none. */
+  public static Duration timeout(RedisURI uri) {
+    Duration timeout = uri.getTimeout();
+    return timeout.isZero() || timeout.isNegative() ? RedisURI.DEFAULT_TIMEOUT_DURATION : timeout;
+  }
+
+  /** Returns whether the URI has a password, or may get one. */
+  public static boolean hasSecret(RedisURI uri) {
+    RedisCredentialsProvider provider = uri.getCredentialsProvider();
+    return provider instanceof StaticCredentialsProvider known
+        ? known.resolveCredentialsNow().hasPassword()
+        : provider != null;
+  }
+
+  static boolean areEqual(@Nullable RedisCredentials one, @Nullable RedisCredentials other) {
+    return one != null
+        && other != null
+        && Objects.equals(one.getUsername(), other.getUsername())
+        && Arrays.equals(one.getPassword(), other.getPassword());
+  }
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import reactor.core.publisher.Mono;
+
+/**
+ * How many replicas must have a grant before it counts.
+ *
+ * <p>Redis is asked with {@code WAIT}, see {@link ReplicaAcks}. A grant that does not count stays
+ * in Redis: its locker asks for it again, or releases it, as it does whenever a call is in doubt.
+ */
+public final class ReplicaRequirement {
+
+  private static final Duration LONGEST = Duration.ofHours(24);
+
+  private final int count;
+  private final Duration timeout;
+
+  /**
+   * @param count how many, 1 or more
+   * @param timeout how long to wait for them, 1 ms to 24 hours
+   */
+  public ReplicaRequirement(int count, Duration timeout) {
+    if (count < 1) {
+      throw new IllegalArgumentException(
+          "replicas must be 1 or more, was "
+              + count
+              + "; leave replicas(...) out to grant locks without waiting for replication");
+    }
+    if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(LONGEST) > 0) {
+      throw new IllegalArgumentException(
+          "timeout must be between 1 ms and 24 hours, was " + timeout);
+    }
+    this.count = count;
+    this.timeout = Duration.ofMillis(timeout.plusNanos(999_999).toMillis());
+  }
+
+  /**
+   * What becomes of the grants that were run over a connection before: completes, or fails with
+   * {@link StoreFailure}. The connection is blocked until enough replicas have them or the time is
+   * over.
+   */
+  CompletionStage<Mono<Void>> outcome(PipelinedConnection connection) {
+    CompletionStage<Mono<Void>> outcome =
+        connection
+            .send(redis -> redis.waitForReplication(count, timeout.toMillis()))
+            .handle(
+                (number, e) -> {
+                  if (e != null) {
+                    // it may have become a replica
+                    connection.retire();
+                    return Mono.error(unknown(e));
+                  }
+                  return number < count ? Mono.error(tooFew(number)) : Mono.empty();
+                });
+    connection.expectSilence(timeout);
+    return outcome;
+  }
+
+  /** Fails if the user may not ask, so that nothing is granted then. */
+  static CompletionStage<?> permitted(PipelinedConnection connection) {
+    return connection
+        .lettuce
+        .async()
+        .waitForReplication(0, 0)
+        .exceptionally(
+            e -> {
+              StoreFailure failure = ErrorMapping.ofCall(e);
+              if (failure.reason() == Reason.PERMISSION) {
+                throw failure;
+              }
+              return 0L;
+            });
+  }
+
+  private StoreFailure tooFew(long number) {
+    return new StoreFailure(
+        Reason.NOT_REPLICATED,
+        true,
+        "The lock was not granted: it had reached %d of %d replicas after %d ms; check replication"
+            .formatted(number, count, timeout.toMillis()),
+        null);
+  }
+
+  private static StoreFailure unknown(Throwable e) {
+    StoreFailure failure = ErrorMapping.ofCall(e);
+    return new StoreFailure(
+        Reason.NOT_REPLICATED,
+        failure.isTransient(),
+        "The lock was not granted because its replication could not be confirmed ("
+            + failure.getMessage()
+            + ")",
+        failure);
+  }
+}

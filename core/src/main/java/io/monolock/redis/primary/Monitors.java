@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.primary;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.ConnectionFactory;
+import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.MonitorClient;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.primary.policy.Endpoint;
+import io.monolock.redis.primary.policy.Observation;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * The running monitors of a store: one for each Sentinel, each host name, and each endpoint that
+ * the policy asks for. Confined to the thread of {@code SharedTimer}.
+ */
+final class Monitors {
+  private final Servers servers;
+  private final MonitorClient client;
+  private final ServerIdentity identities;
+  private final Consumer<Observation> observer;
+  private final List<Polling> permanent = new ArrayList<>();
+  private final Map<Endpoint, Polling> byEndpoint = new HashMap<>();
+
+  /** Starts to monitor the Sentinels and host names. */
+  Monitors(
+      Servers servers,
+      RedisClient application,
+      Connector connector,
+      ServerIdentity identities,
+      Consumer<Observation> observer) {
+    this.servers = servers;
+    this.client = new MonitorClient(application, connector);
+    this.identities = identities;
+    this.observer = observer;
+    for (RedisURI uri : servers.sentinels()) {
+      int index = permanent.size();
+      permanent.add(
+          new Polling(
+              onEvent -> new SentinelMonitor(client, uri, index, servers.masterName(), onEvent),
+              observer));
+    }
+    for (RedisURI uri : servers.named()) {
+      permanent.add(
+          new Polling(any -> new DnsMonitor(application.getResources(), connector, uri), observer));
+    }
+    permanent.forEach(Polling::request);
+  }
+
+  /** Monitors exactly these endpoints from now on. */
+  void watch(Set<Endpoint> endpoints) {
+    List.copyOf(byEndpoint.keySet()).stream()
+        .filter(endpoint -> !endpoints.contains(endpoint))
+        .forEach(this::drop);
+    for (Endpoint endpoint : endpoints) {
+      if (!byEndpoint.containsKey(endpoint)) {
+        ConnectionFactory factory = attempt -> connect(endpoint, attempt);
+        Polling polling =
+            new Polling(any -> new ServerMonitor(endpoint, factory, identities), observer);
+        byEndpoint.put(endpoint, polling);
+        polling.request();
+      }
+    }
+  }
+
+  /** Stops monitoring an endpoint. If it is watched again, that is over a new connection. */
+  void drop(Endpoint endpoint) {
+    Polling polling = byEndpoint.remove(endpoint);
+    if (polling != null) {
+      CompletableFuture<Void> unused = polling.stop();
+    }
+  }
+
+  /** Connects to exactly this endpoint, whatever its name resolves to now. Any thread may call. */
+  CompletionStage<PipelinedConnection> connect(Endpoint endpoint, Attempt attempt) {
+    return client.connect(servers.uriOf(endpoint), endpoint.resolved(), attempt);
+  }
+
+  /** Asks all monitors now; completes when they have reported. */
+  CompletableFuture<Void> check() {
+    return CompletableFuture.allOf(all().map(Polling::check).toArray(CompletableFuture<?>[]::new));
+  }
+
+  CompletableFuture<Void> stop() {
+    return CompletableFuture.allOf(all().map(Polling::stop).toArray(CompletableFuture<?>[]::new))
+        .thenCompose(stopped -> client.close());
+  }
+
+  private Stream<Polling> all() {
+    return Stream.concat(permanent.stream(), byEndpoint.values().stream()).toList().stream();
+  }
+}

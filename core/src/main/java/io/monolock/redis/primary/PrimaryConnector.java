@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.primary;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
+import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.Handshake;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.primary.policy.Decision;
+import io.monolock.redis.primary.policy.Endpoint;
+import io.monolock.redis.primary.policy.Observation.Primary;
+import io.monolock.redis.primary.policy.Observation.Replica;
+import io.monolock.redis.primary.policy.Observation.Report;
+import io.monolock.redis.primary.policy.PrimaryPolicy;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.ErrorReply;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Opens a data connection to the chosen server, and reports where it has led.
+ *
+ * <p>The application's client connects by name, so that its tracing and listeners apply. If the
+ * name does not lead to the chosen server, the monitors' client connects to that server's address.
+ *
+ * <p>Confined to the thread of {@link SharedTimer}.
+ */
+final class PrimaryConnector {
+  private final Servers servers;
+  private final RedisClient client;
+  private final Connector connector;
+  private final Monitors monitors;
+  private final ServerIdentity identities;
+  private final PrimaryTracker tracker;
+
+  PrimaryConnector(
+      Servers servers,
+      RedisClient client,
+      Connector connector,
+      Monitors monitors,
+      ServerIdentity identities,
+      PrimaryTracker tracker) {
+    this.servers = servers;
+    this.client = client;
+    this.connector = connector;
+    this.monitors = monitors;
+    this.identities = identities;
+    this.tracker = tracker;
+  }
+
+  /** Completes with an admitted connection, on the thread of the timer. */
+  CompletionStage<PipelinedConnection> connect(Endpoint target, Attempt attempt) {
+    long term = tracker.policy().term();
+    return connector
+        .connect(client, servers.uriOf(target), attempt)
+        .thenCompose(connection -> admit(connection, reached(target, connection), term))
+        .exceptionallyComposeAsync(e -> connectToAddress(e, term, attempt), SharedTimer::now);
+  }
+
+  private Endpoint reached(Endpoint target, PipelinedConnection connection) {
+    return servers.isLookedUp(target)
+        ? DnsMonitor.endpoint(Endpoint.of(target.name()), connection.link().remote())
+        : target;
+  }
+
+  private CompletionStage<PipelinedConnection> connectToAddress(
+      Throwable failureByName, long term, Attempt attempt) {
+    PrimaryPolicy policy = tracker.policy();
+    if (policy.term() == term
+        && policy.decision() instanceof Decision.Use use
+        && use.endpoint().resolved() != null
+        && !attempt.isSuperseded()) {
+      return monitors
+          .connect(use.endpoint(), attempt)
+          .thenCompose(connection -> admit(connection, use.endpoint(), term))
+          .whenCompleteAsync((connection, e) -> {}, SharedTimer::now);
+    }
+    return CompletableFuture.failedFuture(failureByName);
+  }
+
+  private CompletionStage<PipelinedConnection> admit(
+      PipelinedConnection connection, Endpoint endpoint, long term) {
+    return Handshake.of(connection)
+        .thenComposeAsync(runId -> inspect(connection, endpoint, runId), SharedTimer::now)
+        .handleAsync(
+            (report, e) -> {
+              if (report instanceof Primary primary && admits(connection, primary, term)) {
+                return connection;
+              }
+              connection.end();
+              if (report instanceof Replica || (e != null && ErrorReply.isOfReplica(e))) {
+                throw ledToReplica(
+                    report == null ? new Replica(endpoint, null, null) : report, e, term);
+              }
+              throw e != null
+                  ? new CompletionException(e instanceof CompletionException ? e.getCause() : e)
+                  : new RedisException(endpoint + " does not lead to the current primary");
+            },
+            SharedTimer::now);
+  }
+
+  /** A server needs to be asked for its role only if it could displace the chosen one. */
+  private CompletionStage<Report> inspect(
+      PipelinedConnection connection, Endpoint endpoint, Optional<String> runId) {
+    boolean isExpected =
+        tracker.policy().decision() instanceof Decision.Try
+            || identities.known(endpoint, runId).filter(tracker::isChosen).isPresent();
+    CompletableFuture<ServerRole> role =
+        isExpected
+            ? CompletableFuture.completedFuture(ServerRole.UNKNOWN)
+            : ServerRole.of(connection, false);
+    return role.thenCompose(
+        known ->
+            known.isReplica()
+                ? CompletableFuture.<Report>completedFuture(
+                    new Replica(endpoint, null, known.upstream()))
+                : identities
+                    .of(connection, endpoint, runId)
+                    .thenApply(identity -> new Primary(endpoint, identity.server())));
+  }
+
+  private boolean admits(PipelinedConnection connection, Primary primary, long term) {
+    if (!connection.isOpen()) {
+      return false;
+    }
+    if (!tracker.isChosen(primary.server())) {
+      if (tracker.policy().term() != term) {
+        return false; // it may have used an outdated address, so it must not move the store back
+      }
+      // The monitor's older connection may still lead to the previous server at this endpoint.
+      monitors.drop(primary.endpoint());
+    }
+    return tracker.admit(connection, primary);
+  }
+
+  private StoreFailure ledToReplica(Report report, @Nullable Throwable error, long term) {
+    if (tracker.policy().term() == term) {
+      monitors.drop(report.endpoint());
+      tracker.ledToReplica(report);
+    }
+    return error != null
+        ? ErrorMapping.ofCall(error)
+        : new StoreFailure(
+            Reason.SERVER_STATE,
+            true,
+            report.endpoint() + " is a READONLY replica; a failover may be in progress",
+            null);
+  }
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.primary;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
+import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.primary.policy.Decision;
+import io.monolock.redis.primary.policy.Endpoint;
+import io.monolock.redis.primary.policy.Observation;
+import io.monolock.redis.primary.policy.PrimaryPolicy;
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects the monitors to the tracker, and lets requests for a data connection wait until there is
+ * a primary. A session lasts from the first request until the store closes or the client shuts
+ * down. Confined to the thread of {@link SharedTimer}.
+ */
+final class PrimarySession implements PrimaryTracker.Listener {
+  /** How often waiting requests are reconsidered, because some rules depend on time. */
+  private static final Duration TICK = Duration.ofMillis(100);
+
+  /** Ends a request while the primary keeps changing; its caller retries after a pause. */
+  private static final int MAX_CONNECTS = 3;
+
+  private final RedisClient client;
+  private final Consumer<Address> changes;
+  private final Runnable onReplica;
+  private final PrimaryTracker tracker;
+  private final Monitors monitors;
+  private final PrimaryConnector primary;
+  private final List<Request> requests = new ArrayList<>();
+  private @Nullable CompletableFuture<Void> stopped;
+  private boolean isInConflict;
+  private boolean isTickScheduled;
+
+  /** What the sessions of a store have in common. */
+  record Settings(
+      RedisClient client,
+      Servers servers,
+      Connector connector,
+      String keyPrefix,
+      Consumer<Address> changes,
+      Runnable onReplica) {}
+
+  /**
+   * Starts a session.
+   *
+   * @param previous the stopped session that this one replaces
+   */
+  PrimarySession(Settings settings, @Nullable PrimarySession previous) {
+    Servers servers = settings.servers;
+    ServerIdentity identities = new ServerIdentity(settings.keyPrefix);
+    this.client = settings.client;
+    this.changes = settings.changes;
+    this.onReplica = settings.onReplica;
+    this.tracker =
+        new PrimaryTracker(
+            servers.initialPolicy(), previous != null && previous.tracker.hasAdmitted(), this);
+    this.monitors = new Monitors(servers, client, settings.connector, identities, tracker::observe);
+    this.primary =
+        new PrimaryConnector(servers, client, settings.connector, monitors, identities, tracker);
+  }
+
+  void open(Attempt attempt, CompletableFuture<PipelinedConnection> result) {
+    requests.add(new Request(attempt, result));
+    onDecision();
+  }
+
+  @Override
+  public void onDecision() {
+    if (client.getResources().eventExecutorGroup().isShuttingDown()) {
+      onClientShutdown();
+    }
+    if (isStopped()) {
+      return;
+    }
+    PrimaryPolicy policy = tracker.policy();
+    monitors.watch(policy.monitored());
+    boolean wasInConflict = isInConflict;
+    isInConflict = policy.decision() instanceof Decision.Conflict;
+    if (isInConflict && !wasInConflict) {
+      // During an orderly failover, one of the claims is only out of date.
+      CompletableFuture<Void> unused = monitors.check();
+    }
+    List.copyOf(requests).forEach(request -> request.advance(policy));
+    requests.removeIf(request -> request.isOver);
+    if (!isTickScheduled && !requests.isEmpty()) {
+      isTickScheduled = true;
+      Future<?> unused = SharedTimer.after(TICK, this::tick);
+    }
+  }
+
+  private void tick() {
+    isTickScheduled = false;
+    tracker.observe(new Observation.Tick());
+  }
+
+  @Override
+  public void onPrimaryChanged(Address address) {
+    changes.accept(address);
+  }
+
+  @Override
+  public void onReplica() {
+    onReplica.run();
+  }
+
+  @Override
+  public void onClientShutdown() {
+    CompletableFuture<Void> unused = stop(ErrorMapping.clientShutDown());
+  }
+
+  boolean isStopped() {
+    return stopped != null;
+  }
+
+  /** Fails the waiting requests, and closes all connections. */
+  CompletableFuture<Void> stop(StoreFailure reason) {
+    if (stopped == null) {
+      stopped = monitors.stop();
+      tracker.close();
+      requests.forEach(request -> request.fail(reason));
+      requests.clear();
+    }
+    return stopped;
+  }
+
+  /** A request for one data connection. It starts over when the primary changes meanwhile. */
+  private final class Request {
+    private final Attempt attempt;
+    private final CompletableFuture<PipelinedConnection> result;
+    private final long createdAt = System.nanoTime();
+
+    /** The term in which the latest connect was started. */
+    private long term = -1;
+
+    private int connects;
+    private @Nullable CompletableFuture<Void> check;
+    private boolean isOver;
+
+    Request(Attempt attempt, CompletableFuture<PipelinedConnection> result) {
+      this.attempt = attempt;
+      this.result = result;
+    }
+
+    void advance(PrimaryPolicy policy) {
+      Decision decision = policy.decision();
+      if (isOver || attempt.isSuperseded()) {
+        isOver = true; // a connect in progress may still be the first to succeed
+        return;
+      }
+      if (term == policy.term()) {
+        return;
+      }
+      if (decision instanceof Decision.Use use) {
+        connect(use.endpoint(), policy.term());
+      } else if (decision instanceof Decision.Try only) {
+        connect(only.endpoint(), policy.term());
+      } else {
+        StoreFailure failure = failure(decision);
+        if (failure != null) {
+          fail(failure);
+        }
+      }
+    }
+
+    /** Only fresh reports fail a request, since the servers may have recovered. */
+    private @Nullable StoreFailure failure(Decision decision) {
+      if (check == null) {
+        check = monitors.check();
+        CompletionStage<Void> unused =
+            check.thenRunAsync(PrimarySession.this::onDecision, SharedTimer::now);
+        return null;
+      }
+      if (decision instanceof Decision.Conflict conflict) {
+        boolean isLate = System.nanoTime() - createdAt > PrimaryPolicy.GRACE.toNanos();
+        return check.isDone() || isLate ? conflict.failure() : null;
+      }
+      return check.isDone() && decision instanceof Decision.None none ? none.reason() : null;
+    }
+
+    private void connect(Endpoint endpoint, long startedIn) {
+      if (++connects > MAX_CONNECTS) {
+        fail(new RedisException("The primary changed while the connection was being opened"));
+        return;
+      }
+      term = startedIn;
+      check = null;
+      CompletionStage<?> unused =
+          primary
+              .connect(endpoint, attempt)
+              .whenComplete(
+                  (connection, e) -> {
+                    if (connection != null) {
+                      succeed(connection);
+                    } else if (e != null) {
+                      connectFailed(e, startedIn);
+                    }
+                  });
+    }
+
+    private void succeed(PipelinedConnection connection) {
+      isOver = true;
+      // Callers continue on the event loop, so that they cannot delay the timer.
+      connection.inLoop(
+          () -> {
+            if (!result.complete(connection)) {
+              connection.end();
+            }
+          });
+    }
+
+    private void connectFailed(Throwable error, long startedIn) {
+      if (isOver || isStopped()) {
+        return;
+      }
+      if (tracker.policy().term() == startedIn) {
+        fail(error);
+        tracker.observe(new Observation.ConnectFailed());
+        CompletableFuture<Void> unused = monitors.check();
+      }
+    }
+
+    void fail(Throwable error) {
+      isOver = true;
+      result.completeExceptionally(error);
+    }
+  }
+}

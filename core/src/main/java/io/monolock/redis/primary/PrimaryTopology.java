@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.primary;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.codec.StringCodec;
+import io.monolock.redis.connection.Commands;
+import io.monolock.redis.connection.ConnectionFactory;
+import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.Handshake;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.PrimaryChanges;
+import io.monolock.redis.connection.ReconnectingConnection;
+import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.connection.Route;
+import io.monolock.redis.connection.Topology;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreHealth;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** One primary at a time, found by a single URI, a list of servers or Sentinels. */
+public final class PrimaryTopology implements Topology, ConnectionFactory {
+  private final PrimaryChanges changes = new PrimaryChanges();
+  private final Servers servers;
+  private final PrimarySession.Settings settings;
+  private final RedisNode node;
+  private volatile boolean hasSeenReplica;
+
+  // Confined to the thread of SharedTimer.
+  private @Nullable PrimarySession session;
+  private boolean isClosed;
+
+  public PrimaryTopology(
+      RedisClient client, Servers servers, String keyPrefix, InvalidationListener listener) {
+    this.servers = servers;
+    this.settings =
+        new PrimarySession.Settings(
+            client,
+            servers,
+            new Connector(),
+            keyPrefix,
+            changes::publish,
+            () -> hasSeenReplica = true);
+    this.node = new RedisNode(this, listener);
+  }
+
+  /** Returns the topology for a client whose URI is unknown, which cannot follow a failover. */
+  public static Topology ofUnknownUri(RedisClient client, InvalidationListener listener) {
+    Connector connector = new Connector();
+    return new RedisNode(
+        attempt ->
+            connector
+                .connect(
+                    client,
+                    new RedisURI(),
+                    // Lettuce has only a blocking method for the client's own URI.
+                    () -> CompletableFuture.completedFuture(client.connect(StringCodec.UTF8)),
+                    attempt)
+                .thenCompose(connection -> Handshake.of(connection).thenApply(id -> connection)),
+        listener);
+  }
+
+  @Override
+  public CompletionStage<PipelinedConnection> open(Attempt attempt) {
+    CompletableFuture<PipelinedConnection> result = new CompletableFuture<>();
+    CompletableFuture<?> unused =
+        CompletableFuture.runAsync(() -> session().open(attempt, result), SharedTimer::now)
+            .exceptionally(
+                e -> {
+                  result.completeExceptionally(e);
+                  return null;
+                });
+    return result;
+  }
+
+  private PrimarySession session() {
+    if (isClosed) {
+      throw ErrorMapping.closed();
+    }
+    if (session == null || session.isStopped()) {
+      session = new PrimarySession(settings, session);
+    }
+    return session;
+  }
+
+  @Override
+  public Duration timeout() {
+    return servers.timeout();
+  }
+
+  @Override
+  public Route route(String key, Purpose purpose) {
+    return node.to(purpose);
+  }
+
+  @Override
+  public boolean openWait(String key) {
+    return node.openWait();
+  }
+
+  @Override
+  public Mono<Void> warmUp(boolean replicated) {
+    return node.warmUp(replicated);
+  }
+
+  @Override
+  public Flux<ReconnectingConnection> primaries() {
+    return node.primaries();
+  }
+
+  @Override
+  public Flux<String> primaryChanges() {
+    return changes.asFlux();
+  }
+
+  @Override
+  public Mono<StoreHealth> health() {
+    if (servers.hasSentinels()) {
+      return node.health("sentinel");
+    }
+    return node.health(servers.isList() || hasSeenReplica ? "primary and replicas" : "standalone");
+  }
+
+  @Override
+  public Duration overdue(Duration timeout) {
+    return node.overdue(timeout);
+  }
+
+  @Override
+  public Mono<Void> close() {
+    Mono<Void> stop =
+        Mono.defer(
+            () ->
+                Commands.of(
+                    CompletableFuture.supplyAsync(this::stop, SharedTimer::now)
+                        .thenCompose(stopped -> stopped)));
+    return Mono.whenDelayError(node.close(), stop);
+  }
+
+  private CompletableFuture<Void> stop() {
+    isClosed = true;
+    return session == null
+        ? CompletableFuture.completedFuture(null)
+        : session.stop(ErrorMapping.closed());
+  }
+}

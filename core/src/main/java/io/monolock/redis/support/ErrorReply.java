@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.support;
+
+import static io.monolock.store.StoreProblem.Reason.MISUSE;
+import static io.monolock.store.StoreProblem.Reason.NOT_REPLICATED;
+import static io.monolock.store.StoreProblem.Reason.PERMISSION;
+import static io.monolock.store.StoreProblem.Reason.SERVER_STATE;
+import static io.monolock.store.StoreProblem.Reason.UNKNOWN_OUTCOME;
+
+import io.lettuce.core.RedisCommandExecutionException;
+import io.monolock.store.StoreProblem.Reason;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What an error answer of the server means for a lock: the first row whose text is found counts.
+ *
+ * <p>The code is the first word. Only if that says nothing, as for an error inside a script of
+ * Redis 6, the whole answer is searched: it may contain the name of a key, which can be any text.
+ */
+public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pattern text) {
+
+  static final String OTHER_MODE =
+      "A token cannot hold a key both exclusively and shared; release it before changing the mode";
+
+  private static final ErrorReply OF_A_REPLICA =
+      passing(
+          "Redis is a read-only replica; connect to the primary",
+          code("READONLY|UNBLOCKED|MASTERDOWN|REDIRECT")
+              + "|cannot be used with replica|on a stale replica");
+
+  private static final ErrorReply DENIAL =
+      lasting(
+          PERMISSION,
+          "Redis denied access; check the ACL user's password, its commands and its key patterns",
+          code("NOPERM|NOAUTH|WRONGPASS|DENIED")
+              + "|The user executing the script|ACL failure in script|invalid password"
+              + "|invalid username-password|AUTH <password> called without any password"
+              + "|no password is set");
+
+  /**
+   * What MOVED, ASK, TRYAGAIN and CLUSTERDOWN become inside a script. The scripts declare all their
+   * keys, so these errors can only come from the state of the cluster.
+   */
+  private static final ErrorReply SLOT_UNAVAILABLE =
+      passing(
+          "The hash slot is unavailable while Redis is failing over, resharding or scaling",
+          "access a non local key|while the cluster is down|access a slot not served"
+              + "|during rehashing of the slot");
+
+  private static final ErrorReply ANY = lasting(SERVER_STATE, "Redis returned an error", "");
+
+  private static final List<ErrorReply> ALL =
+      List.of(
+          lasting(
+              MISUSE,
+              "Cannot read or issue a fencing token; check the key with the suffix :fence",
+              "^FENCE\\b"),
+          lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
+          lasting(
+              PERMISSION,
+              "Redis lacks a command; it must be version 6.2 or newer and must not rename or"
+                  + " disable EVAL, EVALSHA, SET, SETRANGE, GETEX, PTTL, PEXPIRE, DEL and TIME",
+              "(?i:unknown (?:\\w+ )?command)|This (?:\\w+ )?command is not allowed from script"),
+          DENIAL,
+          OF_A_REPLICA,
+          passing("Redis is still loading its data", code("LOADING")),
+          passing("Redis is busy with a long-running script or module command", code("BUSY")),
+          passing(
+              "An administrator killed the script before it wrote anything",
+              "Script killed by user"),
+          passing("The script is missing from the script cache", code("NOSCRIPT")),
+          passing(
+              "Redis has too many connections; close some or raise maxclients",
+              "max number of clients"),
+          passing(
+              "Redis is out of memory; raise maxmemory or delete data that is no longer needed",
+              code("OOM")),
+          passing(
+              "Redis rejects writes because it cannot persist data; check its log and disk",
+              code("MISCONF")),
+          new ErrorReply(
+              NOT_REPLICATED,
+              true,
+              "Redis has fewer healthy replicas than min-replicas-to-write requires",
+              Pattern.compile(code("NOREPLICAS"))),
+          passing(
+              "The hash slot is being migrated and the lock's keys are not all on one node; finish the migration",
+              code("TRYAGAIN")),
+          passing("Redis Cluster is down, failing over or resharding", code("CLUSTERDOWN")),
+          SLOT_UNAVAILABLE,
+          lasting(
+              MISUSE,
+              "A key holds another type of data; use a different lock key or set a key prefix",
+              code("WRONGTYPE")),
+          lasting(MISUSE, "The key holds application data, not a lock", code("NOLOCK")),
+          lasting(
+              MISUSE,
+              "All keys of a lock must be in one hash slot. Give keys that are locked together"
+                  + " the same {hash tag}. For a cluster behind one address, also set"
+                  + " RedisLockStore.Builder.hashTagAuxiliaryKeys(true) or"
+                  + " monolock.hash-tag-auxiliary-keys=true",
+              code("CROSSSLOT") + "|hash to the same slot"),
+          lasting(
+              MISUSE, "Redis runs in cluster mode; use a RedisClusterClient", code("MOVED|ASK")),
+          lasting(
+              MISUSE,
+              "Redis does not run in cluster mode; use a RedisClient",
+              "cluster support disabled"),
+          lasting(
+              MISUSE,
+              "Redis does not have the database that the RedisURI selects",
+              "DB index|SELECT is not allowed"),
+          passing("The proxy currently has no server for the keys", "no upstream host"),
+          new ErrorReply(
+              UNKNOWN_OUTCOME,
+              true,
+              "The script ran out of memory, so the call may have partly taken effect",
+              Pattern.compile("not enough memory")),
+          new ErrorReply(
+              UNKNOWN_OUTCOME,
+              true,
+              "The proxy lost its connection to Redis, so the call may or may not have taken effect",
+              Pattern.compile("(?i)upstream|connection|\\bconn\\b")),
+          ANY);
+
+  private static ErrorReply passing(String meaning, String text) {
+    return new ErrorReply(SERVER_STATE, true, meaning, Pattern.compile(text));
+  }
+
+  private static ErrorReply lasting(Reason reason, String meaning, String text) {
+    return new ErrorReply(reason, false, meaning, Pattern.compile(text));
+  }
+
+  private static String code(String codes) {
+    return "(?:^|-|: |ERR )(?:" + codes + ")\\b";
+  }
+
+  /** The row of the answer that an error is or was caused by, null if there is none. */
+  public static @Nullable ErrorReply in(Throwable error) {
+    String text = textIn(error);
+    return text == null ? null : of(text);
+  }
+
+  /** The error reply that caused a failure, or null if there is none. */
+  public static @Nullable String textIn(Throwable error) {
+    for (Throwable t = error; t != null; t = t.getCause()) {
+      if (t instanceof RedisCommandExecutionException) {
+        return String.valueOf(t.getMessage());
+      }
+    }
+    return null;
+  }
+
+  /** The row of a text in which there is an answer. */
+  static ErrorReply of(@Nullable String text) {
+    String answer = String.valueOf(text);
+    ErrorReply byCode = find(answer.replaceFirst("(?s) .*", ""));
+    return byCode.equals(ANY) ? find(answer) : byCode;
+  }
+
+  private static ErrorReply find(String text) {
+    return ALL.stream().filter(row -> row.text.matcher(text).find()).findFirst().orElseThrow();
+  }
+
+  /** Whether the server rejected the user's login, or denied a key or command. */
+  public static boolean isDenial(Throwable error) {
+    return DENIAL.equals(in(error));
+  }
+
+  /** Whether the state of the cluster aborted a running script. */
+  public static boolean isSlotUnavailable(Throwable error) {
+    return SLOT_UNAVAILABLE.equals(in(error));
+  }
+
+  /** Whether it is the answer of a server that is a replica, or is just becoming one. */
+  public static boolean isOfReplica(Throwable error) {
+    return OF_A_REPLICA.equals(in(error));
+  }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.support;
+
+import io.lettuce.core.cluster.SlotHash;
+import io.monolock.store.LockKeys;
+import java.nio.charset.StandardCharsets;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+
+/**
+ * The hash slots of a cluster. The slot of a key with a hash tag, the text between its first brace
+ * and the next closing one, is that of the tag; the slot of any other key is that of its whole
+ * text.
+ */
+public final class HashSlots {
+
+  private HashSlots() {}
+
+  public static int of(String key) {
+    // whatever the default charset is
+    return SlotHash.getSlot(key.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Throws {@link IllegalArgumentException} unless all keys, and their companions if they have
+   * some, are in one slot.
+   *
+   * @param name the key as it is in Redis
+   */
+  public static void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {
+    if (keys.asList().stream().map(name).mapToInt(HashSlots::of).distinct().count() > 1) {
+      throw new IllegalArgumentException(
+          "In a cluster, all keys of a lock must be in one hash slot, but found "
+              + keys.asList().stream()
+                  .map(key -> LockKeys.escaped(key) + " in slot " + of(name.apply(key)))
+                  .collect(Collectors.joining(", "))
+              + "; give them the same hash tag, as in {order}:1 and {order}:2");
+    }
+    if (accompanied) {
+      keys.asList().forEach(HashSlots::checkBraces);
+    }
+  }
+
+  private static void checkBraces(String key) {
+    if (!hasTag(key) && (key.contains("{") || key.contains("}"))) {
+      throw new IllegalArgumentException(
+          "In a cluster, fenced, fair and shared locks and permits cannot use a key that has a"
+              + " brace but no hash tag: "
+              + LockKeys.escaped(key)
+              + "; remove the braces or add a hash tag, as in {order}:1");
+    }
+  }
+
+  public static boolean hasTag(String key) {
+    int open = key.indexOf('{');
+    return open >= 0 && key.indexOf('}', open) > open + 1;
+  }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.support;
+
+import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisException;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import java.util.Arrays;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Errors of servers and of Lettuce as messages and logs may show them. A server may repeat the
+ * arguments of a command, and so passwords, tokens, and keys that break the line.
+ */
+public final class RedactedError {
+
+  private static final Pattern ARGUMENTS = Pattern.compile(", with args beginning with:[^\\r\\n]*");
+
+  private RedactedError() {}
+
+  /**
+   * The error itself if it tells no secret and breaks no line, else one that says the rest of it.
+   *
+   * @param args what the server was sent, of which tokens are not shown
+   */
+  public static Throwable of(Throwable error, String... args) {
+    return isHarmless(error, args) ? error : copy(error, args);
+  }
+
+  private static boolean isHarmless(@Nullable Throwable error, String... args) {
+    return error == null
+        || (text(error.getMessage(), args).equals(String.valueOf(error.getMessage()))
+            && Stream.concat(
+                    Stream.ofNullable(error.getCause()), Arrays.stream(error.getSuppressed()))
+                .allMatch(other -> isHarmless(other, args)));
+  }
+
+  private static Throwable copy(Throwable error, String... args) {
+    Throwable cause = error.getCause() == null ? null : of(error.getCause(), args);
+    RedisException copy =
+        error instanceof RedisCommandExecutionException
+            ? new RedisCommandExecutionException(text(error.getMessage(), args), cause)
+            : new RedisException(text(error.toString(), args), cause);
+    copy.setStackTrace(error.getStackTrace());
+    Arrays.stream(error.getSuppressed()).map(other -> of(other, args)).forEach(copy::addSuppressed);
+    return copy;
+  }
+
+  private static String text(@Nullable String message, String... args) {
+    String text = ARGUMENTS.matcher(String.valueOf(message)).replaceAll("");
+    for (String arg : args) {
+      text = arg.length() == LockStore.TOKEN_LENGTH ? text.replace(arg, "...") : text;
+    }
+    return LockKeys.escaped(text);
+  }
+}

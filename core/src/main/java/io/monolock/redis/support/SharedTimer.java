@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.support;
+
+import java.time.Duration;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * The pauses and time limits of this package. They have one thread for all stores, so that no other
+ * work delays them; it ends when it has nothing to wait for. Tasks are short and do not block.
+ */
+public final class SharedTimer {
+
+  private static final ScheduledThreadPoolExecutor EXECUTOR = executor();
+
+  private static final Scheduler SCHEDULER = Schedulers.fromExecutorService(EXECUTOR, "monolock");
+
+  private SharedTimer() {}
+
+  /** Returns this timer as a scheduler, which must not be disposed. */
+  public static Scheduler scheduler() {
+    return SCHEDULER;
+  }
+
+  private static ScheduledThreadPoolExecutor executor() {
+    ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, SharedTimer::thread);
+    executor.setKeepAliveTime(1, TimeUnit.SECONDS);
+    executor.allowCoreThreadTimeOut(true);
+    executor.setRemoveOnCancelPolicy(true);
+    return executor;
+  }
+
+  private static Thread thread(Runnable work) {
+    Thread thread = new Thread(work, "monolock-redis-delays");
+    thread.setDaemon(true);
+    // or it would keep an application loaded
+    thread.setContextClassLoader(null);
+    return thread;
+  }
+
+  public static void now(Runnable task) {
+    EXECUTOR.execute(task);
+  }
+
+  public static Future<?> after(Duration delay, Runnable task) {
+    return EXECUTOR.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /** Completes after the delay, which begins with the subscription. */
+  public static Mono<Void> over(Duration delay) {
+    return Mono.create(
+        sink -> {
+          Future<?> end = after(delay, sink::success);
+          sink.onCancel(() -> cancel(end));
+        });
+  }
+
+  /** Takes a task back, in the thread of the tasks: to remove one may take waiting for a lock. */
+  public static void cancel(Future<?> task) {
+    EXECUTOR.execute(() -> task.cancel(false));
+  }
+}

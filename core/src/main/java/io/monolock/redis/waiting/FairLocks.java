@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import static io.monolock.redis.command.KeyNames.ABOUT;
+import static io.monolock.redis.command.KeyNames.FENCE;
+import static io.monolock.redis.command.KeyNames.HOLDERS;
+import static io.monolock.redis.command.KeyNames.OVERFLOW;
+import static io.monolock.redis.command.KeyNames.QUEUE;
+import static io.monolock.redis.command.ScriptReplies.flag;
+import static io.monolock.redis.command.ScriptReplies.millis;
+import static io.monolock.redis.command.ScriptReplies.waited;
+import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
+
+import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.command.ScriptReplies.Reply;
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.command.ScriptSender.GrantScripts;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.Transfer;
+import io.monolock.store.Turn;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/**
+ * The view of a {@link ScriptStore} that grants locks in FIFO order. A fair lock is stored,
+ * extended and released like any exclusive lock; {@link SharedLocks} replaces those parts.
+ *
+ * <p>A free key is not reserved for the first waiter. Instead, every script that respects the queue
+ * refuses a caller that has a conflicting waiter ahead of it; see attempt.lua and queue.lua.
+ */
+class FairLocks extends DelegatingLockStore {
+
+  private static final GrantScripts FAIR = GrantScripts.load("acquire_fair", "transfer_fair", LIST);
+  private static final LuaScript LEAVE = LuaScript.load("leave");
+
+  // Argument values, named as in attempt.lua.
+  private static final String UNLIMITED = "0";
+  private static final String NO_ENTRY = "0";
+  private static final String KEEP_ENTRY = "1";
+  private static final String NEW_ENTRY = "2";
+
+  /** The parameters of an acquisition; without a turn, a refusal does not queue the caller. */
+  record Request(
+      LockKeys keys,
+      String token,
+      String metadata,
+      Duration ttl,
+      boolean fenced,
+      @Nullable Turn turn) {}
+
+  /** The local state of a store's FIFO queues, which all its views share. */
+  record Queues(WakeUps wakeUps, QueueGate fairGate, QueueGate permitGate) {}
+
+  private final Queues queues;
+  private final GrantScripts grants;
+  private final @Nullable QueueGate gate;
+  final ScriptSender scripts;
+  final int permits;
+
+  FairLocks(LockStore store, ScriptSender scripts, Queues queues) {
+    this(store, scripts, queues, FAIR, 1);
+  }
+
+  FairLocks(
+      LockStore store, ScriptSender scripts, Queues queues, GrantScripts grants, int permits) {
+    super(store);
+    this.scripts = scripts;
+    this.queues = queues;
+    this.grants = grants;
+    this.permits = permits;
+    this.gate = permits == 1 ? queues.fairGate : isSemaphore() ? queues.permitGate : null;
+  }
+
+  @Override
+  public final Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return acquire(new Request(keys, token, metadata, ttl, fenced, null));
+  }
+
+  @Override
+  public final Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
+    return acquire(new Request(keys, token, metadata, ttl, fenced, turn));
+  }
+
+  Mono<Grant> acquire(Request request) {
+    return Mono.defer(
+        () -> {
+          WakeUps.Attempt attempt = register(request);
+          if (!admit(request, attempt == null ? null : attempt::wake)) {
+            return Mono.just(QueueGate.REFUSAL);
+          }
+          return scripts
+              .acquire(watch(request, attempt), grants, names(request), args(request, ""))
+              .map(reply -> onReply(request, reply));
+        });
+  }
+
+  @Override
+  public final Mono<Transfer> transfer(
+      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+    return transfersAtomically(fenced)
+        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, null))
+        : super.transfer(keys, from, to, metadata, ttl, fenced);
+  }
+
+  @Override
+  public final Mono<Transfer> transfer(
+      LockKeys keys,
+      String from,
+      String to,
+      String metadata,
+      Duration ttl,
+      boolean fenced,
+      Turn next) {
+    return transfersAtomically(fenced)
+        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, next))
+        : super.transfer(keys, from, to, metadata, ttl, fenced, next);
+  }
+
+  private Mono<Transfer> transfer(String from, Request next) {
+    return Mono.defer(
+        () -> {
+          boolean unused = admit(next, null);
+          return scripts
+              .transfer(
+                  watch(next, register(next)),
+                  grants,
+                  names(next),
+                  next.fenced,
+                  () -> acquire(next),
+                  args(next, from))
+              .doOnNext(transfer -> onAnswer(next, transfer.grant()));
+        });
+  }
+
+  /** Readers do not wait for each other, so there is no script that transfers a read lock. */
+  private boolean transfersAtomically(boolean fenced) {
+    return permits == 1 || (isSemaphore() && !fenced);
+  }
+
+  private boolean isSemaphore() {
+    return permits > 1 && permits != Mode.UNLIMITED;
+  }
+
+  private WakeUps.@Nullable Attempt register(Request request) {
+    WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys, request.token);
+    if (attempt != null && request.turn != null) {
+      attempt.joinsQueue();
+    }
+    return attempt;
+  }
+
+  private boolean admit(Request request, @Nullable Runnable wake) {
+    return gate == null
+        || request.turn == null
+        || gate.admit(request.keys, request.token, request.turn, wake);
+  }
+
+  private Grant onReply(Request request, Reply reply) {
+    if (gate != null && reply.holdsSomeKeys()) {
+      gate.exempt(request.keys, request.token);
+    }
+    Grant grant = reply.grant(request.fenced);
+    onAnswer(request, grant);
+    return grant;
+  }
+
+  private void onAnswer(Request request, Grant grant) {
+    if (gate != null && request.turn != null && grant instanceof Grant.Granted) {
+      gate.granted(request.keys, request.token);
+    }
+  }
+
+  private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
+    return attempt != null && scripts.openTracked(request.keys)
+        ? new QueueWatch(scripts, request.keys, attempt, request.turn != null, isSemaphore())
+        : null;
+  }
+
+  private String[] names(Request request) {
+    List<String> suffixes = new ArrayList<>(List.of(HOLDERS, ABOUT, QUEUE, OVERFLOW));
+    if (request.turn != null) {
+      suffixes.add(KeyNames.ticket(request.token));
+    }
+    if (request.fenced) {
+      suffixes.add(FENCE);
+    }
+    return scripts.keyNames().of(request.keys, suffixes.toArray(String[]::new));
+  }
+
+  private String[] args(Request request, String from) {
+    Turn turn = request.turn;
+    String limit = permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits);
+    String entry = turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY;
+    String dryRun = flag(false);
+    return new String[] {
+      request.token,
+      request.metadata,
+      millis(request.ttl),
+      flag(request.fenced),
+      dryRun,
+      limit,
+      waited(turn),
+      entry,
+      from
+    };
+  }
+
+  @Override
+  public final Mono<Void> leave(LockKeys keys, String token) {
+    String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
+    return scripts
+        .isDone(LEAVE, names, token)
+        .doFirst(
+            () -> {
+              queues.fairGate.leave(keys, token);
+              queues.permitGate.leave(keys, token);
+            })
+        .then();
+  }
+
+  @Override
+  public final LockStore in(Mode mode) {
+    return store.in(mode);
+  }
+
+  @Override
+  public final void check(LockKeys keys, Duration longest, boolean fenced) {
+    store.check(keys, longest, true);
+  }
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.command.ScriptReplies.Reply;
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.store.LockKeys;
+import reactor.core.Disposable;
+
+/**
+ * Arranges the wake-up of a waiter after a FIFO attempt. A waiter needs all its keys, so it is
+ * enough to watch one obstacle: the holders of a key if it is first in the queue, otherwise the
+ * ticket of its predecessor. A release therefore wakes only the head of the queue, and a grant only
+ * the next waiter.
+ *
+ * @param queues whether a refusal queues the waiter
+ * @param needsPermit whether the departure of a single holder can admit the waiter
+ */
+record QueueWatch(
+    ScriptSender scripts,
+    LockKeys keys,
+    WakeUps.Attempt attempt,
+    boolean queues,
+    boolean needsPermit)
+    implements ScriptSender.Listener {
+
+  @Override
+  public void onReply(Reply reply, boolean wasTracked) {
+    attempt.answered(reply.grant(false));
+    if (reply.isGranted()) {
+      return;
+    }
+    KeyNames names = scripts.keyNames();
+    String lock = names.name(keys.asList().get(reply.blockedAt()));
+    String predecessor = reply.predecessor();
+    if (predecessor == null) {
+      listen(lock, wasTracked);
+      if (needsPermit && wasTracked) {
+        attempt.listen(names.auxiliary(lock, KeyNames.HOLDERS));
+      }
+      return;
+    }
+    Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
+    if (queues) {
+      watch(names.auxiliary(lock, KeyNames.ticket(predecessor)), watchQueue);
+    } else {
+      watchQueue.run();
+    }
+  }
+
+  private void listen(String name, boolean wasTracked) {
+    if (wasTracked) {
+      attempt.listen(name);
+    } else {
+      // The waiter's next attempt reads the key over the tracked connection.
+      attempt.wake();
+    }
+  }
+
+  /** A script must declare its keys, so reading the ticket takes a call of its own. */
+  private void watch(String ticket, Runnable ifMissing) {
+    if (attempt.listenToUnread(ticket)) {
+      Runnable fallBack =
+          () -> {
+            attempt.ignore(ticket);
+            ifMissing.run();
+          };
+      Disposable unused =
+          scripts
+              .track(ticket)
+              .filter(exists -> !exists)
+              .subscribe(missing -> fallBack.run(), error -> fallBack.run());
+    }
+  }
+}

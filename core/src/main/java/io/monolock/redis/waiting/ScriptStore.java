@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import static io.monolock.redis.command.ScriptReplies.flag;
+import static io.monolock.redis.command.ScriptReplies.millis;
+import static io.monolock.redis.command.ScriptSender.MARKER;
+
+import io.monolock.redis.command.ExtensionBatches;
+import io.monolock.redis.command.Inspection;
+import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.command.ScriptSender.GrantScripts;
+import io.monolock.redis.command.ScriptTransport;
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptRequest.ReplyType;
+import io.monolock.store.Grant;
+import io.monolock.store.Holder;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+
+/**
+ * The lock operations of the Redis store, on any {@link ScriptTransport}. This class takes non-fair
+ * exclusive locks; {@link FairLocks} and {@link SharedLocks} take the others.
+ */
+public final class ScriptStore implements LockStore {
+  private static final GrantScripts GRANTS =
+      GrantScripts.load("acquire", "transfer", ReplyType.INTEGER);
+  private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
+  private static final LuaScript RELEASE = LuaScript.load("release");
+  private static final LuaScript REMAINING = LuaScript.load("remaining");
+  private static final LuaScript SHARES = LuaScript.load("shares");
+  private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
+  private static final LuaScript INCARNATION = LuaScript.load("incarnation");
+
+  private final KeyNames keyNames;
+  private final ScriptSender scripts;
+  private final WakeUps wakeUps;
+  private final FairLocks.Queues queues;
+  private final Inspection inspection;
+  private final ExtensionBatches extensions;
+  private final SharedBatches sharedBatches;
+
+  /**
+   * Creates a store.
+   *
+   * @param wakeUps the listener to which the transport reports invalidations
+   * @param scheduler the only source of time
+   */
+  public ScriptStore(
+      ScriptTransport transport, WakeUps wakeUps, KeyNames keyNames, Scheduler scheduler) {
+    LongSupplier nanoTime = () -> scheduler.now(TimeUnit.NANOSECONDS);
+    this.keyNames = keyNames;
+    this.scripts = new ScriptSender(transport, keyNames);
+    this.wakeUps = wakeUps;
+    this.queues = new FairLocks.Queues(wakeUps, new QueueGate(nanoTime), new QueueGate(nanoTime));
+    this.inspection = new Inspection(scripts);
+    this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND);
+    this.sharedBatches = new SharedBatches(scripts, scheduler);
+  }
+
+  public Inspection inspection() {
+    return inspection;
+  }
+
+  @Override
+  public LockStore in(Mode mode) {
+    return view(mode, this);
+  }
+
+  /** Returns the view for a mode of a store that delegates its lock operations to this one. */
+  public LockStore view(Mode mode, LockStore owner) {
+    if (mode.permits() > 1) {
+      return new SharedLocks(owner, scripts, queues, sharedBatches, mode.permits());
+    }
+    return mode.fair() ? new FairLocks(owner, scripts, queues) : owner;
+  }
+
+  @Override
+  public void check(LockKeys keys, Duration longest, boolean fenced) {
+    for (String key : keys.asList()) {
+      String name = keyNames.name(key);
+      // also where a store with another prefix has it
+      if (name.endsWith(MARKER)) {
+        throw new IllegalArgumentException(
+            "The key "
+                + LockKeys.escaped(name)
+                + " is reserved; use one that does not end with "
+                + MARKER);
+      }
+      if (name.length() > key.length()) {
+        LockKeys unused = LockKeys.of(name);
+      }
+    }
+    keyNames.checkSlots(keys, fenced);
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    ScriptSender.Listener waiter = waiter(keys, token);
+    boolean waiting = waiter != null;
+    return scripts
+        .acquire(
+            waiter,
+            GRANTS,
+            names(keys, fenced),
+            waiting || fenced
+                ? new String[] {
+                  token,
+                  metadata,
+                  millis(ttl),
+                  flag(fenced),
+                  flag(waiting && !scripts.requiresReplicas())
+                }
+                : new String[] {token, metadata, millis(ttl)})
+        .map(reply -> reply.grant(fenced))
+        .flatMap(
+            grant ->
+                grant instanceof Grant.Busy busy && busy.shared()
+                    ? unlessItShares(keys, token, busy)
+                    : Mono.just(grant));
+  }
+
+  private ScriptSender.@Nullable Listener waiter(LockKeys keys, String token) {
+    WakeUps.Attempt attempt = wakeUps.attempt(keys, token);
+    if (attempt == null || !scripts.openTracked(keys)) {
+      return null;
+    }
+    attempt.bypassesQueue();
+    return (reply, wasTracked) -> attempt.answered(reply.grant(false));
+  }
+
+  /**
+   * Fails if the token is itself one of the readers. An ACL user that may not check cannot be one.
+   */
+  private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
+    return scripts
+        .isDone(SHARES, keyNames.of(keys, KeyNames.HOLDERS), token)
+        .onErrorReturn(
+            e -> e instanceof StoreFailure failure && failure.reason() == Reason.PERMISSION, false)
+        .flatMap(shares -> shares ? Mono.error(ErrorMapping.otherMode()) : Mono.just(busy));
+  }
+
+  @Override
+  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+    return extensions.extend(keys, token, ttl);
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    String[] args = keepFor.isZero() ? new String[] {token} : new String[] {token, millis(keepFor)};
+    return scripts.isDone(RELEASE, keyNames.of(keys), args);
+  }
+
+  @Override
+  public Mono<Duration> remaining(LockKeys keys, String token) {
+    return scripts.integer(REMAINING, keyNames.of(keys), token).map(Duration::ofMillis);
+  }
+
+  @Override
+  public Mono<Transfer> transfer(
+      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+    return scripts.transfer(
+        null,
+        GRANTS,
+        names(keys, fenced),
+        fenced,
+        () -> acquire(keys, to, metadata, ttl, fenced),
+        from,
+        to,
+        metadata,
+        millis(ttl),
+        flag(fenced));
+  }
+
+  @Override
+  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
+    return scripts.isDone(RAISE_FENCE, names(keys, true), token, Long.toString(number));
+  }
+
+  @Override
+  public Mono<Holder> inspect(String key) {
+    return inspection.holders(key, 1).next();
+  }
+
+  @Override
+  public Flux<Holder> holders(String key) {
+    return inspection.holders(key, MOST_HOLDERS);
+  }
+
+  @Override
+  public Mono<Boolean> forceRelease(String key) {
+    return inspection.forceRelease(key);
+  }
+
+  @Override
+  public void becomeMember() {
+    if (scripts.requiresReplicas()) {
+      throw new IllegalArgumentException(
+          "A quorum member must be built without replicas(...); the quorum provides the redundancy");
+    }
+    scripts.becomeMember();
+  }
+
+  @Override
+  public Mono<Void> declareNew() {
+    return scripts.list(INCARNATION, keyNames.of(LockKeys.of(MARKER)), flag(true)).then();
+  }
+
+  @Override
+  public Flux<LockKeys> wakeUps(LockKeys keys) {
+    return wakeUps.of(keys, keyNames.of(keys), () -> scripts.openTracked(keys));
+  }
+
+  /** Does nothing: the transport belongs to the creator of this store. */
+  @Override
+  public Mono<Void> close() {
+    return Mono.empty();
+  }
+
+  private String[] names(LockKeys keys, boolean fenced) {
+    return fenced ? keyNames.of(keys, KeyNames.FENCE) : keyNames.of(keys);
+  }
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import static io.monolock.redis.command.KeyNames.ABOUT;
+import static io.monolock.redis.command.KeyNames.HOLDERS;
+import static io.monolock.redis.command.KeyNames.OVERFLOW;
+import static io.monolock.redis.command.KeyNames.QUEUE;
+import static io.monolock.redis.command.ScriptReplies.millis;
+import static io.monolock.redis.command.ScriptReplies.waited;
+
+import io.monolock.redis.command.Batcher;
+import io.monolock.redis.command.ExtensionBatches;
+import io.monolock.redis.command.ScriptReplies.Reply;
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.waiting.FairLocks.Request;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.Turn;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+
+/**
+ * Sends the calls in shared mode that can be combined. Acquisitions and releases of one key are
+ * collected only until the connection's event loop would have written them anyway.
+ */
+final class SharedBatches {
+
+  private static final LuaScript ACQUIRE_READERS = LuaScript.load("acquire_readers");
+  private static final LuaScript RELEASE = LuaScript.load("release_shared");
+  private static final ExtensionBatches.Scripts EXTEND =
+      ExtensionBatches.Scripts.load("extend_shared");
+
+  private record Reader(Request request, Supplier<Mono<Grant>> alone) {}
+
+  private record Release(LockKeys keys, String token, String keepFor) {}
+
+  private final ScriptSender scripts;
+  private final ExtensionBatches extensions;
+  private final Batcher<Reader, Grant> readers =
+      new Batcher<>(reader -> reader.alone.get(), this::admitAll);
+  private final Batcher<Release, Boolean> releases =
+      new Batcher<>(this::releaseOne, this::releaseAll);
+
+  SharedBatches(ScriptSender scripts, Scheduler scheduler) {
+    this.scripts = scripts;
+    this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND, HOLDERS, ABOUT);
+  }
+
+  /**
+   * Acquires a read lock.
+   *
+   * @param alone the ordinary acquisition, for a reader that is not admitted with others
+   */
+  Mono<Grant> acquireReader(Request request, Supplier<Mono<Grant>> alone) {
+    Turn turn = request.turn();
+    boolean isSimple =
+        request.keys().size() == 1
+            && !request.fenced()
+            && (turn == null || !turn.hasPlace())
+            && !scripts.requiresReplicas()
+            && !scripts.isMember();
+    Executor flusher = isSimple ? scripts.beforeNextWrite(request.keys()) : null;
+    return flusher == null
+        ? alone.get()
+        : readers.call(request.keys(), new Reader(request, alone), flusher);
+  }
+
+  private Mono<List<Mono<Grant>>> admitAll(List<Reader> batch) {
+    String[] names =
+        scripts.keyNames().of(batch.get(0).request.keys(), HOLDERS, ABOUT, QUEUE, OVERFLOW);
+    String[] args =
+        batch.stream()
+            .map(Reader::request)
+            .flatMap(
+                one ->
+                    Stream.of(one.token(), one.metadata(), millis(one.ttl()), waited(one.turn())))
+            .toArray(String[]::new);
+    return scripts
+        .integers(batch.size(), ACQUIRE_READERS, names, args)
+        .map(
+            codes ->
+                IntStream.range(0, batch.size())
+                    .mapToObj(i -> outcome(batch.get(i), Reply.of(codes.get(i))))
+                    .toList());
+  }
+
+  private static Mono<Grant> outcome(Reader reader, Reply reply) {
+    return reply.isGranted() ? Mono.just(reply.grant(false)) : Mono.defer(reader.alone);
+  }
+
+  Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+    return extensions.extend(keys, token, ttl);
+  }
+
+  Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    Release release = new Release(keys, token, Long.toString(keepFor.toMillis()));
+    Executor flusher = keys.size() == 1 && keepFor.isZero() ? scripts.beforeNextWrite(keys) : null;
+    return flusher == null ? releaseOne(release) : releases.call(keys, release, flusher);
+  }
+
+  private Mono<Boolean> releaseOne(Release release) {
+    return releaseAll(List.of(release)).flatMap(outcomes -> outcomes.get(0));
+  }
+
+  private Mono<List<Mono<Boolean>>> releaseAll(List<Release> batch) {
+    String[] names = scripts.keyNames().of(batch.get(0).keys, HOLDERS, ABOUT);
+    String[] args =
+        batch.stream().flatMap(one -> Stream.of(one.token, one.keepFor)).toArray(String[]::new);
+    return scripts
+        .integers(batch.size(), RELEASE, names, args)
+        .map(replies -> replies.stream().map(reply -> Mono.just(reply == 1)).toList());
+  }
+}

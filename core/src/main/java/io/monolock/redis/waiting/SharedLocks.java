@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import static io.monolock.redis.command.KeyNames.HOLDERS;
+import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
+
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.command.ScriptSender.GrantScripts;
+import io.monolock.redis.support.LuaScript;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import java.time.Duration;
+import reactor.core.publisher.Mono;
+
+/**
+ * The view of a {@link ScriptStore} for read locks and permits.
+ *
+ * <p>The lock key is a string that starts with no holder's token, so exclusive locks of any client
+ * find it busy until the last holder expires. The holders are in auxiliary keys that count only
+ * while the lock key has that value: deleting or overwriting it ends all shares and never revives
+ * one.
+ */
+final class SharedLocks extends FairLocks {
+
+  private static final GrantScripts SHARED =
+      GrantScripts.load("acquire_shared", "transfer_shared", LIST);
+  private static final LuaScript REMAINING = LuaScript.load("remaining_shared");
+
+  private final SharedBatches calls;
+
+  SharedLocks(
+      LockStore store, ScriptSender scripts, Queues queues, SharedBatches calls, int permits) {
+    super(store, scripts, queues, SHARED, permits);
+    this.calls = calls;
+  }
+
+  @Override
+  Mono<Grant> acquire(Request request) {
+    return permits == Mode.UNLIMITED
+        ? calls.acquireReader(request, () -> super.acquire(request))
+        : super.acquire(request);
+  }
+
+  @Override
+  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+    return calls.extend(keys, token, ttl);
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    return calls.release(keys, token, keepFor);
+  }
+
+  @Override
+  public Mono<Duration> remaining(LockKeys keys, String token) {
+    return scripts
+        .integer(REMAINING, scripts.keyNames().of(keys, HOLDERS), token)
+        .map(Duration::ofMillis);
+  }
+}
