@@ -2,10 +2,14 @@
 package io.monolock.spring;
 
 import io.monolock.store.LockStore;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.SearchStrategy;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.core.env.Environment;
 
 /**
  * Rejects store properties when the application defines its own {@link LockStore}. Ignoring them
@@ -16,10 +20,17 @@ import org.springframework.context.annotation.Lazy;
 @Lazy(false) // no bean needs it, but the mistake must be reported at startup
 class ApplicationStoreConfiguration {
 
-  ApplicationStoreConfiguration(MonolockProperties properties) {
+  private static final Logger LOG = LoggerFactory.getLogger(ApplicationStoreConfiguration.class);
+
+  ApplicationStoreConfiguration(MonolockProperties properties, Environment environment) {
     if (properties.store() == MonolockProperties.Store.REDIS) {
       rejectIf(!properties.keyPrefix().isEmpty(), "monolock.key-prefix");
       rejectIf(properties.hashTagAuxiliaryKeys(), "monolock.hash-tag-auxiliary-keys");
+      // The application may read this name itself to build its store.
+      if (Binder.get(environment).bind("monolock.replicas.count", String.class).isBound()) {
+        LOG.warn(
+            "monolock.replicas.count has no effect on the application's own LockStore bean. Call replicas(count, timeout) on that store's builder.");
+      }
     }
   }
 

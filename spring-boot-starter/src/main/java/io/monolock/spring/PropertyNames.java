@@ -36,6 +36,8 @@ final class PropertyNames {
           "monolock.max-request-bytes",
           "monolock.key-prefix",
           "monolock.hash-tag-auxiliary-keys",
+          "monolock.replicas.count",
+          "monolock.replicas.timeout",
           "monolock.store",
           "monolock.redis.url",
           "monolock.redis.username",
@@ -45,6 +47,8 @@ final class PropertyNames {
           "monolock.redis.connect-timeout",
           "monolock.redis.ssl.enabled",
           "monolock.redis.ssl.bundle",
+          "monolock.redis.sentinel.username",
+          "monolock.redis.sentinel.password",
           "monolock.metrics.enabled",
           "monolock.web.enabled",
           "monolock.web.not-acquired-status",
@@ -59,7 +63,8 @@ final class PropertyNames {
           "monolock.step-back", "it has no effect");
 
   /** Spring Data Redis has properties for these parts of {@code monolock.redis.url}. */
-  private static final Pattern PART_OF_URL = Pattern.compile(".*\\.(host|port|sentinel\\..*)");
+  private static final Pattern PART_OF_URL =
+      Pattern.compile(".*\\.(host|port|sentinel\\.(master|nodes).*)");
 
   /** A missing letter costs 1, so that an abbreviation such as "db" finds "database". */
   private static final int WRONG_LETTER_COST = 4;

@@ -37,7 +37,9 @@ class MetadataTest {
           "monolock.redis.database",
           "monolock.redis.client-name",
           "monolock.redis.ssl.enabled",
-          "monolock.redis.ssl.bundle");
+          "monolock.redis.ssl.bundle",
+          "monolock.redis.sentinel.username",
+          "monolock.redis.sentinel.password");
 
   private static List<Map<String, Object>> properties() throws IOException {
     return all().stream()
@@ -116,7 +118,7 @@ class MetadataTest {
   void allTimesAreKnown() throws IOException {
     assertThat(properties())
         .filteredOn(property -> "java.time.Duration".equals(property.get("type")))
-        .hasSize(12);
+        .hasSize(13);
   }
 
   private static Stream<String> options(Class<?> type, int parameters) {

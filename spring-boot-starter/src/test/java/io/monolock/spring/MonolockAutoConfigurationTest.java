@@ -362,6 +362,7 @@ class MonolockAutoConfigurationTest {
         "monolock.step-back",
         "monolock.retry.min-backoff",
         "monolock.retry.max-backoff",
+        "monolock.replicas.timeout",
         "monolock.redis.connect-timeout"
       })
   void aTimeWithoutAUnitFailsTheStartAndIsNamed(String property, RedisServer server) {

@@ -34,9 +34,10 @@ class ApplicationRedisConfiguration {
   LockRedisClient monolockRedisClient(
       ObjectProvider<RedisConnectionFactory> factory,
       ApplicationContext beans,
+      ReplicaProperties replicas,
       Environment environment) {
     ApplicationRedis redis = new ApplicationRedis(new BootSettings(beans, environment));
-    return new LockRedisClient(redis.access(factory.getIfAvailable()), environment);
+    return new LockRedisClient(redis.access(factory.getIfAvailable()), replicas, environment);
   }
 
   /** An application with neither does not use Redis, and starts without a locker. */

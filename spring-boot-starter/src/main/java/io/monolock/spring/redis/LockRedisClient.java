@@ -37,28 +37,30 @@ final class LockRedisClient {
   private final AbstractRedisClient client;
   private final RedisLockStore store;
 
-  LockRedisClient(RedisAccess access, Environment environment) {
+  LockRedisClient(RedisAccess access, ReplicaProperties replicas, Environment environment) {
     this.access = access;
     this.ownResources =
         access.resolver() == null
             ? null
             : ClientResources.builder().socketAddressResolver(access.resolver()).build();
     ClientResources resources = ownResources != null ? ownResources : access.resources();
+    RedisLockStore.Builder builder;
     if (access.deployment() == RedisAccess.Deployment.CLUSTER) {
       RedisClusterClient cluster = cluster(access.uris(), resources);
       cluster.setOptions((ClusterClientOptions) access.options());
       this.client = cluster;
-      this.store = store(RedisLockStore.builder(cluster, access.uris().get(0)), environment);
+      builder = RedisLockStore.builder(cluster, access.uris().get(0));
     } else {
       RedisClient one = resources == null ? RedisClient.create() : RedisClient.create(resources);
       one.setOptions(access.options());
       this.client = one;
-      RedisLockStore.Builder builder =
+      builder =
           access.uris().size() == 1
               ? RedisLockStore.builder(one, access.uris().get(0))
               : RedisLockStore.builder(one, access.uris());
-      this.store = store(builder, environment);
     }
+    replicas.applyTo(builder, environment);
+    this.store = store(builder, environment);
   }
 
   private RedisLockStore store(RedisLockStore.Builder builder, Environment environment) {

@@ -29,6 +29,7 @@ import org.springframework.core.env.Environment;
  * @param clientName Connection name, as shown by CLIENT LIST.
  * @param connectTimeout Timeout for opening a connection.
  * @param ssl TLS settings.
+ * @param sentinel Credentials for the Sentinels in the URL.
  */
 @ConfigurationProperties("monolock.redis")
 record LockRedisProperties(
@@ -38,7 +39,8 @@ record LockRedisProperties(
     @Nullable Integer database,
     @Nullable String clientName,
     @DefaultValue("10s") Duration connectTimeout,
-    @DefaultValue Ssl ssl) {
+    @DefaultValue Ssl ssl,
+    @DefaultValue Sentinel sentinel) {
 
   /**
    * TLS settings.
@@ -47,6 +49,49 @@ record LockRedisProperties(
    * @param bundle Name of the SSL bundle.
    */
   record Ssl(@Nullable Boolean enabled, @Nullable String bundle) {}
+
+  /**
+   * Credentials for the Sentinels, which are not those of the data servers.
+   *
+   * @param username Sentinel ACL username. Requires a password.
+   * @param password Sentinel password.
+   */
+  record Sentinel(@Nullable String username, @Nullable String password) {
+
+    void applyTo(RedisURI uri) {
+      StaticCredentialsProvider credentials =
+          credentials(
+              "monolock.redis.sentinel", username, password, "Set it, or remove the username.");
+      if (credentials == null) {
+        return;
+      }
+      if (uri.getSentinels().isEmpty()) {
+        throw new IllegalStateException(
+            "monolock.redis.sentinel.password requires a monolock.redis.url like"
+                + " redis-sentinel://host:26379#master-name. For a server's password, set"
+                + " monolock.redis.password.");
+      }
+      uri.getSentinels().forEach(node -> node.setCredentialsProvider(credentials));
+    }
+
+    @Override
+    public String toString() {
+      return "Sentinel[credentials not shown]";
+    }
+  }
+
+  private static @Nullable StaticCredentialsProvider credentials(
+      String prefix, @Nullable String username, @Nullable String password, String fix) {
+    if (password != null) {
+      String user = username == null || username.isBlank() ? null : username.strip();
+      return new StaticCredentialsProvider(user, password.toCharArray());
+    }
+    if (username != null) {
+      throw new IllegalStateException(
+          prefix + ".username requires " + prefix + ".password. " + fix);
+    }
+    return null;
+  }
 
   /** Fails if connection settings would be ignored because the URL is missing. */
   static void checkUrl(Environment environment) {
@@ -77,13 +122,12 @@ record LockRedisProperties(
 
   private RedisURI uri() {
     RedisURI uri = RedisUrl.parse(String.valueOf(url));
-    if (password != null) {
-      String user = username == null || username.isBlank() ? null : username.strip();
-      uri.setCredentialsProvider(new StaticCredentialsProvider(user, password.toCharArray()));
-    } else if (username != null) {
-      throw new IllegalStateException(
-          "monolock.redis.username requires monolock.redis.password. Set it, or put both in the URL.");
+    StaticCredentialsProvider credentials =
+        credentials("monolock.redis", username, password, "Set it, or put both in the URL.");
+    if (credentials != null) {
+      uri.setCredentialsProvider(credentials);
     }
+    sentinel.applyTo(uri);
     if (database != null) {
       if (database < 0) {
         throw new InvalidConfigurationPropertyValueException(

@@ -15,7 +15,10 @@ class OwnRedisConfiguration {
 
   @Bean(destroyMethod = "shutdown")
   LockRedisClient monolockRedisClient(
-      LockRedisProperties properties, ObjectProvider<SslBundles> bundles, Environment environment) {
-    return new LockRedisClient(properties.access(bundles), environment);
+      LockRedisProperties properties,
+      ObjectProvider<SslBundles> bundles,
+      ReplicaProperties replicas,
+      Environment environment) {
+    return new LockRedisClient(properties.access(bundles), replicas, environment);
   }
 }

@@ -90,8 +90,8 @@ record RedisAccess(
   @Override
   public String toString() {
     RedisURI first = uris.get(0);
-    return "%s, database %d, TLS %s"
-        .formatted(servers(first), first.getDatabase(), usesTls() ? "on" : "off");
+    int database = deployment == Deployment.CLUSTER ? 0 : first.getDatabase();
+    return "%s, database %d, TLS %s".formatted(servers(first), database, usesTls() ? "on" : "off");
   }
 
   private String servers(RedisURI first) {

@@ -18,7 +18,7 @@ import org.springframework.core.env.Environment;
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnMissingBean(LockStore.class)
 @Import({OwnRedisConfiguration.class, ApplicationRedisConfiguration.class})
-@EnableConfigurationProperties(LockRedisProperties.class)
+@EnableConfigurationProperties({LockRedisProperties.class, ReplicaProperties.class})
 @ImportRuntimeHints(RedisHints.class)
 public final class RedisStoreConfiguration {
 

@@ -52,7 +52,8 @@ class FactorySettingsTest {
             null,
             null,
             Duration.ofSeconds(1),
-            new LockRedisProperties.Ssl(true, null));
+            new LockRedisProperties.Ssl(true, null),
+            new LockRedisProperties.Sentinel(null, null));
 
     assertThat(
             List.of(

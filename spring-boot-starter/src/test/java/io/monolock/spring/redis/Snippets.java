@@ -11,7 +11,6 @@ import io.monolock.redis.RedisLockStore;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
 import io.monolock.test.ReplicaPair;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -33,22 +32,22 @@ class Snippets {
     LockStore lockStore(RedisClient lockRedisClient, @Value("${locks.url}") String url) {
       return RedisLockStore.builder(lockRedisClient, RedisURI.create(url))
           .keyPrefix("lock:")
-          .replicas(1, Duration.ofSeconds(1))
+          .followWithCredentials(true)
           .build();
     }
   }
 
   @Test
-  void theLockIsOnTheReplicaWhenItIsGranted() {
+  void theStoreFollowsAReplicaToItsPrimary() {
     try (ReplicaPair redis = ReplicaPair.start()) {
       new ApplicationContextRunner()
           .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class))
           .withUserConfiguration(OwnStore.class)
-          .withPropertyValues("locks.url=" + redis.primary().uri(), "monolock.wait-at-most=60s")
+          .withPropertyValues("locks.url=" + redis.replica().uri(), "monolock.wait-at-most=60s")
           .run(
               context -> {
                 Lock lock = context.getBean(ReactiveLocker.class).acquire("order:42").block();
-                assertThat(redis.replica().commandAsString("GET", "lock:order:42"))
+                assertThat(redis.primary().commandAsString("GET", "lock:order:42"))
                     .isEqualTo(lock.token());
               });
     }
