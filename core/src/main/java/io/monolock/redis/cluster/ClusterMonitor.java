@@ -12,6 +12,7 @@ import io.monolock.redis.support.SharedTimer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
@@ -71,8 +72,12 @@ final class ClusterMonitor {
     return changes.asFlux();
   }
 
+  private SlotMap currentSlots() {
+    return Objects.requireNonNull(slots.get());
+  }
+
   @Nullable Master owner(int slot) {
-    Address owner = slots.get().owner(slot);
+    Address owner = currentSlots().owner(slot);
     return owner == null ? null : master(owner);
   }
 
@@ -84,7 +89,7 @@ final class ClusterMonitor {
 
   /** All that have slots. */
   Stream<Master> owners() {
-    return slots.get().owners().stream().map(this::master);
+    return currentSlots().owners().stream().map(this::master);
   }
 
   /** All that have slots, or may be getting some, and were needed. */
@@ -134,7 +139,7 @@ final class ClusterMonitor {
 
   private void load(Awaited<Boolean> result) {
     refresh.update(
-        Flux.defer(() -> views.apply(slots.get().nodes()))
+        Flux.defer(() -> views.apply(currentSlots().nodes()))
             .subscribe(
                 view -> {
                   boolean isFirst = !result.isDone();

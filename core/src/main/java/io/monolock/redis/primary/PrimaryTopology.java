@@ -139,8 +139,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
         Mono.defer(
             () ->
                 Commands.of(
-                    CompletableFuture.supplyAsync(this::stop, SharedTimer::now)
-                        .thenCompose(stopped -> stopped)));
+                    CompletableFuture.completedFuture(null)
+                        .thenComposeAsync(any -> stop(), SharedTimer::now)));
     return Mono.whenDelayError(node.close(), stop);
   }
 
