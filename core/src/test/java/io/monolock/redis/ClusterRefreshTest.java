@@ -115,6 +115,18 @@ class ClusterRefreshTest {
   }
 
   @Test
+  void listUsesTheKnownPrimariesIfTheRefreshFails() {
+    RedisServer node = singleNode();
+    RedisLockStore store =
+        lockers.store(RedisLockStore.create(lockers.client(RedisURI.create(node.uri()))));
+    get(acquire(store, "job"));
+
+    node.command("ACL", "SETUSER", "default", "-cluster");
+
+    assertThat(get(store.list("job").map(LockInfo::key).collectList())).containsExactly("job");
+  }
+
+  @Test
   void nodeFilterOfTheClientApplies() {
     RedisClusterClient client = lockers.client(RedisURI.create(singleNode().uri()));
     client.setOptions(ClusterClientOptions.builder().nodeFilter(node -> false).build());

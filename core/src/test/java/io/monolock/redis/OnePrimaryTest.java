@@ -130,6 +130,18 @@ class OnePrimaryTest {
 
   @Test
   @Tag("thorough")
+  void firstConnectionAfterAFailoverGetsAStaleAnswer() {
+    RedisLockStore store = storeOnName();
+    dns.answer(promoted.port());
+    await().atMost(LIMIT).until(() -> !changes.isEmpty());
+
+    dns.answer(proxy.port());
+
+    assertMoved(store);
+  }
+
+  @Test
+  @Tag("thorough")
   void distantSecondPrimarySuspendsLockingToo() {
     promoted.command("REPLICAOF", former.host(), "" + former.port());
     FaultProxy distant = lockers.closing(FaultProxy.before(promoted));

@@ -8,6 +8,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.test.CapturedLog;
@@ -128,6 +130,44 @@ class WorkingPrimaryTest {
     dns.awaitLookups(3);
 
     assertUndisturbed(store);
+  }
+
+  @Test
+  @Tag("thorough")
+  void listedNameHasASilentAddressBeforeItsPrimary() {
+    user.createOn(primary);
+    first.blackHole(true);
+    dns.answer(first.port(), primary.port());
+    ReactiveLocker locker =
+        lockers.over(RedisLockStore.create(client, List.of(name)), Duration.ofSeconds(1));
+
+    LockOptions options = LockOptions.of(Duration.ofHours(1)).waitAtMost(Duration.ofSeconds(20));
+    assertThat(get(locker.acquire("lock:first", options)).isValid()).isTrue();
+  }
+
+  @Test
+  void callAfterTheShutdownOfAClientWithSharedResourcesIsAnswered() {
+    dns.answer(first.port());
+    RedisLockStore store = started(RedisLockStore.builder(client, name));
+
+    client.shutdown(Duration.ZERO, LIMIT);
+
+    assertThat(OnPair.inTime(acquire(store, "lock:next"))).isInstanceOf(Grant.Granted.class);
+  }
+
+  @Test
+  void failedConnectDoesNotRunTheCallerOnTheSharedTimer() {
+    first.refuse();
+    RedisLockStore store =
+        lockers.store(RedisLockStore.create(client, RedisURI.create(first.uri())));
+
+    Mono<String> thread =
+        store
+            .warmUp()
+            .cast(String.class)
+            .onErrorResume(e -> Mono.just(Thread.currentThread().getName()));
+
+    assertThat(get(thread)).isNotEqualTo("monolock-redis-delays");
   }
 
   @Test

@@ -13,7 +13,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicReference;
@@ -42,7 +41,7 @@ final class ClusterMonitor {
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final Duration LONGEST_CALL = Duration.ofSeconds(10);
 
-  private final Function<Set<Address>, Flux<SlotMap>> views;
+  private final Function<SlotMap, Flux<SlotMap>> views;
   private final Function<Address, RedisNode> nodes;
   private final PrimaryChanges changes = new PrimaryChanges();
   private final Map<Address, Master> masters = new ConcurrentHashMap<>();
@@ -59,10 +58,10 @@ final class ClusterMonitor {
   private volatile boolean closed; // written under this
 
   /**
-   * @param views starts a refresh, given the known nodes
+   * @param views starts a refresh, given the current map
    * @param nodes makes the connections to a server, which are opened when they are needed
    */
-  ClusterMonitor(Function<Set<Address>, Flux<SlotMap>> views, Function<Address, RedisNode> nodes) {
+  ClusterMonitor(Function<SlotMap, Flux<SlotMap>> views, Function<Address, RedisNode> nodes) {
     this.views = views;
     this.nodes = nodes;
   }
@@ -139,7 +138,7 @@ final class ClusterMonitor {
 
   private void load(Awaited<Boolean> result) {
     refresh.update(
-        Flux.defer(() -> views.apply(currentSlots().nodes()))
+        Flux.defer(() -> views.apply(currentSlots()))
             .subscribe(
                 view -> {
                   boolean isFirst = !result.isDone();

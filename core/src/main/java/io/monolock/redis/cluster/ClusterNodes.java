@@ -108,7 +108,7 @@ final class ClusterNodes {
   }
 
   /** Starts a refresh; see {@link ClusterRefresh#of}. */
-  Flux<SlotMap> views(Set<Address> known) {
+  Flux<SlotMap> views(SlotMap current) {
     if (!hasReadableSeeds) {
       return Commands.of(connector.apart(cluster::refreshPartitionsAsync))
           .then(Mono.fromSupplier(this::viewOfLettuce))
@@ -116,9 +116,9 @@ final class ClusterNodes {
     }
     boolean asksKnownNodes = options().getTopologyRefreshOptions().useDynamicRefreshSources();
     return ClusterRefresh.of(
-        ClusterRefresh.order(
-            shuffled(asksKnownNodes ? known : Set.of()),
-            shuffled(seeds.stream().map(RedisUris::addressOf).toList())),
+        current,
+        shuffled(asksKnownNodes ? current.nodes() : Set.of()),
+        shuffled(seeds.stream().map(RedisUris::addressOf).toList()),
         this::viewOf);
   }
 

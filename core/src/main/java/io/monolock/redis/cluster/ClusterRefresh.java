@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
@@ -27,6 +28,9 @@ import reactor.core.publisher.Mono;
 /**
  * One refresh of a cluster's topology. It asks a few nodes at a time until one of them knows slots,
  * so that no unresponsive node delays it. Confined to the thread of {@link SharedTimer}.
+ *
+ * <p>An address can pass to a node of another cluster. Such a view counts only if it comes from a
+ * seed and no node of the known cluster answers, which means that the cluster was replaced.
  */
 final class ClusterRefresh {
   private static final int NODES_AT_A_TIME = 3;
@@ -35,6 +39,11 @@ final class ClusterRefresh {
   /** How long a node may take before it is asked again, or its late answer is dropped. */
   private static final Duration PATIENCE = Duration.ofSeconds(3);
 
+  /** How long the known cluster may take to answer after a seed has shown another one. */
+  private static final Duration REPLACEMENT_DELAY = Duration.ofSeconds(2);
+
+  private final SlotMap current;
+  private final List<Address> seeds;
   private final List<Address> nodes;
   private final Function<Address, Mono<SlotMap>> query;
   private final FluxSink<SlotMap> sink;
@@ -46,11 +55,18 @@ final class ClusterRefresh {
 
   private final Map<Address, StoreFailure> failures = new LinkedHashMap<>();
   private final Set<Address> withoutSlots = new HashSet<>();
+  private @Nullable SlotMap replacement;
   private boolean hasView;
 
   private ClusterRefresh(
-      List<Address> nodes, Function<Address, Mono<SlotMap>> query, FluxSink<SlotMap> sink) {
-    this.nodes = nodes;
+      SlotMap current,
+      List<Address> known,
+      List<Address> seeds,
+      Function<Address, Mono<SlotMap>> query,
+      FluxSink<SlotMap> sink) {
+    this.current = current;
+    this.seeds = seeds;
+    this.nodes = order(known, seeds);
     this.query = query;
     this.sink = sink;
     this.rotation = new ArrayDeque<>(nodes);
@@ -60,20 +76,25 @@ final class ClusterRefresh {
    * Emits the first view with slots, and then those of the nodes that were already asked. Completes
    * empty if the nodes know no slots, and fails if none answers.
    *
-   * @param nodes in the order in which to ask them; not empty
+   * @param known the nodes to ask besides the seeds
+   * @param seeds not empty
    * @param query fails with a {@link StoreFailure}, at the latest after its timeout
    */
-  static Flux<SlotMap> of(List<Address> nodes, Function<Address, Mono<SlotMap>> query) {
+  static Flux<SlotMap> of(
+      SlotMap current,
+      List<Address> known,
+      List<Address> seeds,
+      Function<Address, Mono<SlotMap>> query) {
     return Flux.create(
         sink -> {
-          ClusterRefresh refresh = new ClusterRefresh(nodes, query, sink);
+          ClusterRefresh refresh = new ClusterRefresh(current, known, seeds, query, sink);
           sink.onDispose(refresh.queries);
           SharedTimer.now(refresh::askRegularly);
         });
   }
 
   /** Returns the seeds and the known nodes, arranged so that each step asks one seed. */
-  static List<Address> order(List<Address> known, List<Address> seeds) {
+  private static List<Address> order(List<Address> known, List<Address> seeds) {
     Deque<Address> others = new ArrayDeque<>(known);
     others.removeAll(seeds);
     List<Address> order = new ArrayList<>();
@@ -125,6 +146,12 @@ final class ClusterRefresh {
     pendingSince.remove(node);
     if (view.owners().isEmpty()) {
       withoutSlots.add(node);
+    } else if (!current.isSameCluster(view)) {
+      withoutSlots.add(node);
+      if (replacement == null && seeds.contains(node)) {
+        replacement = view;
+        Future<?> unused = SharedTimer.after(REPLACEMENT_DELAY, this::endWithoutView);
+      }
     } else {
       if (!hasView) {
         hasView = true;
@@ -144,11 +171,23 @@ final class ClusterRefresh {
   private void endIfComplete() {
     boolean allResponded =
         nodes.stream().allMatch(node -> failures.containsKey(node) || withoutSlots.contains(node));
-    if (hasView ? pendingSince.isEmpty() : (allResponded && !withoutSlots.isEmpty())) {
+    if (hasView && pendingSince.isEmpty()) {
       sink.complete();
+    } else if (allResponded && !withoutSlots.isEmpty()) {
+      endWithoutView();
     } else if (!hasView && allResponded && !queries.isDisposed()) {
       sink.error(mostTelling());
     }
+  }
+
+  private void endWithoutView() {
+    if (hasView || queries.isDisposed()) {
+      return;
+    }
+    if (replacement != null) {
+      sink.next(replacement);
+    }
+    sink.complete();
   }
 
   /** An error that retries cannot cure says more than a refused connection to another node. */

@@ -13,6 +13,7 @@ import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.support.HashSlots;
 import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -30,6 +31,8 @@ import reactor.core.publisher.Mono;
  * SlotRoute}. Lettuce's client provides the seed nodes, its options and its threads.
  */
 public final class ClusterTopology implements Topology {
+  private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(3);
+
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
   private final ClusterMonitor view;
@@ -64,10 +67,17 @@ public final class ClusterTopology implements Topology {
     return master != null && master.node().openWait();
   }
 
-  /** Refreshes first: a command without keys is never redirected to a new primary. */
+  /**
+   * Refreshes first, because a command without keys is never redirected to a new primary. If that
+   * fails, the known primaries are used.
+   */
   @Override
   public Flux<ReconnectingConnection> primaries() {
-    return Commands.result(view::renew).thenMany(owners()).concatMap(RedisNode::primaries);
+    return Commands.result(view::renew)
+        .timeout(SharedTimer.over(REFRESH_TIMEOUT))
+        .onErrorComplete()
+        .thenMany(owners())
+        .concatMap(RedisNode::primaries);
   }
 
   @Override

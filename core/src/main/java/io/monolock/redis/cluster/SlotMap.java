@@ -8,17 +8,21 @@ import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.support.Address;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Which node of a cluster serves each hash slot. Immutable. */
 final class SlotMap {
-  static final SlotMap EMPTY = new SlotMap(new Owner[SlotHash.SLOT_COUNT], Set.of(), Set.of());
+  static final SlotMap EMPTY =
+      new SlotMap(new Owner[SlotHash.SLOT_COUNT], Set.of(), Set.of(), Map.of());
 
-  private record Owner(Address address, long epoch) {}
+  private record Owner(Address address, String id, long epoch) {}
 
   private final @Nullable Owner[] bySlot;
   private final Set<Address> nodes;
@@ -26,7 +30,15 @@ final class SlotMap {
   /** The nodes that have slots or, as working primaries, may be getting some. */
   private final Set<Address> primaries;
 
-  private SlotMap(@Nullable Owner[] bySlot, Set<Address> nodes, Set<Address> primaries) {
+  /** The configuration epoch of each node, by its ID. */
+  private final Map<String, Long> epochs;
+
+  private SlotMap(
+      @Nullable Owner[] bySlot,
+      Set<Address> nodes,
+      Set<Address> primaries,
+      Map<String, Long> epochs) {
+    this.epochs = epochs;
     this.bySlot = bySlot;
     this.nodes = nodes;
     this.primaries = primaries;
@@ -37,11 +49,14 @@ final class SlotMap {
     @Nullable Owner[] bySlot = new Owner[SlotHash.SLOT_COUNT];
     Set<Address> nodes = new HashSet<>();
     Set<Address> primaries = new HashSet<>();
+    Map<String, Long> epochs = new HashMap<>();
     for (RedisClusterNode node : view) {
+      epochs.put(node.getNodeId(), node.getConfigEpoch());
       if (node.getUri() == null || node.getUri().getPort() == 0 || node.is(NodeFlag.NOADDR)) {
         continue;
       }
-      Owner owner = new Owner(RedisUris.addressOf(node.getUri()), node.getConfigEpoch());
+      Owner owner =
+          new Owner(RedisUris.addressOf(node.getUri()), node.getNodeId(), node.getConfigEpoch());
       nodes.add(owner.address);
       if (!node.hasNoSlots()) {
         node.forEachSlot(slot -> bySlot[slot] = owner);
@@ -50,7 +65,7 @@ final class SlotMap {
         primaries.add(owner.address);
       }
     }
-    return new SlotMap(bySlot, nodes, primaries);
+    return new SlotMap(bySlot, nodes, primaries, epochs);
   }
 
   @Nullable Address owner(int slot) {
@@ -71,11 +86,22 @@ final class SlotMap {
     return primaries.contains(node);
   }
 
+  /** Returns whether a view has a node in common with this one, or no node is known yet. */
+  boolean isSameCluster(SlotMap view) {
+    return epochs.isEmpty() || !Collections.disjoint(epochs.keySet(), view.epochs.keySet());
+  }
+
   /**
-   * Returns a newer view, whatever its epochs are, since a cluster can be rebuilt. A slot for which
-   * it knows no owner stays with its primary.
+   * Returns a later view. A slot for which it knows no owner stays with its primary. A view that
+   * has missed a promotion, as that of a partitioned node does, is only merged.
    */
   SlotMap replacedBy(SlotMap view) {
+    if (Arrays.stream(bySlot)
+        .anyMatch(
+            owner ->
+                owner != null && view.epochs.getOrDefault(owner.id, owner.epoch) < owner.epoch)) {
+      return mergedWith(view);
+    }
     @Nullable Owner[] next = view.bySlot.clone();
     for (int slot = 0; slot < next.length; slot++) {
       Owner known = bySlot[slot];
@@ -83,11 +109,14 @@ final class SlotMap {
         next[slot] = known;
       }
     }
-    return new SlotMap(next, view.nodes, view.primaries);
+    return new SlotMap(next, view.nodes, view.primaries, view.epochs);
   }
 
-  /** Adds another view from the same time, which wins the slots for which its epoch is higher. */
+  /** Adds another view of this cluster, which wins the slots for which its epoch is higher. */
   SlotMap mergedWith(SlotMap view) {
+    if (!isSameCluster(view)) {
+      return this;
+    }
     @Nullable Owner[] next = bySlot.clone();
     Set<Address> winners = new HashSet<>(primaries);
     for (int slot = 0; slot < next.length; slot++) {
@@ -98,7 +127,7 @@ final class SlotMap {
         winners.add(other.address);
       }
     }
-    return new SlotMap(next, union(nodes, winners), winners);
+    return new SlotMap(next, union(nodes, winners), winners, epochs);
   }
 
   /** Records a {@code MOVED} reply, which only a view with a higher epoch corrects. */
@@ -108,8 +137,8 @@ final class SlotMap {
       return this;
     }
     @Nullable Owner[] next = bySlot.clone();
-    next[slot] = new Owner(to, known == null ? 0 : known.epoch);
-    return new SlotMap(next, union(nodes, Set.of(to)), union(primaries, Set.of(to)));
+    next[slot] = new Owner(to, "", known == null ? 0 : known.epoch);
+    return new SlotMap(next, union(nodes, Set.of(to)), union(primaries, Set.of(to)), epochs);
   }
 
   private static Set<Address> union(Set<Address> one, Set<Address> other) {

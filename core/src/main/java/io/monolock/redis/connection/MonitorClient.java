@@ -3,6 +3,7 @@ package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
@@ -16,7 +17,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +24,10 @@ import org.jspecify.annotations.Nullable;
  * traces, metrics or events, and it can connect to one particular address of a host name.
  */
 public final class MonitorClient {
+  private interface Start {
+    CompletionStage<? extends StatefulRedisConnection<String, String>> on(RedisClient client);
+  }
+
   private final RedisClient application;
   private final Connector connector;
 
@@ -32,6 +36,7 @@ public final class MonitorClient {
       Collections.synchronizedMap(new IdentityHashMap<>());
 
   private @Nullable RedisClient client; // guarded by this
+  private int starting; // guarded by this
   private boolean closed; // guarded by this
 
   public MonitorClient(RedisClient application, Connector connector) {
@@ -47,34 +52,50 @@ public final class MonitorClient {
   public CompletionStage<PipelinedConnection> connect(
       RedisURI uri, @Nullable SocketAddress address, Attempt attempt) {
     if (address == null) {
-      return withClient(own -> connector.connect(own, uri, attempt));
+      return connect(uri, own -> own.connectAsync(StringCodec.UTF8, uri), attempt);
     }
     RedisURI copy = RedisURI.builder(uri).build();
-    return withClient(
-        own ->
-            connector.connect(
-                own,
-                copy,
-                () -> {
-                  pinned.put(copy, address);
-                  return CompletableFuture.completedFuture(own)
-                      .thenCompose(any -> own.connectAsync(StringCodec.UTF8, copy))
-                      .whenComplete((opened, e) -> pinned.remove(copy));
-                },
-                attempt));
+    return connect(
+        copy,
+        own -> {
+          pinned.put(copy, address);
+          return CompletableFuture.completedFuture(own)
+              .thenCompose(any -> own.connectAsync(StringCodec.UTF8, copy))
+              .whenComplete((opened, e) -> pinned.remove(copy));
+        },
+        attempt);
   }
 
   /** Opens a connection for subscriptions. */
   public CompletionStage<PipelinedConnection> connectPubSub(RedisURI uri, Attempt attempt) {
-    return withClient(
-        own ->
-            connector.connect(
-                own, uri, () -> own.connectPubSubAsync(StringCodec.UTF8, uri), attempt));
+    return connect(uri, own -> own.connectPubSubAsync(StringCodec.UTF8, uri), attempt);
   }
 
-  private CompletionStage<PipelinedConnection> withClient(
-      Function<RedisClient, CompletionStage<PipelinedConnection>> connect) {
-    return connector.apart(() -> connect.apply(client()));
+  private CompletionStage<PipelinedConnection> connect(RedisURI uri, Start start, Attempt attempt) {
+    return connector.apart(
+        () -> {
+          RedisClient own = client();
+          return connector.connect(own, uri, () -> startUnlessClosed(own, start), attempt);
+        });
+  }
+
+  /** A client that starts to connect after its shutdown keeps the event loops alive. */
+  private CompletionStage<? extends StatefulRedisConnection<String, String>> startUnlessClosed(
+      RedisClient own, Start start) {
+    synchronized (this) {
+      if (closed) {
+        throw ErrorMapping.closed();
+      }
+      starting++;
+    }
+    try {
+      return start.on(own);
+    } finally {
+      synchronized (this) {
+        starting--;
+      }
+      CompletableFuture<Void> unused = shutDownIfDue();
+    }
   }
 
   private synchronized RedisClient client() {
@@ -113,17 +134,22 @@ public final class MonitorClient {
   public CompletableFuture<Void> close() {
     return connector.apart(
         () -> {
-          RedisClient own = takeClient();
-          if (own == null) {
-            return CompletableFuture.completedFuture(null);
+          synchronized (this) {
+            closed = true;
           }
-          var unused = own.getResources().shutdown(0, 0, TimeUnit.SECONDS);
-          return own.shutdownAsync(0, 2, TimeUnit.SECONDS);
+          return shutDownIfDue();
         });
   }
 
-  private synchronized @Nullable RedisClient takeClient() {
-    closed = true;
-    return client;
+  private CompletableFuture<Void> shutDownIfDue() {
+    RedisClient own;
+    synchronized (this) {
+      own = closed && starting == 0 ? client : null;
+    }
+    if (own == null) {
+      return CompletableFuture.completedFuture(null);
+    }
+    var unused = own.getResources().shutdown(0, 0, TimeUnit.SECONDS);
+    return own.shutdownAsync(0, 2, TimeUnit.SECONDS);
   }
 }

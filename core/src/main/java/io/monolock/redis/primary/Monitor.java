@@ -10,5 +10,8 @@ interface Monitor {
   /** Makes one observation within a few seconds. A failure is an observation too. */
   Mono<Observation> observe();
 
+  /** Makes the next observation use a new connection if the last one found a replica. */
+  default void reconnectIfReplica() {}
+
   Mono<Void> close();
 }

@@ -86,6 +86,12 @@ final class Monitors {
     return client.connect(servers.uriOf(endpoint), endpoint.resolved(), attempt);
   }
 
+  /** Like {@link #check}. Behind a load balancer, only a new connection finds the new primary. */
+  CompletableFuture<Void> search() {
+    byEndpoint.values().forEach(Polling::reconnectIfReplica);
+    return check();
+  }
+
   /** Asks all monitors now; completes when they have reported. */
   CompletableFuture<Void> check() {
     return CompletableFuture.allOf(all().map(Polling::check).toArray(CompletableFuture<?>[]::new));

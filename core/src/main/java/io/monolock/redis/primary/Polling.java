@@ -49,6 +49,10 @@ final class Polling {
     return result;
   }
 
+  void reconnectIfReplica() {
+    monitor.reconnectIfReplica();
+  }
+
   void request() {
     isRequested = true;
     if (current != null || isStopped) {

@@ -18,6 +18,8 @@ import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -28,21 +30,30 @@ import org.jspecify.annotations.Nullable;
  * Opens a data connection to the chosen server, and reports where it has led.
  *
  * <p>The application's client connects by name, so that its tracing and listeners apply. If the
- * name does not lead to the chosen server, the monitors' client connects to that server's address.
+ * name does not lead to the chosen server, or an earlier connect hangs, the monitors' client
+ * connects to that server's address.
  *
  * <p>Confined to the thread of {@link SharedTimer}.
  */
 final class PrimaryConnector {
   private final Servers servers;
-  private final RedisClient client;
+  private final @Nullable RedisClient client;
   private final Connector connector;
   private final Monitors monitors;
   private final ServerIdentity identities;
   private final PrimaryTracker tracker;
 
+  /** The connects by name that have not ended. */
+  private final List<Attempt> pending = new ArrayList<>();
+
+  /**
+   * Creates a connector.
+   *
+   * @param client null if the application has shut its client down, whose connects may then hang
+   */
   PrimaryConnector(
       Servers servers,
-      RedisClient client,
+      @Nullable RedisClient client,
       Connector connector,
       Monitors monitors,
       ServerIdentity identities,
@@ -58,10 +69,18 @@ final class PrimaryConnector {
   /** Completes with an admitted connection, on the thread of the timer. */
   CompletionStage<PipelinedConnection> connect(Endpoint target, Attempt attempt) {
     long term = tracker.policy().term();
-    return connector
-        .connect(client, servers.uriOf(target), attempt)
+    if (target.resolved() != null && pending.stream().anyMatch(Attempt::isSuperseded)) {
+      return connectToAddress(target, term, attempt);
+    }
+    pending.add(attempt);
+    CompletionStage<PipelinedConnection> opened =
+        client == null
+            ? monitors.connect(target, attempt)
+            : connector.connect(client, servers.uriOf(target), attempt);
+    return opened
         .thenCompose(connection -> admit(connection, reached(target, connection), term))
-        .exceptionallyComposeAsync(e -> connectToAddress(e, term, attempt), SharedTimer::now);
+        .whenCompleteAsync((connection, e) -> pending.remove(attempt), SharedTimer::now)
+        .exceptionallyCompose(e -> afterFailure(e, term, attempt));
   }
 
   private Endpoint reached(Endpoint target, PipelinedConnection connection) {
@@ -70,19 +89,24 @@ final class PrimaryConnector {
         : target;
   }
 
-  private CompletionStage<PipelinedConnection> connectToAddress(
+  private CompletionStage<PipelinedConnection> afterFailure(
       Throwable failureByName, long term, Attempt attempt) {
     PrimaryPolicy policy = tracker.policy();
     if (policy.term() == term
         && policy.decision() instanceof Decision.Use use
         && use.endpoint().resolved() != null
         && !attempt.isSuperseded()) {
-      return monitors
-          .connect(use.endpoint(), attempt)
-          .thenCompose(connection -> admit(connection, use.endpoint(), term))
-          .whenCompleteAsync((connection, e) -> {}, SharedTimer::now);
+      return connectToAddress(use.endpoint(), term, attempt);
     }
     return CompletableFuture.failedFuture(failureByName);
+  }
+
+  private CompletionStage<PipelinedConnection> connectToAddress(
+      Endpoint endpoint, long term, Attempt attempt) {
+    return monitors
+        .connect(endpoint, attempt)
+        .thenCompose(connection -> admit(connection, endpoint, term))
+        .whenCompleteAsync((connection, e) -> {}, SharedTimer::now);
   }
 
   private CompletionStage<PipelinedConnection> admit(
@@ -111,11 +135,11 @@ final class PrimaryConnector {
       PipelinedConnection connection, Endpoint endpoint, Optional<String> runId) {
     boolean isExpected =
         tracker.policy().decision() instanceof Decision.Try
-            || identities.known(endpoint, runId).filter(tracker::isChosen).isPresent();
+            || runId.filter(tracker::isChosen).isPresent();
     CompletableFuture<ServerRole> role =
         isExpected
             ? CompletableFuture.completedFuture(ServerRole.UNKNOWN)
-            : ServerRole.of(connection, false);
+            : ServerRole.of(connection, false, identities.unusedKey());
     return role.thenCompose(
         known ->
             known.isReplica()

@@ -36,6 +36,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
   private static final int MAX_CONNECTS = 3;
 
   private final RedisClient client;
+  private final Connector connector;
   private final Consumer<Address> changes;
   private final Runnable onReplica;
   private final PrimaryTracker tracker;
@@ -58,12 +59,13 @@ final class PrimarySession implements PrimaryTracker.Listener {
   /**
    * Starts a session.
    *
-   * @param previous the stopped session that this one replaces
+   * @param previous the session that ended when the application shut its client down
    */
   PrimarySession(Settings settings, @Nullable PrimarySession previous) {
     Servers servers = settings.servers;
     ServerIdentity identities = new ServerIdentity(settings.keyPrefix);
     this.client = settings.client;
+    this.connector = settings.connector;
     this.changes = settings.changes;
     this.onReplica = settings.onReplica;
     this.tracker =
@@ -71,7 +73,13 @@ final class PrimarySession implements PrimaryTracker.Listener {
             servers.initialPolicy(), previous != null && previous.tracker.hasAdmitted(), this);
     this.monitors = new Monitors(servers, client, settings.connector, identities, tracker::observe);
     this.primary =
-        new PrimaryConnector(servers, client, settings.connector, monitors, identities, tracker);
+        new PrimaryConnector(
+            servers,
+            previous == null ? client : null,
+            settings.connector,
+            monitors,
+            identities,
+            tracker);
   }
 
   void open(Attempt attempt, CompletableFuture<PipelinedConnection> result) {
@@ -180,7 +188,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
     /** Only fresh reports fail a request, since the servers may have recovered. */
     private @Nullable StoreFailure failure(Decision decision) {
       if (check == null) {
-        check = monitors.check();
+        check = monitors.search();
         CompletionStage<Void> unused =
             check.thenRunAsync(PrimarySession.this::onDecision, SharedTimer::now);
         return null;
@@ -234,9 +242,12 @@ final class PrimarySession implements PrimaryTracker.Listener {
       }
     }
 
+    /** Callers continue on another thread, so that they cannot delay the timer. */
     void fail(Throwable error) {
       isOver = true;
-      result.completeExceptionally(error);
+      CompletableFuture<?> unused =
+          connector.apart(
+              () -> CompletableFuture.completedFuture(result.completeExceptionally(error)));
     }
   }
 }

@@ -26,13 +26,14 @@ import java.util.concurrent.Future;
  * Tells whether two connections to primaries reach the same server.
  *
  * <p>A server is identified by its {@code run_id}. If that is hidden, a random marker is written
- * over a connection whose server is known, and read over the new one. Servers that cannot be shown
- * to be the same count as different. The replication ID would not do, because a promoted replica
- * shares its history with the former primary.
+ * over a connection whose server is known, and read over the new one. If the comparison cannot be
+ * made, servers count as the same only if they are at the same endpoint. The replication ID would
+ * not do, because a promoted replica shares its history with the former primary.
  */
 final class ServerIdentity {
   private static final String MARKER = "monolock:probe:";
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration SAME_ENDPOINT_TIMEOUT = Duration.ofMillis(500);
   private static final Duration MARKER_TTL = TIMEOUT.multipliedBy(2);
 
   /**
@@ -56,24 +57,18 @@ final class ServerIdentity {
     this.keyPrefix = keyPrefix;
   }
 
-  /** Returns the identity if it takes no command to find out. */
-  synchronized Optional<String> known(Endpoint endpoint, Optional<String> runId) {
-    return runId.or(
-        () ->
-            peers.values().stream()
-                .filter(peer -> peer.endpoint.equals(endpoint) && peer.connection.isOpen())
-                .map(Peer::server)
-                .findFirst());
+  /** Returns a key that does not exist, and that a user who may lock may probably write. */
+  String unusedKey() {
+    return keyPrefix + MARKER + "role";
   }
 
   /** Identifies the primary at the other end of a connection. Fails only if it closes. */
   synchronized CompletableFuture<Identity> of(
       PipelinedConnection connection, Endpoint endpoint, Optional<String> runId) {
     forget(connection);
-    Optional<String> known = known(endpoint, runId);
-    if (known.isPresent()) {
+    if (runId.isPresent()) {
       return CompletableFuture.completedFuture(
-          register(connection, endpoint, new Identity(known.get(), true)));
+          register(connection, endpoint, new Identity(runId.get(), true)));
     }
     CompletableFuture<Identity> result =
         lastComparison
@@ -104,11 +99,12 @@ final class ServerIdentity {
     return List.copyOf(byServer.values());
   }
 
+  private synchronized boolean isAt(Endpoint endpoint, String server) {
+    return peers.values().stream()
+        .anyMatch(peer -> peer.server.equals(server) && peer.endpoint.equals(endpoint));
+  }
+
   private CompletableFuture<Identity> compare(PipelinedConnection connection, Endpoint endpoint) {
-    Optional<String> known = known(endpoint, Optional.empty());
-    if (known.isPresent()) {
-      return CompletableFuture.completedFuture(new Identity(known.get(), true));
-    }
     List<Peer> others = onePeerPerServer();
     CompletableFuture<Identity> result = new CompletableFuture<>();
     String name = unusedName(endpoint, others);
@@ -116,7 +112,9 @@ final class ServerIdentity {
         others.stream()
             .map(
                 peer ->
-                    isSame(peer.connection, connection)
+                    (isAt(endpoint, peer.server)
+                            ? isStillSame(peer.connection, connection)
+                            : isSame(peer.connection, connection))
                         .thenAccept(
                             same -> {
                               if (same) {
@@ -158,17 +156,38 @@ final class ServerIdentity {
    * server refuses the key, the marker is an entry in the script cache, which needs no key pattern.
    */
   private CompletableFuture<Boolean> isSame(PipelinedConnection known, PipelinedConnection fresh) {
-    UUID id = UUID.randomUUID();
-    String key = keyPrefix + MARKER + id;
-    return known
-        .send(redis -> redis.set(key, "1", SetArgs.Builder.px(MARKER_TTL)))
-        .thenCompose(written -> fresh.send(redis -> redis.getex(key, GetExArgs.Builder.px(1))))
-        .thenApply(value -> value != null)
+    return shareKeys(known, fresh)
         .exceptionallyCompose(
             e ->
                 ErrorReply.in(e) != null
-                    ? shareScripts(known, fresh, "return 1 -- " + id)
+                    ? shareScripts(known, fresh, "return 1 -- " + UUID.randomUUID())
                     : CompletableFuture.failedFuture(e));
+  }
+
+  /**
+   * A load balancer can lead one endpoint to another server, but that is rare, and a dead
+   * connection must not hold up its replacement. Fails if a connection closes.
+   */
+  private CompletableFuture<Boolean> isStillSame(
+      PipelinedConnection known, PipelinedConnection fresh) {
+    CompletableFuture<Boolean> same =
+        shareKeys(known, fresh)
+            .exceptionallyCompose(
+                e ->
+                    known.isOpen() && fresh.isOpen()
+                        ? CompletableFuture.completedFuture(true)
+                        : CompletableFuture.failedFuture(e));
+    Future<?> unused = SharedTimer.after(SAME_ENDPOINT_TIMEOUT, () -> same.complete(true));
+    return same;
+  }
+
+  private CompletableFuture<Boolean> shareKeys(
+      PipelinedConnection known, PipelinedConnection fresh) {
+    String key = keyPrefix + MARKER + UUID.randomUUID();
+    return known
+        .send(redis -> redis.set(key, "1", SetArgs.Builder.px(MARKER_TTL)))
+        .thenCompose(written -> fresh.send(redis -> redis.getex(key, GetExArgs.Builder.px(1))))
+        .thenApply(value -> value != null);
   }
 
   private static CompletableFuture<Boolean> shareScripts(

@@ -35,6 +35,7 @@ final class ServerMonitor implements Monitor {
   private final ServerIdentity identities;
   private final MonitorConnection connection;
   private volatile @Nullable Session session;
+  private volatile boolean isReplica;
 
   ServerMonitor(Endpoint endpoint, ConnectionFactory factory, ServerIdentity identities) {
     this.endpoint = endpoint;
@@ -55,10 +56,11 @@ final class ServerMonitor implements Monitor {
     Session last = session;
     Session current = last != null && last.connection.equals(open) ? last : new Session(open);
     session = current;
-    return ServerRole.of(open, current.isRoleRefused)
+    return ServerRole.of(open, current.isRoleRefused, identities.unusedKey())
         .thenCompose(
             role -> {
               current.isRoleRefused = role.isRoleRefused();
+              isReplica = role.isReplica();
               Identity known = current.identity;
               if (role.isReplica()) {
                 identities.forget(open);
@@ -83,6 +85,14 @@ final class ServerMonitor implements Monitor {
 
   private static CompletableFuture<Mono<Observation>> report(Observation observation) {
     return CompletableFuture.completedFuture(Mono.just(observation));
+  }
+
+  @Override
+  public void reconnectIfReplica() {
+    if (isReplica) {
+      isReplica = false;
+      connection.reconnect();
+    }
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.primary;
 
+import io.lettuce.core.GetExArgs;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.GenericMapOutput;
 import io.lettuce.core.protocol.CommandType;
@@ -8,6 +9,7 @@ import io.monolock.redis.connection.LoginBackoff;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.ErrorReply;
 import io.monolock.store.StoreFailure;
 import java.util.List;
 import java.util.Map;
@@ -16,16 +18,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a server says about its role. {@code HELLO} needs no permission, so {@code ROLE} is sent
- * only to find a replica's upstream, or if a proxy does not answer {@code HELLO}.
+ * only to find a replica's upstream, or if a proxy does not answer {@code HELLO}. If both are
+ * refused, a write command tells the role.
  *
- * @param isReplica false also if the server hides its role
+ * @param isReplica false also if the server refuses all three
  * @param isRoleRefused whether {@code ROLE} was refused; repeating it would fill the ACL log
  */
 record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleRefused) {
   static final ServerRole UNKNOWN = new ServerRole(false, null, false);
 
-  /** Fails if the server is not available. */
-  static CompletableFuture<ServerRole> of(PipelinedConnection connection, boolean isRoleRefused) {
+  /**
+   * Fails if the server is not available.
+   *
+   * @param unusedKey a key that does not exist
+   */
+  static CompletableFuture<ServerRole> of(
+      PipelinedConnection connection, boolean isRoleRefused, String unusedKey) {
     return unlessRefused(
             connection.<Map<String, Object>>send(
                 redis ->
@@ -35,12 +43,34 @@ record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleR
             hello -> {
               Object role = hello.get("role");
               boolean isReplica = isReplica(role);
-              return isRoleRefused || (role != null && !isReplica)
-                  ? CompletableFuture.completedFuture(
-                      new ServerRole(isReplica, null, isRoleRefused))
-                  : unlessRefused(connection.send(redis -> redis.role()), List.of())
-                      .thenApply(reply -> decode(reply, isReplica));
+              CompletableFuture<ServerRole> told =
+                  isRoleRefused || (role != null && !isReplica)
+                      ? CompletableFuture.completedFuture(
+                          new ServerRole(isReplica, null, isRoleRefused))
+                      : unlessRefused(connection.send(redis -> redis.role()), List.of())
+                          .thenApply(reply -> decode(reply, isReplica));
+              return told.thenCompose(
+                  known ->
+                      role == null && known.isRoleRefused
+                          ? byWriting(connection, unusedKey)
+                          : CompletableFuture.completedFuture(known));
             });
+  }
+
+  /** A replica rejects {@code GETEX} as a write, although it changes nothing here. */
+  private static CompletableFuture<ServerRole> byWriting(
+      PipelinedConnection connection, String key) {
+    CompletableFuture<Boolean> isReadOnly =
+        connection
+            .<String>send(redis -> redis.getex(key, new GetExArgs()))
+            .thenApply(value -> false)
+            .exceptionallyCompose(
+                e ->
+                    ErrorReply.isOfReplica(e)
+                        ? CompletableFuture.completedFuture(true)
+                        : CompletableFuture.failedFuture(e));
+    return unlessRefused(isReadOnly, false)
+        .thenApply(isReplica -> new ServerRole(isReplica, null, true));
   }
 
   private static ServerRole decode(List<Object> reply, boolean isKnownReplica) {

@@ -188,8 +188,9 @@ public final class ServerRoles implements PrimaryPolicy {
                 Comparator.comparing((Primary primary) -> !isChosen(primary))
                     .thenComparing(primary -> primary.endpoint().toString()));
     // A stale DNS answer must not undo a failover.
-    if (isConnected && best.isPresent() && former.contains(best.get().server())) {
-      return chosenAmong(name.recent(now)).or(() -> best);
+    if (best.isPresent() && former.contains(best.get().server())) {
+      List<Endpoint> recent = name.recent(now);
+      return chosenAmong(recent).or(() -> best.filter(any -> reports.keySet().containsAll(recent)));
     }
     return best;
   }
