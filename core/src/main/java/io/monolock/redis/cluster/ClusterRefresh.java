@@ -129,11 +129,14 @@ final class ClusterRefresh {
     rotation.remove(node);
     rotation.add(node);
     pendingSince.put(node, now);
+    // A subscriber that was just disposed would report a value as dropped.
     Disposable running =
         Mono.defer(() -> query.apply(node))
-            .subscribe(
-                view -> SharedTimer.now(() -> answered(node, view)),
-                e -> SharedTimer.now(() -> failed(node, ErrorMapping.ofConnecting(e))));
+            .doOnNext(view -> SharedTimer.now(() -> answered(node, view)))
+            .doOnError(e -> SharedTimer.now(() -> failed(node, ErrorMapping.ofConnecting(e))))
+            .onErrorComplete()
+            .then()
+            .subscribe(nothing -> {}, e -> {});
     if (!queries.add(running)) {
       running.dispose();
     }

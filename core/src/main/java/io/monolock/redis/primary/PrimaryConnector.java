@@ -79,8 +79,8 @@ final class PrimaryConnector {
             : connector.connect(client, servers.uriOf(target), attempt);
     return opened
         .thenCompose(connection -> admit(connection, reached(target, connection), term))
-        .whenCompleteAsync((connection, e) -> pending.remove(attempt), SharedTimer::now)
-        .exceptionallyCompose(e -> afterFailure(e, term, attempt));
+        .whenComplete((connection, e) -> SharedTimer.now(() -> pending.remove(attempt)))
+        .exceptionallyComposeAsync(e -> afterFailure(e, term, attempt), SharedTimer::now);
   }
 
   private Endpoint reached(Endpoint target, PipelinedConnection connection) {
@@ -106,7 +106,7 @@ final class PrimaryConnector {
     return monitors
         .connect(endpoint, attempt)
         .thenCompose(connection -> admit(connection, endpoint, term))
-        .whenCompleteAsync((connection, e) -> {}, SharedTimer::now);
+        .exceptionallyComposeAsync(CompletableFuture::failedFuture, SharedTimer::now);
   }
 
   private CompletionStage<PipelinedConnection> admit(
