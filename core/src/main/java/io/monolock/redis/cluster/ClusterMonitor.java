@@ -43,6 +43,7 @@ final class ClusterMonitor {
 
   private final Function<SlotMap, Flux<SlotMap>> views;
   private final Function<Address, RedisNode> nodes;
+  private final Runnable wakeAll;
   private final PrimaryChanges changes = new PrimaryChanges();
   private final Map<Address, Master> masters = new ConcurrentHashMap<>();
   private final AtomicReference<SlotMap> slots = new AtomicReference<>(SlotMap.EMPTY);
@@ -60,8 +61,13 @@ final class ClusterMonitor {
   /**
    * @param views starts a refresh, given the current map
    * @param nodes makes the connections to a server, which are opened when they are needed
+   * @param wakeAll wakes the waiters, whose keys may be tracked by a former owner
    */
-  ClusterMonitor(Function<SlotMap, Flux<SlotMap>> views, Function<Address, RedisNode> nodes) {
+  ClusterMonitor(
+      Function<SlotMap, Flux<SlotMap>> views,
+      Function<Address, RedisNode> nodes,
+      Runnable wakeAll) {
+    this.wakeAll = wakeAll;
     this.views = views;
     this.nodes = nodes;
   }
@@ -160,6 +166,9 @@ final class ClusterMonitor {
     masters().filter(master -> !map.mayHaveSlots(master.address)).forEach(this::dismiss);
     List<Address> before = announced;
     announced = owners;
+    if (!owners.containsAll(before)) {
+      wakeAll.run();
+    }
     owners.stream()
         .filter(owner -> !before.isEmpty() && !before.contains(owner))
         .forEach(changes::publish);

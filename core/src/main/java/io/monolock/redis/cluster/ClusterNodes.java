@@ -135,10 +135,10 @@ final class ClusterNodes {
             Mono.fromSupplier(() -> new ReconnectingConnection(factory(uri))),
             connection -> Commands.send(connection, redis -> redis.clusterNodes()),
             ReconnectingConnection::close);
+    Duration timeout = RedisUris.timeout(uri);
+    // Unlike timeout(), this reports no dropped value if the reply races with a cancellation.
     return reply
-        .timeout(
-            SharedTimer.over(RedisUris.timeout(uri)),
-            Mono.error(() -> ErrorMapping.noAnswer(RedisUris.timeout(uri))))
+        .or(SharedTimer.over(timeout).then(Mono.error(() -> ErrorMapping.noAnswer(timeout))))
         .map(text -> parse(text, node));
   }
 

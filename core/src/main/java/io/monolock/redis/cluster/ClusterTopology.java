@@ -44,7 +44,7 @@ public final class ClusterTopology implements Topology {
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.nodes = new ClusterNodes(cluster, settings);
     this.listener = listener;
-    this.view = new ClusterMonitor(nodes::views, this::node);
+    this.view = new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated);
   }
 
   private RedisNode node(Address address) {
@@ -74,7 +74,8 @@ public final class ClusterTopology implements Topology {
   @Override
   public Flux<ReconnectingConnection> primaries() {
     return Commands.result(view::renew)
-        .timeout(SharedTimer.over(REFRESH_TIMEOUT))
+        .then()
+        .or(SharedTimer.over(REFRESH_TIMEOUT))
         .onErrorComplete()
         .thenMany(owners())
         .concatMap(RedisNode::primaries);

@@ -4,11 +4,15 @@ package io.monolock.redis.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
+import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.support.Address;
+import io.monolock.redis.waiting.WakeUps;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Which of the views that nodes report may change the slot map. */
@@ -38,6 +42,22 @@ class ClusterViewsTest {
   @Test
   void promotionIsAccepted() {
     assertThat(BEFORE_FAILOVER.replacedBy(AFTER_FAILOVER).owners()).containsExactly(TWO);
+  }
+
+  /** Such a view does not dismiss the former primary, which would wake them too. */
+  @Test
+  void promotionThatOnlyALaterAnswerShowsWakesTheWaiters() {
+    CompletableFuture<Void> woken = new CompletableFuture<>();
+    ClusterMonitor monitor =
+        new ClusterMonitor(
+            current -> Flux.just(BEFORE_FAILOVER, AFTER_FAILOVER),
+            address -> new RedisNode(attempt -> new CompletableFuture<>(), new WakeUps()),
+            () -> woken.complete(null));
+
+    monitor.renew();
+
+    assertThat(woken).succeedsWithin(Duration.ofSeconds(10));
+    monitor.close().block(Duration.ofSeconds(60));
   }
 
   @Test
