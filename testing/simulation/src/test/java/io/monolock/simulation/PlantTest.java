@@ -23,7 +23,7 @@ class PlantTest {
   /** Where a search begins that would take long from the first seed on. */
   private static final Map<Plant, Integer> FROM =
       Map.of(
-          Plant.MEMBERS_ALWAYS_VOTE, 4_570,
+          Plant.MEMBERS_ALWAYS_VOTE, 12_480,
           Plant.HOLDER_IS_ROBBED, 430,
           Plant.RELEASES_ARE_SWALLOWED, 160,
           Plant.SHARERS_ARE_NUMBERED, 1_770);
