@@ -61,6 +61,7 @@
     <!-- what users get -->
     <reactor-bom.version>2025.0.7</reactor-bom.version>
     <lettuce.version>7.7.0.RELEASE</lettuce.version>
+    <luajava.version>4.0.2</luajava.version>
     <netty.version>4.2.18.Final</netty.version>
     <jspecify.version>1.0.1</jspecify.version>
     <kotlin.version>2.4.21</kotlin.version>
@@ -195,6 +196,17 @@
         <groupId>io.lettuce</groupId>
         <artifactId>lettuce-core</artifactId>
         <version>${lettuce.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>party.iroiro.luajava</groupId>
+        <artifactId>lua51</artifactId>
+        <version>${luajava.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>party.iroiro.luajava</groupId>
+        <artifactId>lua51-platform</artifactId>
+        <version>${luajava.version}</version>
+        <classifier>natives-desktop</classifier>
       </dependency>
       <dependency>
         <groupId>org.reactivestreams</groupId>

@@ -23,7 +23,7 @@
       <groupId>io.monolock</groupId>
       <artifactId>monolock-core</artifactId>
       <exclusions>
-        <!-- nothing here talks to Redis -->
+        <!-- the script and waiting classes must run without it -->
         <exclusion>
           <groupId>io.lettuce</groupId>
           <artifactId>lettuce-core</artifactId>
@@ -33,6 +33,16 @@
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-quorum</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>party.iroiro.luajava</groupId>
+      <artifactId>lua51</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>party.iroiro.luajava</groupId>
+      <artifactId>lua51-platform</artifactId>
+      <classifier>natives-desktop</classifier>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>
@@ -99,6 +109,11 @@
           <artifactId>monolock-core</artifactId>
           <version>${revision}</version>
           <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.monolock</groupId>
+          <artifactId>monolock-test</artifactId>
           <scope>test</scope>
         </dependency>
       </dependencies>

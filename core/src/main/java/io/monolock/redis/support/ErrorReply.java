@@ -154,7 +154,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
   }
 
   /** The row of a text in which there is an answer. */
-  static ErrorReply of(@Nullable String text) {
+  public static ErrorReply of(@Nullable String text) {
     String answer = String.valueOf(text);
     ErrorReply byCode = find(answer.replaceFirst("(?s) .*", ""));
     return byCode.equals(ANY) ? find(answer) : byCode;

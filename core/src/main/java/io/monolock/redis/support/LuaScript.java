@@ -29,10 +29,12 @@ public final class LuaScript {
   private static final Pattern MODULE_FUNCTION =
       Pattern.compile("(?ms)^function (\\w+\\.\\w+\\().*?^end$");
 
+  private final String name;
   private final byte[] text;
   private final String hash;
 
-  private LuaScript(String source) {
+  private LuaScript(String name, String source) {
+    this.name = name;
     String text = withoutUnusedFunctions(withIncludes(source));
     this.text = text.getBytes(UTF_8);
     this.hash = sha1(text);
@@ -40,7 +42,7 @@ public final class LuaScript {
 
   /** Loads a script from the resources in {@code io/monolock/redis}. */
   public static LuaScript load(String name) {
-    return new LuaScript(resource(name));
+    return new LuaScript(name, resource(name));
   }
 
   /**
@@ -51,6 +53,7 @@ public final class LuaScript {
     Matcher includes = INCLUDE.matcher(resource(name));
     String modules = includes.results().map(MatchResult::group).collect(Collectors.joining("\n"));
     return new LuaScript(
+        name,
         resource(template)
             .replace("-- insert modules", modules)
             .replace("-- insert body", includes.replaceAll("")));
@@ -99,6 +102,11 @@ public final class LuaScript {
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("This Java runtime does not provide SHA-1", e);
     }
+  }
+
+  /** Returns the name of the resource; for a wrapped script, that of the inner one. */
+  public String name() {
+    return name;
   }
 
   /** Returns the source in UTF-8. The array must not be changed. */

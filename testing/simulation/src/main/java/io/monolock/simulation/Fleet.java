@@ -106,7 +106,7 @@ final class Fleet {
     for (int i = 0; i < swarm.servers(); i++) {
       Server server = new Server(world, checker, "server" + (i + 1), random.rate(), random.split());
       if (plant == Plant.WRITES_ARE_LOST) {
-        server.data().loseEach(20);
+        server.loseEach(20);
       }
       if (!swarm.isNew()) {
         server.age(LONG_AGO);
@@ -156,7 +156,7 @@ final class Fleet {
     for (Server server : servers) {
       Link link = new Link(world, process, server, checker, swarm.speed(), random.split());
       links.add(link);
-      SimulatedStore store = new SimulatedStore(link, swarm.abilities());
+      SimulatedStore store = SimulatedStore.on(link, swarm.abilities());
       stores.add(plant == Plant.NONE ? store : new PlantedStore(store, plant, plantChance));
     }
     ReactiveLocker locker =

@@ -2,12 +2,14 @@
 package io.monolock.simulation;
 
 import io.monolock.simulation.check.Violation;
+import io.monolock.simulation.redis.LuaInterpreter;
 import java.io.PrintWriter;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +33,8 @@ import reactor.core.publisher.Hooks;
     exitCodeList = {
       "0:no promise was broken, but those that are known to be",
       "1:a promise was broken, or a rare state was never reached",
-      "2:an option is wrong"
+      "2:an option is wrong",
+      "3:the native Lua library is not available on this platform"
     },
     sortOptions = false,
     sortSynopsis = false)
@@ -39,6 +42,7 @@ import reactor.core.publisher.Hooks;
 public final class Simulation implements Callable<Integer> {
 
   static final int BROKEN = 1;
+  private static final int UNSUPPORTED = 3;
 
   private static final int PROGRESS_EACH = 1_000;
   private static final long A_DAY = 100_000;
@@ -102,6 +106,11 @@ public final class Simulation implements Callable<Integer> {
 
   @Override
   public Integer call() {
+    Optional<String> obstacle = LuaInterpreter.whyUnavailable();
+    if (obstacle.isPresent()) {
+      say("%s", obstacle.get());
+      return UNSUPPORTED;
+    }
     Set<String> ignored = new LinkedHashSet<>(tolerated);
     if (!strict) {
       ignored.addAll(KnownFailures.load());

@@ -4,6 +4,7 @@ package io.monolock.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.simulation.check.Violation;
+import io.monolock.simulation.redis.LuaAvailable;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
@@ -11,10 +12,12 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Every rule finds the fault that is planted for it. */
+@ExtendWith(LuaAvailable.class)
 class PlantTest {
 
   /** Seeds that are tried, the first one of which is enough for most. */

@@ -3,15 +3,18 @@ package io.monolock.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.simulation.redis.LuaAvailable;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 /** The command line, as it is used. */
+@ExtendWith(LuaAvailable.class)
 class SimulationTest {
 
   /** A fault that is found soon. */

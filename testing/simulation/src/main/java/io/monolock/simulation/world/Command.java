@@ -4,8 +4,6 @@ package io.monolock.simulation.world;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import java.time.Duration;
-import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A command on its way.
@@ -15,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  * @param time the ttl, or how long to keep the keys
  * @param permits how many may hold the keys at a time, as its sender sees it
  * @param process the one that sent it
- * @param script what it does over a connection, and answers; null for nothing
  */
 public record Command(
     Kind kind,
@@ -24,8 +21,7 @@ public record Command(
     String next,
     Duration time,
     int permits,
-    SimulatedProcess process,
-    Function<Connection, @Nullable Object> script) {
+    SimulatedProcess process) {
 
   /** Which script it runs. */
   public enum Kind {
@@ -39,12 +35,8 @@ public record Command(
     FORCE_RELEASE,
     LEAVE,
     DECLARE_NEW,
-    WAIT
-  }
-
-  /** Whether a server that is out of memory refuses it. */
-  boolean needsMemory() {
-    return kind == Kind.ACQUIRE || kind == Kind.TRANSFER || kind == Kind.RAISE_FENCE;
+    WAIT,
+    WATCH
   }
 
   /** Of a token that the story is to tell apart. */

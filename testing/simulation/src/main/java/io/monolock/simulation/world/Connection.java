@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import io.monolock.redis.support.InvalidationListener;
+import io.monolock.simulation.redis.Keyspace;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.ArrayList;
@@ -14,7 +16,7 @@ import reactor.core.publisher.MonoSink;
  * ordered against another connection. It is opened when it is first needed, and anew after a cut. A
  * script that the server does not know is sent again, behind what was sent meanwhile.
  */
-public final class Connection {
+public final class Connection implements Keyspace.Tracker {
 
   private static final long LATEST_AFTER_A_CUT = 900_000_000;
 
@@ -26,15 +28,15 @@ public final class Connection {
 
   /** A command, and what has become of it. */
   private static final class Call {
-    final Command command;
+    final Request request;
     final MonoSink<Object> sink;
     long sentAt;
     boolean executed;
     boolean survives;
     boolean over;
 
-    Call(Command command, MonoSink<Object> sink) {
-      this.command = command;
+    Call(Request request, MonoSink<Object> sink) {
+      this.request = request;
       this.sink = sink;
     }
   }
@@ -44,8 +46,13 @@ public final class Connection {
   private final String name;
   private final List<Call> unsent = new ArrayList<>();
   private final List<Call> unanswered = new ArrayList<>();
-  private Runnable whenOpened = () -> {};
-  private Consumer<String> whenPushed = key -> {};
+  private @Nullable InvalidationListener listener;
+  private Consumer<Boolean> whenEnded = wasOpen -> {};
+  private boolean isTracking;
+
+  /** Redis reports the changes that a script makes to its own connection after the reply. */
+  private @Nullable List<String> afterReply;
+
   private State state = State.CLOSED;
   private int generation;
   private long lastRequest;
@@ -59,9 +66,15 @@ public final class Connection {
     link.server.connect(this);
   }
 
-  void listen(Runnable opened, Consumer<String> pushed) {
-    whenOpened = opened;
-    whenPushed = pushed;
+  /**
+   * Makes this the connection for waiters.
+   *
+   * @param ended is told whether the connection that has ended was open
+   */
+  void listen(InvalidationListener target, boolean tracks, Consumer<Boolean> ended) {
+    listener = target;
+    isTracking = tracks;
+    whenEnded = ended;
   }
 
   boolean isOpen() {
@@ -73,8 +86,8 @@ public final class Connection {
     return unsent.isEmpty() && unanswered.isEmpty();
   }
 
-  void send(Command command, MonoSink<Object> sink) {
-    Call call = new Call(command, sink);
+  void send(Request request, MonoSink<Object> sink) {
+    Call call = new Call(request, sink);
     if (isOpen()) {
       write(call);
     } else {
@@ -105,7 +118,9 @@ public final class Connection {
     List<Call> toSend = List.copyOf(unsent);
     unsent.clear();
     toSend.forEach(this::write);
-    whenOpened.run();
+    if (listener != null) {
+      listener.onAllInvalidated();
+    }
   }
 
   private void write(Call call) {
@@ -124,30 +139,34 @@ public final class Connection {
     if (sending != generation && !call.survives) {
       return;
     }
-    if (!link.server.knowsScript(call.command.kind())) {
+    if (!link.server.knowsScript(call.request)) {
       if (sending == generation) {
         answer(sending, () -> sendAgain(call));
       }
       return;
     }
-    Object answer = executed(call);
+    List<String> invalidated = new ArrayList<>();
+    afterReply = invalidated;
+    Object answer = executed(call, sending == generation);
+    afterReply = null;
     if (sending == generation) {
       answer(sending, () -> end(call, answer));
+      invalidated.forEach(this::onInvalidated);
     }
   }
 
   private void sendAgain(Call call) {
     if (!call.over) {
-      link.witness.sentAgain(call.command);
+      call.request.commands().forEach(link.witness::sentAgain);
       unanswered.remove(call);
       write(call);
     }
   }
 
-  private @Nullable Object executed(Call call) {
+  private @Nullable Object executed(Call call, boolean isConnected) {
     call.executed = true;
     try {
-      return link.server.execute(this, call.command);
+      return link.server.execute(call.request, isTracking && isConnected && isOpen() ? this : null);
     } catch (StoreFailure e) {
       return e;
     }
@@ -185,9 +204,22 @@ public final class Connection {
     }
   }
 
-  /** A key has changed that was read over this connection. */
-  void push(String key) {
-    if (isOpen()) {
+  @Override
+  public void onInvalidated(String key) {
+    if (afterReply != null) {
+      afterReply.add(key);
+    } else {
+      push(target -> target.onInvalidated(key));
+    }
+  }
+
+  void onFlushed() {
+    push(InvalidationListener::onAllInvalidated);
+  }
+
+  private void push(Consumer<InvalidationListener> message) {
+    InvalidationListener target = listener;
+    if (isOpen() && isTracking && target != null) {
       int pushing = generation;
       lastAnswer = Math.max(lastAnswer, link.arrival(this, false));
       link.process.arriveAt(
@@ -195,7 +227,7 @@ public final class Connection {
           () -> {
             if (pushing == generation) {
               answeredAt = world.now();
-              whenPushed.accept(key);
+              message.accept(target);
             }
           });
     }
@@ -205,7 +237,11 @@ public final class Connection {
   void cut() {
     List<Call> lost = List.copyOf(unanswered);
     List<Call> neverSent = List.copyOf(unsent);
+    State before = state;
     forget();
+    if (before != State.CLOSED) {
+      whenEnded.accept(before == State.OPEN);
+    }
     lost.forEach(this::decideFate);
     link.process.arriveAt(
         world.now(),
@@ -217,6 +253,7 @@ public final class Connection {
 
   /** Ends it without a word to its callers. */
   void forget() {
+    link.server.untrack(this);
     generation++;
     state = State.CLOSED;
     unanswered.clear();
@@ -234,9 +271,9 @@ public final class Connection {
 
   private void executeLate(Call call) {
     if (!link.server.isDown()) {
-      world.tell(link.server, () -> "late: " + call.command);
-      link.witness.late(call.command);
-      var unused = executed(call);
+      world.tell(link.server, () -> "late: " + call.request);
+      call.request.commands().forEach(link.witness::late);
+      var unused = executed(call, false);
     }
   }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import java.util.List;
 import java.util.SplittableRandom;
 
-/** The way between one process and one server, and its two connections. */
+/** The way between one process and one server, and its connections. */
 public final class Link {
 
   /**
@@ -23,6 +24,7 @@ public final class Link {
   final Witness witness;
   final Connection work;
   final Connection wait;
+  final Connection grants;
   final SplittableRandom random;
   private final Speed speed;
   private long mutedUntil;
@@ -48,6 +50,11 @@ public final class Link {
     this.random = random;
     this.work = new Connection(this, "work");
     this.wait = new Connection(this, "wait");
+    this.grants = new Connection(this, "grants");
+  }
+
+  List<Connection> connections() {
+    return List.of(work, wait, grants);
   }
 
   boolean isInstant() {
@@ -87,14 +94,13 @@ public final class Link {
 
   /** Whether nothing is on its way. */
   public boolean isIdle() {
-    return work.isIdle() && wait.isIdle();
+    return connections().stream().allMatch(Connection::isIdle);
   }
 
   /** Ends its connections. */
   public void cut() {
     story("cut");
-    work.cut();
-    wait.cut();
+    connections().forEach(Connection::cut);
     disturbed(Math.max(world.now(), refusedUntil));
   }
 

@@ -1,18 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.support.ErrorReply;
+import io.monolock.redis.support.ScriptRequest;
+import io.monolock.simulation.redis.ErrorReplyException;
+import io.monolock.simulation.redis.Keyspace;
+import io.monolock.simulation.redis.LuaInterpreter;
+import io.monolock.simulation.redis.RedisCommands;
+import io.monolock.simulation.redis.RedisCommands.Writes;
+import io.monolock.simulation.redis.Value;
 import io.monolock.simulation.world.Command.Kind;
-import io.monolock.store.Incarnation;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** One Redis with a time of day of its own, and what may become of it. */
@@ -30,6 +41,7 @@ public final class Server {
   /** Something that is to happen with the nth command of a kind. */
   private record Ambush(Kind kind, long nth, boolean before, Runnable action) {}
 
+  private static final long QUEUE_ENTRY_TTL = 3_000_000_000L;
   private static final long LATEST_PUSH_OF_AN_END = 20_000_000;
 
   private final World world;
@@ -37,18 +49,17 @@ public final class Server {
   private final String name;
   private final double rate;
   private final SplittableRandom random;
-  private final Keyspace data = new Keyspace(this);
-  private final Scripts scripts = new Scripts(this);
+  private final Keyspace keyspace = new Keyspace(new Clock());
+  private final LockState data = new LockState(keyspace);
   private final List<Connection> connections = new ArrayList<>();
   private final List<Ambush> ambushes = new ArrayList<>();
   private final Map<Kind, Long> executed = new EnumMap<>(Kind.class);
-  private final Set<Kind> known = EnumSet.allOf(Kind.class);
+  private final Set<String> scriptCache = new HashSet<>();
+  private boolean hasAllScripts = true;
 
   private long commands;
   private long stepMicros = 1_700_000_000_000_000L;
   private int run = 1;
-  private long remembersSinceMicros = -1;
-  private int runThatRemembers;
   private long confirmedAt = -1;
   private long downUntil;
   private @Nullable Trouble trouble;
@@ -74,35 +85,44 @@ public final class Server {
 
   /** It has run for so long before the world began. */
   public void age(long nanos) {
-    remembersSinceMicros = stepMicros - nanos / 1_000;
-    runThatRemembers = run;
+    String marker = (stepMicros - nanos / 1_000) + " " + replicationId();
+    keyspace.put(ScriptSender.MARKER, Value.string(marker, Value.NO_EXPIRY));
   }
 
   /** What it keeps. */
-  public Keyspace data() {
+  public LockState data() {
     return data;
   }
 
-  Scripts scripts() {
-    return scripts;
+  /** Injects a fault that no real server has: every nth write is lost. */
+  public void loseEach(int nth) {
+    keyspace.loseEach(nth);
   }
 
-  long now() {
-    return world.now();
+  private final class Clock implements Keyspace.Clock {
+    @Override
+    public long micros() {
+      return stepMicros + (long) (world.now() * rate) / 1_000;
+    }
+
+    @Override
+    public long nanos() {
+      return world.now();
+    }
+
+    @Override
+    public void afterMillis(long millis, Runnable task) {
+      long delay = (long) (millis * 1_000_000.0 / rate);
+      world.inBackground(delay + random.nextLong(LATEST_PUSH_OF_AN_END), task);
+    }
   }
 
-  long micros() {
-    return stepMicros + (long) (world.now() * rate) / 1_000;
+  private String replicationId() {
+    return name + "run" + run;
   }
 
-  long millis() {
-    return micros() / 1_000;
-  }
-
-  /** Does something soon after so many milliseconds of its clock. */
-  void afterMillis(long millis, Runnable action) {
-    long delay = (long) (millis * 1_000_000.0 / rate) + 1_000_000;
-    var unused = world.after(delay + random.nextLong(LATEST_PUSH_OF_AN_END), action);
+  void untrack(Connection connection) {
+    keyspace.untrack(connection);
   }
 
   void connect(Connection connection) {
@@ -113,60 +133,73 @@ public final class Server {
     return world.now() < downUntil;
   }
 
-  /** False for the first command of a kind since it has lost its scripts. */
-  boolean knowsScript(Kind kind) {
-    return !known.add(kind);
+  /** False for the first call of a script since the cache was emptied. */
+  boolean knowsScript(Request request) {
+    ScriptRequest script = request.script();
+    return hasAllScripts || script == null || !scriptCache.add(script.script().hash());
   }
 
   /** Loses its scripts, as by SCRIPT FLUSH. */
   public void forgetScripts() {
-    known.clear();
+    hasAllScripts = false;
+    scriptCache.clear();
   }
 
-  /** Carries out a command; what it answers, null for nothing. */
-  @Nullable Object execute(Connection connection, Command command) {
+  /**
+   * Executes a request, and returns its reply or throws a {@link StoreFailure}.
+   *
+   * @param tracker null on a connection without tracking
+   */
+  Object execute(Request request, Keyspace.@Nullable Tracker tracker) {
     commands++;
-    long nth = executed.merge(command.kind(), 1L, Long::sum);
-    spring(command.kind(), nth, true);
-    StoreFailure refusal = refusal(command);
-    if (refusal != null) {
-      world.tell(this, () -> "refuses " + command + " of " + command.process());
-      if (!refusal.isTransient()) {
-        witness.denied(command);
+    List<Command> all = request.commands();
+    Kind kind = all.get(0).kind();
+    long nth = executed.merge(kind, 1L, Long::sum);
+    spring(kind, nth, true);
+    Object reply;
+    try {
+      reply = reply(request, tracker);
+    } catch (ErrorReplyException e) {
+      world.tell(
+          this, () -> "refuses " + request + " of " + all.get(0).process() + ": " + e.getMessage());
+      ErrorReply error = ErrorReply.of(e.getMessage());
+      if (error.reason() == Reason.PERMISSION) {
+        all.forEach(witness::denied);
+      } else if (error.reason() == Reason.SERVER_STATE && !error.isTransient()) {
+        throw new IllegalStateException(request + " failed: " + e.getMessage(), e);
       }
-      throw refusal;
+      throw new StoreFailure(
+          error.reason(), error.isTransient(), name + ": " + e.getMessage(), null);
     }
-    Object answer = command.script().apply(connection);
-    world.tell(
-        this, () -> command + " of " + command.process() + ": " + (answer == null ? "-" : answer));
-    witness.executed(this, command, answer);
-    spring(command.kind(), nth, false);
-    return answer;
+    for (int i = 0; i < all.size(); i++) {
+      Command command = all.get(i);
+      Object answer = request.answer(i, reply);
+      world.tell(
+          this,
+          () -> command + " of " + command.process() + ": " + (answer == null ? "-" : answer));
+      witness.executed(this, command, answer);
+    }
+    spring(kind, nth, false);
+    return reply;
   }
 
-  private @Nullable StoreFailure refusal(Command command) {
+  private Object reply(Request request, Keyspace.@Nullable Tracker tracker) {
     Trouble present = world.now() < troubledUntil ? trouble : null;
-    if (present == null || (present == Trouble.OUT_OF_MEMORY && !command.needsMemory())) {
-      return null;
-    }
-    return present == Trouble.NO_PERMISSION
-        ? new StoreFailure(Reason.PERMISSION, false, name + " denies that", null)
-        : new StoreFailure(Reason.SERVER_STATE, true, name + " is " + present, null);
-  }
-
-  Incarnation incarnation() {
-    if (remembersSinceMicros < 0 || runThatRemembers != run) {
-      remembersSinceMicros = micros();
-      runThatRemembers = run;
-    }
-    long age = Math.max(0, micros() - remembersSinceMicros) / 1_000;
-    return new Incarnation(name + "#" + run, Duration.ofMillis(age));
-  }
-
-  boolean declareNew() {
-    remembersSinceMicros = 0;
-    runThatRemembers = run;
-    return true;
+    Writes writes =
+        present == null
+            ? Writes.ALL
+            : switch (present) {
+              case OUT_OF_MEMORY -> Writes.OUT_OF_MEMORY;
+              case READ_ONLY -> Writes.READ_ONLY;
+              case LOADING, BUSY -> throw new ErrorReplyException(present + " try again later");
+              case NO_PERMISSION -> throw new ErrorReplyException("NOPERM for this user");
+            };
+    ScriptRequest script = request.script();
+    return script == null
+        ? writes != Writes.READ_ONLY && isReplicated()
+        : Objects.requireNonNull(
+            LuaInterpreter.run(
+                script, new RedisCommands(keyspace, replicationId(), writes, tracker)));
   }
 
   /** Whether a replica has what was written so far; it often does. */
@@ -196,7 +229,6 @@ public final class Server {
   public void goDown(long until) {
     world.tell(this, () -> "is down until " + until);
     downUntil = until;
-    data.forgetReaders();
     connections.forEach(Connection::cut);
     witness.disturbed(this, null, until);
   }
@@ -216,8 +248,10 @@ public final class Server {
   /** Loses everything. */
   public void flush() {
     world.tell(this, () -> "loses everything");
-    remembersSinceMicros = -1;
-    witness.forgot(this, data.clear());
+    Set<String> lost = data.keys();
+    keyspace.flush();
+    connections.forEach(Connection::onFlushed);
+    witness.forgot(this, lost);
   }
 
   /** Another one takes over, which lacks what was written last, but what it has confirmed. */
@@ -225,19 +259,28 @@ public final class Server {
     goDown(world.now() + duration);
     run++;
     forgetScripts();
-    Set<String> undone = data.undoSince(Math.max(confirmedAt + 1, world.now() - lag));
+    Set<String> undone = keyspace.undoSince(Math.max(confirmedAt + 1, world.now() - lag));
     world.tell(this, () -> "is another one now, which lacks the last of " + undone);
-    witness.forgot(this, undone);
+    if (undone.removeIf(key -> key.contains(KeyNames.QUEUE))) {
+      witness.disturbed(this, null, world.now() + QUEUE_ENTRY_TTL);
+    }
+    undone.remove(ScriptSender.MARKER);
+    witness.forgot(
+        this,
+        undone.stream().map(LockState::lockKeyOf).collect(Collectors.toCollection(TreeSet::new)));
   }
 
   /** Its time of day jumps. */
   public void stepClock(long step) {
     world.tell(this, () -> "jumps by " + step / 1_000_000 + " ms");
     Set<String> before = data.keys();
+    boolean hasQueues = !data.queuedKeys().isEmpty();
     stepMicros += step / 1_000;
+    keyspace.onClockStep();
     witness.forgot(this, before);
     // places are in an order until then that the ages of their waiters do not explain
-    witness.disturbed(this, null, world.now() + data.queues().longestLeft() * 1_000_000);
+    witness.disturbed(
+        this, null, world.now() + (hasQueues ? QUEUE_ENTRY_TTL + Math.max(0, -step) : 0));
   }
 
   /** Refuses some commands, or all, for a while. */
@@ -250,11 +293,12 @@ public final class Server {
 
   /** A client of another kind writes a key if it is free; zero milliseconds are for ever. */
   public boolean setIfAbsent(String key, String value, long millis) {
-    if (data.get(key) != null) {
+    if (keyspace.get(key) != null) {
       return false;
     }
     world.tell(this, () -> "SET " + key + " " + value + " NX PX " + millis);
-    data.change(key, Entry.alone(value, "", millis == 0 ? Entry.NEVER : data.after(millis)));
+    keyspace.put(
+        key, Value.string(value, millis == 0 ? Value.NO_EXPIRY : keyspace.millis() + millis));
     witness.taken(key);
     return true;
   }
@@ -264,7 +308,7 @@ public final class Server {
     Entry entry = data.get(key);
     if (entry != null && entry.isHeldBy(value, false)) {
       world.tell(this, () -> "DEL " + key);
-      data.change(key, null);
+      keyspace.put(key, null);
     }
   }
 

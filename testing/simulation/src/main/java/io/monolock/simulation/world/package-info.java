@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Time, processes, servers, and the ways between them. {@link io.monolock.simulation.world.World}
- * orders events; a {@link io.monolock.simulation.world.SimulatedProcess} has a clock and
- * schedulers; a {@link io.monolock.simulation.world.Server} keeps keys in a {@link
- * io.monolock.simulation.world.Keyspace} and carries out {@code Scripts}; a {@link
- * io.monolock.simulation.world.Link} has two {@link io.monolock.simulation.world.Connection}s, over
- * which a {@link io.monolock.simulation.world.SimulatedStore} asks. A {@link
- * io.monolock.simulation.world.Witness} sees it all.
+ * Time, processes, servers and the network. {@link World} orders events, and a {@link
+ * SimulatedProcess} has a clock and schedulers. A {@link SimulatedStore} is the production Redis
+ * store on a {@link SimulatedTransport}, which sends scripts over the {@link Connection}s of a
+ * {@link Link} to a {@link Server}. {@link Request} and {@link LockState} decode scripts and keys
+ * for the {@link Witness}, which sees everything.
  */
 @NullMarked
 package io.monolock.simulation.world;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import io.monolock.simulation.redis.LuaAvailable;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -26,6 +28,7 @@ import reactor.core.scheduler.Schedulers;
 /**
  * What a simulated server answers is what every store has to answer. Its time is real time here.
  */
+@ExtendWith(LuaAvailable.class)
 class SimulatedStoreTest
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
 
@@ -42,7 +45,7 @@ class SimulatedStoreTest
     Witness witness = new Witness() {};
     Server server = new Server(world, witness, "server1", 1, random.split());
     Link link = new Link(world, process, server, witness, SPEED, random.split());
-    return new SimulatedStore(link, new SimulatedStore.Abilities(true, true, false, false));
+    return SimulatedStore.on(link, new SimulatedStore.Abilities(true, true, false, false));
   }
 
   @Override

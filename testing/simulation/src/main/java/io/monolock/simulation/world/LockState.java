@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.world;
+
+import io.monolock.redis.command.KeyNames;
+import io.monolock.simulation.redis.Keyspace;
+import io.monolock.simulation.redis.Value;
+import io.monolock.store.LockStore;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the holders and queues of a server for the invariants, in the formats of
+ * docs/redis-layout.md. It changes nothing. Simulated lock keys contain no colon.
+ */
+public final class LockState {
+  private static final String SHARED = "monolock:shared:";
+  private static final double BAND_WIDTH = 0x1p52;
+  private static final Map<String, Integer> BANDS = Map.of("x", -2, "p", -1, "s", 0, "e", 1);
+
+  /** A queue entry, with its arrival in microseconds and its expiry in milliseconds. */
+  private record Waiter(String token, long arrival, long expiry) {}
+
+  private final Keyspace keyspace;
+
+  LockState(Keyspace keyspace) {
+    this.keyspace = keyspace;
+  }
+
+  /** Returns the lock key to which a Redis key belongs. */
+  static String lockKeyOf(String name) {
+    int colon = name.indexOf(':');
+    return colon < 0 ? name : name.substring(0, colon);
+  }
+
+  /** Returns the holders of a key, or null if it is free. */
+  public @Nullable Entry get(String key) {
+    Value lock = keyspace.peek(key);
+    if (lock == null) {
+      return null;
+    }
+    String text = lock.text();
+    if (!text.startsWith(SHARED)) {
+      String token = text.substring(0, Math.min(text.length(), LockStore.TOKEN_LENGTH));
+      return new Entry(false, List.of(new Entry.Share(token, lock.expiresAt())));
+    }
+    List<Entry.Share> shares = new ArrayList<>();
+    long now = keyspace.millis();
+    scores(key + KeyNames.HOLDERS)
+        .forEach(
+            (token, expiry) -> {
+              if (expiry > now) {
+                shares.add(new Entry.Share(token, expiry.longValue()));
+              }
+            });
+    shares.sort(Comparator.comparing(Entry.Share::token));
+    return new Entry(true, shares);
+  }
+
+  /** Returns the lock keys that are held. */
+  public Set<String> keys() {
+    Set<String> keys = keyspace.keys();
+    keys.removeIf(key -> key.contains(":"));
+    return keys;
+  }
+
+  /** Returns the lock keys that have a queue. */
+  public Set<String> queuedKeys() {
+    return keyspace.keys().stream()
+        .filter(name -> name.endsWith(KeyNames.QUEUE))
+        .map(LockState::lockKeyOf)
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /** Returns the tokens in the queue of a key whose entries have not expired. */
+  public Set<String> waitersFor(String key) {
+    return queue(key).stream().map(Waiter::token).collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /** Returns whether another waiter may be ahead of one that has waited so many nanoseconds. */
+  public boolean isAwaited(String key, long waited) {
+    long arrival = keyspace.micros() - waited / 1_000 + waited / 50_000 + 1_000;
+    return queue(key).stream().filter(waiter -> waiter.arrival <= arrival).count() > 1;
+  }
+
+  private List<Waiter> queue(String key) {
+    Value hash = keyspace.peek(key + KeyNames.QUEUE);
+    if (hash == null) {
+      return List.of();
+    }
+    List<Waiter> waiters = new ArrayList<>();
+    hash.fields()
+        .forEach(
+            (token, entry) -> {
+              if (token.length() == LockStore.TOKEN_LENGTH) {
+                String[] words = entry.split(" ", -1);
+                waiters.add(new Waiter(token, Long.parseLong(words[0]), Long.parseLong(words[1])));
+              }
+            });
+    Map<String, Double> overflow = scores(key + KeyNames.OVERFLOW);
+    for (String member : overflow.keySet()) {
+      if (!member.startsWith("e:")) {
+        String token = member.substring(2);
+        waiters.add(new Waiter(token, time(overflow, member), time(overflow, "e:" + token)));
+      }
+    }
+    waiters.removeIf(waiter -> waiter.expiry <= keyspace.millis());
+    return waiters;
+  }
+
+  private static long time(Map<String, Double> overflow, String member) {
+    double offset = BANDS.getOrDefault(member.substring(0, 1), 0) * BAND_WIDTH;
+    return (long) (overflow.getOrDefault(member, offset) - offset);
+  }
+
+  private Map<String, Double> scores(String name) {
+    Value set = keyspace.peek(name);
+    return set == null ? Map.of() : set.scores();
+  }
+}

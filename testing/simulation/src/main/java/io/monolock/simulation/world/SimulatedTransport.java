@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.world;
+
+import io.monolock.redis.command.ScriptTransport;
+import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.ScriptRequest;
+import io.monolock.store.LockKeys;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/** Takes the place of the Lettuce connections, and chooses among them as {@code RedisNode} does. */
+final class SimulatedTransport implements ScriptTransport {
+  private static final long REOPEN_PAUSE = 500_000_000;
+
+  private final Link link;
+  private final SimulatedStore.Abilities abilities;
+  private final InvalidationListener listener;
+  private boolean isClosed;
+
+  SimulatedTransport(Link link, SimulatedStore.Abilities abilities, InvalidationListener listener) {
+    this.link = link;
+    this.abilities = abilities;
+    this.listener = listener;
+    link.wait.listen(listener, abilities.pushes(), this::onWaitConnectionEnded);
+  }
+
+  private void onWaitConnectionEnded(boolean wasOpen) {
+    link.process.arriveAt(
+        link.world.now() + (wasOpen ? 0 : REOPEN_PAUSE),
+        () -> {
+          if (!isClosed && listener.hasWaiter(key -> true)) {
+            link.wait.open();
+          }
+        });
+  }
+
+  @Override
+  public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
+    Connection connection = tracked && openTracked(request.keys()[0]) ? link.wait : link.work;
+    return send(connection, Request.of(request, link.process)).map(decoder);
+  }
+
+  @Override
+  public <T> Mono<T> runReplicated(
+      ScriptRequest script, Function<Object, T> decoder, Predicate<T> isGrant) {
+    if (!requiresReplicas()) {
+      return run(script, false, decoder);
+    }
+    Request request = Request.of(script, link.process);
+    return send(link.grants, request)
+        .map(decoder)
+        .delayUntil(result -> isGrant.test(result) ? awaitReplica(request) : Mono.empty());
+  }
+
+  private Mono<Object> awaitReplica(Request grant) {
+    return send(link.grants, grant.thenWait())
+        .onErrorReturn(false)
+        .filter(Boolean.TRUE::equals)
+        .switchIfEmpty(
+            Mono.error(() -> new StoreFailure(Reason.NOT_REPLICATED, true, "no replica", null)));
+  }
+
+  private Mono<Object> send(Connection connection, Request request) {
+    return Mono.create(
+        sink -> {
+          if (isClosed) {
+            sink.error(new StoreFailure(Reason.UNAVAILABLE, false, "the store is closed", null));
+            return;
+          }
+          request.commands().stream()
+              .filter(command -> command.kind() != Command.Kind.EXTEND)
+              .forEach(link.witness::sent);
+          connection.send(request, sink);
+        });
+  }
+
+  @Override
+  public boolean requiresReplicas() {
+    return abilities.isReplicated();
+  }
+
+  @Override
+  public boolean openTracked(String key) {
+    if (!isClosed) {
+      link.wait.open();
+    }
+    return link.wait.isOpen();
+  }
+
+  @Override
+  public @Nullable Executor beforeNextWrite(String key) {
+    return link.work.isOpen() ? task -> link.process.arriveAt(link.world.now(), task) : null;
+  }
+
+  /** An extension counts as sent when the store is called, because it may then await a batch. */
+  void onExtension(LockKeys keys, String token, Duration ttl, Mode mode) {
+    if (!isClosed) {
+      link.witness.sent(
+          new Command(Command.Kind.EXTEND, keys, token, "", ttl, mode.permits(), link.process));
+    }
+  }
+
+  void overdue(Duration timeout) {
+    link.connections().forEach(connection -> connection.overdue(timeout.toNanos()));
+  }
+
+  void close() {
+    isClosed = true;
+    link.connections().forEach(abilities.closesSilently() ? Connection::forget : Connection::cut);
+  }
+}
