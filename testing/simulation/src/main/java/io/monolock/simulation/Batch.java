@@ -50,9 +50,9 @@ final class Batch {
     seeds++;
     Plan plan = Plan.of(seed);
     boolean twice = seed % TWICE_EACH == 0;
-    Fleet.Outcome outcome = Fleet.run(plan, twice, tolerated, plant);
+    SimulationRun.Outcome outcome = SimulationRun.run(plan, twice, tolerated, plant);
     if (twice) {
-      compare(seed, outcome, Fleet.run(plan, true, tolerated, plant));
+      compare(seed, outcome, SimulationRun.run(plan, true, tolerated, plant));
     }
     sometimes.add(outcome.sometimes());
     for (String signature : outcome.seen()) {
@@ -68,7 +68,7 @@ final class Batch {
     return findings.values().stream().skip(foundBefore).findFirst();
   }
 
-  private void compare(long seed, Fleet.Outcome first, Fleet.Outcome second) {
+  private void compare(long seed, SimulationRun.Outcome first, SimulationRun.Outcome second) {
     List<String> one = first.world().story("");
     List<String> two = second.world().story("");
     if (!one.equals(two)) {
@@ -106,7 +106,7 @@ final class Batch {
   }
 
   String summary() {
-    return "%d seeds, %.0f a second; of a fleet in the median %d commands and %d faults%nfingerprint %x%nreached %s"
+    return "%d seeds, %.0f a second; of a run in the median %d commands and %d faults%nfingerprint %x%nreached %s"
         .formatted(
             seeds, seedsPerSecond(), median(commands), median(faults), fingerprint, sometimes);
   }

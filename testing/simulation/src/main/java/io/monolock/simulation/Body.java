@@ -13,49 +13,53 @@ import reactor.core.publisher.Sinks;
 
 /** What runs under a lock. */
 enum Body {
-  VALUE((turn, lock) -> turn.delay().thenReturn("value")),
-  EMPTY((turn, lock) -> turn.delay().then(Mono.empty())),
-  FAILS((turn, lock) -> turn.delay().then(Mono.error(new IllegalStateException("a body fails")))),
+  VALUE((context, lock) -> context.delay().thenReturn("value")),
+  EMPTY((context, lock) -> context.delay().then(Mono.empty())),
+  FAILS(
+      (context, lock) ->
+          context.delay().then(Mono.error(new IllegalStateException("a body fails")))),
 
   /** Throws instead of giving a publisher. */
   THROWS(
-      (turn, lock) -> {
+      (context, lock) -> {
         throw new IllegalStateException("a body that throws");
       }),
 
   /** Throws a checked exception when it is subscribed. */
-  THROWS_SNEAKILY((turn, lock) -> Flux.defer(Sneaky::rethrow)),
+  THROWS_SNEAKILY((context, lock) -> Flux.defer(Sneaky::rethrow)),
 
   /** Does not end by itself. */
-  NEVER((turn, lock) -> Flux.never()),
+  NEVER((context, lock) -> Flux.never()),
 
   /** Goes on though it is cancelled. */
-  IGNORES_CANCEL((turn, lock) -> turn.regardless("late")),
+  IGNORES_CANCEL((context, lock) -> context.regardless("late")),
 
   /** Keeps its thread for a while. */
-  BLOCKS((turn, lock) -> turn.delay().doOnNext(any -> turn.block()).thenReturn("blocked")),
+  BLOCKS((context, lock) -> context.delay().doOnNext(any -> context.block()).thenReturn("blocked")),
 
   /** Some elements, each after a while. */
-  MANY((turn, lock) -> Flux.range(0, turn.few()).concatMap(i -> turn.delay().thenReturn(i))),
+  MANY(
+      (context, lock) ->
+          Flux.range(0, context.few()).concatMap(i -> context.delay().thenReturn(i))),
 
   /** All elements from inside of their request. */
-  AT_ONCE((turn, lock) -> Flux.range(0, turn.few())),
+  AT_ONCE((context, lock) -> Flux.range(0, context.few())),
 
   /** Each element from inside of the signal of the one before. */
-  FEEDS_ITSELF((turn, lock) -> feedback(turn.few())),
+  FEEDS_ITSELF((context, lock) -> feedback(context.few())),
 
   /** Gives the lock back by itself, and goes on. */
   RELEASES(
-      (turn, lock) ->
-          turn.delay().then(turn.release(lock)).then(turn.delay()).thenReturn("released")),
+      (context, lock) ->
+          context.delay().then(context.release(lock)).then(context.delay()).thenReturn("released")),
 
   /** Takes another lock while it has this one. */
-  NESTS((turn, lock) -> turn.nested().onErrorComplete().then(Mono.just("nested")));
+  NESTS((context, lock) -> context.nested().onErrorComplete().then(Mono.just("nested")));
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
-  private final BiFunction<Turn, Lock, Publisher<?>> work;
+  private final BiFunction<OperationContext, Lock, Publisher<?>> work;
 
-  Body(BiFunction<Turn, Lock, Publisher<?>> work) {
+  Body(BiFunction<OperationContext, Lock, Publisher<?>> work) {
     this.work = work;
   }
 
@@ -77,29 +81,29 @@ enum Body {
   }
 
   /** The body of a scope that ends with the first element. */
-  Mono<Object> single(Turn turn, Call call, Lock lock) {
-    return run(turn, call, lock, true).singleOrEmpty();
+  Mono<Object> single(OperationContext context, Call call, Lock lock) {
+    return run(context, call, lock, true).singleOrEmpty();
   }
 
   /** The body of one scope, of which is written down what it does. */
-  Flux<Object> run(Turn turn, Call call, Lock lock) {
-    return run(turn, call, lock, false);
+  Flux<Object> run(OperationContext context, Call call, Lock lock) {
+    return run(context, call, lock, false);
   }
 
-  private Flux<Object> run(Turn turn, Call call, Lock lock, boolean single) {
-    Handle handle = turn.remember(turn.checker().delivered(lock, call));
-    BodyRun run = turn.checker().begins(call, handle);
+  private Flux<Object> run(OperationContext context, Call call, Lock lock, boolean single) {
+    Handle handle = context.remember(context.checker().delivered(lock, call));
+    BodyRun run = context.checker().begins(call, handle);
     Flux<Object> publisher;
     try {
-      publisher = Flux.from(work.apply(turn, lock)).cast(Object.class);
+      publisher = Flux.from(work.apply(context, lock)).cast(Object.class);
     } catch (RuntimeException e) {
-      turn.checker().bodyEnded(run, e);
+      context.checker().bodyEnded(run, e);
       throw e;
     }
     return (single ? publisher.take(1) : publisher)
         .doOnNext(run::emitted)
-        .doOnError(e -> turn.checker().bodyEnded(run, e))
-        .doOnComplete(() -> turn.checker().bodyEnded(run, null))
-        .doOnCancel(() -> turn.checker().bodyCancelled(run));
+        .doOnError(e -> context.checker().bodyEnded(run, e))
+        .doOnComplete(() -> context.checker().bodyEnded(run, null))
+        .doOnCancel(() -> context.checker().bodyCancelled(run));
   }
 }

@@ -21,7 +21,7 @@ final class Caller {
    */
   record Step(Operation operation, long seed, long pause) {}
 
-  private final Fleet fleet;
+  private final SimulationRun run;
   private final int place;
   private final List<Step> steps;
   private final List<Disposable> open = new ArrayList<>();
@@ -34,8 +34,8 @@ final class Caller {
    *
    * @param place in which process
    */
-  Caller(Fleet fleet, int place, List<Step> steps) {
-    this.fleet = fleet;
+  Caller(SimulationRun run, int place, List<Step> steps) {
+    this.run = run;
     this.place = place;
     this.steps = steps;
   }
@@ -47,15 +47,15 @@ final class Caller {
 
   /** Goes on with the next step; also after its process was replaced. */
   void goOn() {
-    if (next < steps.size() && !fleet.isOver()) {
+    if (next < steps.size() && !run.isOver()) {
       Step step = steps.get(next++);
-      Instance instance = fleet.instance(place);
+      Instance instance = run.instance(place);
       var unused = instance.process().after(step.pause(), () -> run(step, instance));
     }
   }
 
   private void run(Step step, Instance instance) {
-    if (fleet.isOver() || instance.isClosing()) {
+    if (run.isOver() || instance.isClosing()) {
       return;
     }
     boolean[] gone = new boolean[1];
@@ -66,9 +66,10 @@ final class Caller {
             goOn();
           }
         };
-    Turn turn = new Turn(fleet, this, instance, new Chance(step.seed()), whenDone);
-    turn.later(LONG, whenDone);
-    step.operation().run(turn);
+    OperationContext context =
+        new OperationContext(run, this, instance, new Chance(step.seed()), whenDone);
+    context.later(LONG, whenDone);
+    step.operation().run(context);
   }
 
   void opened(Disposable subscription) {
@@ -91,7 +92,7 @@ final class Caller {
   void finish() {
     finished = true;
     List.copyOf(open).forEach(Disposable::dispose);
-    List.copyOf(held).forEach(fleet::giveBack);
+    List.copyOf(held).forEach(run::giveBack);
     held.clear();
   }
 }

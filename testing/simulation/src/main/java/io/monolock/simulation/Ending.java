@@ -24,11 +24,11 @@ enum Ending {
   /** Lets an operator cancel after a while, and subscribe again. */
   TIMES_OUT_AND_RETRIES;
 
-  <T> Flux<T> decorate(Flux<T> source, Turn turn, long patience) {
+  <T> Flux<T> decorate(Flux<T> source, OperationContext context, long patience) {
     return switch (this) {
-      case TIMES_OUT -> source.timeout(Duration.ofNanos(patience), turn.publishOn());
+      case TIMES_OUT -> source.timeout(Duration.ofNanos(patience), context.publishOn());
       case TIMES_OUT_AND_RETRIES ->
-          source.timeout(Duration.ofNanos(patience), turn.publishOn()).retry(2);
+          source.timeout(Duration.ofNanos(patience), context.publishOn()).retry(2);
       default -> source;
     };
   }

@@ -12,44 +12,42 @@ import java.util.function.BiConsumer;
 /** What may go wrong. Each happens once, and chooses from its own seed where. */
 enum Fault {
   /** A link loses both connections, or all links do. */
-  CUT((fleet, random) -> cut(fleet, link(fleet, random), random)),
+  CUT((run, random) -> cut(run, link(run, random), random)),
 
   /** A link loses one of its connections. */
-  CUT_ONE_CONNECTION((fleet, random) -> link(fleet, random).cut(random.oneIn(2))),
+  CUT_ONE_CONNECTION((run, random) -> link(run, random).cut(random.oneIn(2))),
 
   /** A link is cut right before or after a command is carried out, or all links are. */
   CUT_AT_COMMAND(
-      (fleet, random) -> {
-        Link link = link(fleet, random);
-        ambush(fleet, random, () -> cut(fleet, link, random));
+      (run, random) -> {
+        Link link = link(run, random);
+        ambush(run, random, () -> cut(run, link, random));
       }),
 
   /** Requests, answers or both are held up on a link. */
-  MUTE((fleet, random) -> mute(fleet, link(fleet, random), random)),
+  MUTE((run, random) -> mute(run, link(run, random), random)),
 
   /** A link is muted right before or after a command is carried out. */
   MUTE_AT_COMMAND(
-      (fleet, random) -> {
-        Link link = link(fleet, random);
-        ambush(fleet, random, () -> mute(fleet, link, random));
+      (run, random) -> {
+        Link link = link(run, random);
+        ambush(run, random, () -> mute(run, link, random));
       }),
 
   /** A link cannot be opened for a while. */
-  REFUSE((fleet, random) -> link(fleet, random).refuse(until(fleet, random.time(5, 3_000)))),
+  REFUSE((run, random) -> link(run, random).refuse(until(run, random.time(5, 3_000)))),
 
   /** A link is slow for a while. */
-  SLOW(
-      (fleet, random) ->
-          link(fleet, random).slowDown(random.between(3, 30), random.time(1, 2_000))),
+  SLOW((run, random) -> link(run, random).slowDown(random.between(3, 30), random.time(1, 2_000))),
 
   /** One way, or both, between a process and a server never work again; or a member hangs. */
   MUTE_FOR_EVER(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.NEVER_HEALED);
+      (run, random) -> {
+        run.sometimes().reached(State.NEVER_HEALED);
         int direction = random.below(3);
-        Link chosen = link(fleet, random);
-        boolean hangs = fleet.servers().size() > 1 && random.oneIn(2);
-        for (Link link : hangs ? fleet.links() : List.of(chosen)) {
+        Link chosen = link(run, random);
+        boolean hangs = run.servers().size() > 1 && random.oneIn(2);
+        for (Link link : hangs ? run.links() : List.of(chosen)) {
           if (link.leadsTo(chosen)) {
             link.mute(World.NEVER, direction != 0, direction != 1);
           }
@@ -58,119 +56,119 @@ enum Fault {
 
   /** A server never comes back. */
   DOWN_FOR_EVER(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.NEVER_HEALED);
-        server(fleet, random).goDown(World.NEVER);
+      (run, random) -> {
+        run.sometimes().reached(State.NEVER_HEALED);
+        server(run, random).goDown(World.NEVER);
       }),
 
   /** A process stands still, and its host forgets it. */
   PAUSED_FOR_EVER(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.NEVER_HEALED);
-        fleet.anyInstance(random).process().pause(World.NEVER - fleet.world().now());
+      (run, random) -> {
+        run.sometimes().reached(State.NEVER_HEALED);
+        run.anyInstance(random).process().pause(World.NEVER - run.world().now());
       }),
 
   /** A server is killed, and comes back with nothing. */
   RESTART_EMPTY(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.FORGOTTEN);
-        server(fleet, random).restart(random.time(1, 500), true);
+      (run, random) -> {
+        run.sometimes().reached(State.FORGOTTEN);
+        server(run, random).restart(random.time(1, 500), true);
       }),
 
   /** A server is killed, and comes back with all that it had. */
-  RESTART_KEPT((fleet, random) -> server(fleet, random).restart(random.time(1, 500), false)),
+  RESTART_KEPT((run, random) -> server(run, random).restart(random.time(1, 500), false)),
 
   /** A server loses its scripts. */
-  SCRIPTS_FLUSHED((fleet, random) -> server(fleet, random).forgetScripts()),
+  SCRIPTS_FLUSHED((run, random) -> server(run, random).forgetScripts()),
 
   /** A server loses everything between two commands. */
   FLUSH_AT_COMMAND(
-      (fleet, random) -> {
-        Server server = server(fleet, random);
+      (run, random) -> {
+        Server server = server(run, random);
         server.ambush(kind(random), random.between(1, 40), random.oneIn(2), server::flush);
       }),
 
   /** Another server takes over, which lacks the last writes. */
   FAIL_OVER(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.FORGOTTEN);
-        server(fleet, random).failOver(random.time(1, 200), random.time(1, 300));
+      (run, random) -> {
+        run.sometimes().reached(State.FORGOTTEN);
+        server(run, random).failOver(random.time(1, 200), random.time(1, 300));
       }),
 
   /** The time of day of a server jumps; not of a member, which is a documented limit. */
   CLOCK_STEP(
-      (fleet, random) -> {
-        if (fleet.servers().size() == 1) {
+      (run, random) -> {
+        if (run.servers().size() == 1) {
           long step = random.time(1, 5_000);
-          server(fleet, random).stepClock(random.oneIn(2) ? step : -step);
+          server(run, random).stepClock(random.oneIn(2) ? step : -step);
         }
       }),
 
   /** A server refuses commands for a while. */
-  TROUBLE((fleet, random) -> server(fleet, random).trouble(trouble(random), random.time(1, 2_000))),
+  TROUBLE((run, random) -> server(run, random).trouble(trouble(random), random.time(1, 2_000))),
 
   /** A server refuses one command. */
   REFUSE_COMMAND(
-      (fleet, random) -> {
-        Server server = server(fleet, random);
+      (run, random) -> {
+        Server server = server(run, random);
         Server.Trouble trouble = trouble(random);
         server.ambush(kind(random), random.between(1, 4), true, () -> server.trouble(trouble, 1));
       }),
 
   /** A process stands still for a while. */
   PAUSE(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.PAUSED);
-        fleet.anyInstance(random).process().pause(random.time(1, 3_000));
+      (run, random) -> {
+        run.sometimes().reached(State.PAUSED);
+        run.anyInstance(random).process().pause(random.time(1, 3_000));
       }),
 
   /** The host of a process is suspended for a while, and its clock stands still. */
   SUSPEND(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.SUSPENDED);
-        fleet.anyInstance(random).process().suspend(random.time(10, 3_000));
+      (run, random) -> {
+        run.sometimes().reached(State.SUSPENDED);
+        run.anyInstance(random).process().suspend(random.time(10, 3_000));
       }),
 
   /** A process ends without notice. */
-  CRASH((fleet, random) -> fleet.crash(fleet.anyInstance(random))),
+  CRASH((run, random) -> run.crash(run.anyInstance(random))),
 
   /** The threads for signals of a process take no tasks for a while. */
   FULL_SCHEDULER(
-      (fleet, random) -> {
-        fleet.sometimes().reached(State.SCHEDULER_FULL);
-        fleet.anyInstance(random).process().fillUp(random.time(1, 300));
+      (run, random) -> {
+        run.sometimes().reached(State.SCHEDULER_FULL);
+        run.anyInstance(random).process().fillUp(random.time(1, 300));
       }),
 
   /** Clients of another kind take a key when it is free, and give it back. */
-  FOREIGN_CLIENT((fleet, random) -> poll(fleet, random, random.between(3, 40)));
+  FOREIGN_CLIENT((run, random) -> poll(run, random, random.between(3, 40)));
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
-  private final BiConsumer<Fleet, Chance> effect;
+  private final BiConsumer<SimulationRun, Chance> effect;
 
-  Fault(BiConsumer<Fleet, Chance> effect) {
+  Fault(BiConsumer<SimulationRun, Chance> effect) {
     this.effect = effect;
   }
 
   /** Lets it happen. */
-  void apply(Fleet fleet, Chance random) {
-    effect.accept(fleet, random);
+  void apply(SimulationRun run, Chance random) {
+    effect.accept(run, random);
   }
 
-  private static long until(Fleet fleet, long duration) {
-    return fleet.world().now() + duration;
+  private static long until(SimulationRun run, long duration) {
+    return run.world().now() + duration;
   }
 
-  private static Link link(Fleet fleet, Chance random) {
-    return random.pick(fleet.anyInstance(random).links());
+  private static Link link(SimulationRun run, Chance random) {
+    return random.pick(run.anyInstance(random).links());
   }
 
   /** Cuts a link, or all at once, as when a switch restarts: many calls are in doubt then. */
-  private static void cut(Fleet fleet, Link link, Chance random) {
-    (random.oneIn(3) ? fleet.links() : List.of(link)).forEach(Link::cut);
+  private static void cut(SimulationRun run, Link link, Chance random) {
+    (random.oneIn(3) ? run.links() : List.of(link)).forEach(Link::cut);
   }
 
-  private static Server server(Fleet fleet, Chance random) {
-    return random.pick(fleet.servers());
+  private static Server server(SimulationRun run, Chance random) {
+    return random.pick(run.servers());
   }
 
   private static Server.Trouble trouble(Chance random) {
@@ -181,26 +179,26 @@ enum Fault {
     return random.pick(List.of(Kind.values()));
   }
 
-  private static void ambush(Fleet fleet, Chance random, Runnable action) {
-    server(fleet, random).ambush(kind(random), random.between(1, 4), random.oneIn(2), action);
+  private static void ambush(SimulationRun run, Chance random, Runnable action) {
+    server(run, random).ambush(kind(random), random.between(1, 4), random.oneIn(2), action);
   }
 
-  private static void mute(Fleet fleet, Link link, Chance random) {
+  private static void mute(SimulationRun run, Link link, Chance random) {
     int direction = random.below(3);
-    link.mute(until(fleet, random.time(5, 4_000)), direction != 0, direction != 1);
+    link.mute(until(run, random.time(5, 4_000)), direction != 0, direction != 1);
   }
 
-  private static void poll(Fleet fleet, Chance random, int times) {
-    String key = random.pick(fleet.keys());
-    for (Server server : fleet.servers()) {
+  private static void poll(SimulationRun run, Chance random, int times) {
+    String key = random.pick(run.keys());
+    for (Server server : run.servers()) {
       boolean forEver = random.oneIn(8);
       long hold = random.time(1, 300);
       if (server.setIfAbsent(key, "foreign", forEver ? 0 : 1 + hold / 500_000)) {
-        var unused = fleet.world().after(hold, () -> server.deleteIf(key, "foreign"));
+        var unused = run.world().after(hold, () -> server.deleteIf(key, "foreign"));
       }
     }
     if (times > 0) {
-      var unused = fleet.world().after(random.time(1, 300), () -> poll(fleet, random, times - 1));
+      var unused = run.world().after(random.time(1, 300), () -> poll(run, random, times - 1));
     }
   }
 }

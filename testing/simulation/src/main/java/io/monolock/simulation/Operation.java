@@ -12,16 +12,16 @@ import java.util.function.Consumer;
 /** What a caller does with a locker. */
 enum Operation {
   /** Waits for a lock, uses it, gives it back. */
-  ACQUIRE(8, turn -> turn.take(Kind.ACQUIRE, turn.keys(), turn.wish())),
+  ACQUIRE(8, context -> context.take(Kind.ACQUIRE, context.keys(), context.callOptions())),
 
   /** Tries once. */
-  TRY_ACQUIRE(4, turn -> turn.take(Kind.TRY_ACQUIRE, turn.keys(), turn.wish())),
+  TRY_ACQUIRE(4, context -> context.take(Kind.TRY_ACQUIRE, context.keys(), context.callOptions())),
 
   /** Runs a body under a lock. */
-  WITH_LOCK(6, turn -> turn.subscribe(turn.scope(turn.anyBody()), value -> {})),
+  WITH_LOCK(6, context -> context.subscribe(context.scope(context.anyBody()), value -> {})),
 
   /** Runs a body of many elements under a lock, for a subscriber that demands as it likes. */
-  WITH_LOCK_MANY(3, turn -> turn.subscribeSlowly(turn.scopeOfMany(turn.anyBody()))),
+  WITH_LOCK_MANY(3, context -> context.subscribeSlowly(context.scopeOfMany(context.anyBody()))),
 
   /** Many wait for the same keys, and all leave at once. */
   CROWD(1, Operation::crowd),
@@ -35,32 +35,32 @@ enum Operation {
   /** Frees a key by force. */
   FORCE_RELEASE(
       1,
-      turn -> {
-        String key = turn.keys().asList().get(0);
-        turn.watch(Kind.FORCE_RELEASE, LockKeys.of(key), turn.locker().forceRelease(key));
+      context -> {
+        String key = context.keys().asList().get(0);
+        context.watch(Kind.FORCE_RELEASE, LockKeys.of(key), context.locker().forceRelease(key));
       }),
 
   /** Closes the locker, at times while it is asked something; another process takes its place. */
   CLOSE(
       1,
-      turn -> {
-        if (!turn.random().oneIn(3)) {
-          turn.done();
+      context -> {
+        if (!context.random().oneIn(3)) {
+          context.done();
           return;
         }
-        if (turn.random().oneIn(2)) {
-          inspect(turn);
+        if (context.random().oneIn(2)) {
+          inspect(context);
         }
-        turn.watch(Kind.CLOSE, turn.keys(), turn.locker().close());
-        turn.replaceProcess();
+        context.watch(Kind.CLOSE, context.keys(), context.locker().close());
+        context.replaceProcess();
       });
 
   private final int weight;
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
-  private final Consumer<Turn> action;
+  private final Consumer<OperationContext> action;
 
-  Operation(int weight, Consumer<Turn> action) {
+  Operation(int weight, Consumer<OperationContext> action) {
     this.weight = weight;
     this.action = action;
   }
@@ -70,48 +70,49 @@ enum Operation {
     return weight;
   }
 
-  /** Begins it; the turn is told when it is done. */
-  void run(Turn turn) {
-    action.accept(turn);
+  /** Begins it; the context is told when it is done. */
+  void run(OperationContext context) {
+    action.accept(context);
   }
 
-  private static void crowd(Turn turn) {
-    LockKeys keys = turn.keys();
-    Wish wish = turn.wish();
-    long stay = turn.random().duration(5_000_000, 400_000_000);
-    int size = 6 + turn.random().below(15);
+  private static void crowd(OperationContext context) {
+    LockKeys keys = context.keys();
+    CallOptions callOptions = context.callOptions();
+    long stay = context.random().duration(5_000_000, 400_000_000);
+    int size = 6 + context.random().below(15);
     for (int i = 0; i < size; i++) {
-      turn.takeFor(stay, keys, wish);
+      context.takeFor(stay, keys, callOptions);
     }
-    turn.later(stay, turn::done);
+    context.later(stay, context::done);
   }
 
-  private static void attach(Turn turn) {
-    Handle other = turn.someHandle();
+  private static void attach(OperationContext context) {
+    Handle other = context.someHandle();
     if (other == null) {
-      turn.done();
+      context.done();
       return;
     }
-    LockOptions wish = turn.wish().options();
-    boolean inItsMode = turn.swarm().modes().size() == 1 || !turn.random().oneIn(8);
+    LockOptions callOptions = context.callOptions().options();
+    boolean inItsMode = context.swarm().modes().size() == 1 || !context.random().oneIn(8);
     LockOptions options =
-        (inItsMode ? Wish.in(other.mode(), wish, turn.swarm()) : wish).token(other.lock().token());
+        (inItsMode ? CallOptions.in(other.mode(), callOptions, context.swarm()) : callOptions)
+            .token(other.lock().token());
     LockKeys keys = LockKeys.of(other.lock().keys());
     AtomicReference<Handle> given = new AtomicReference<>();
-    turn.useWhatComes(
-        turn.watched(
-            turn.locker().attach(keys.asSet(), other.lock().token(), options),
-            () -> turn.call(Call.Kind.ATTACH, keys, new Wish(options, 0), null),
+    context.useWhatComes(
+        context.watched(
+            context.locker().attach(keys.asSet(), other.lock().token(), options),
+            () -> context.call(Call.Kind.ATTACH, keys, new CallOptions(options, 0), null),
             given::set),
         given);
   }
 
-  private static void inspect(Turn turn) {
-    String key = turn.keys().asList().get(0);
-    boolean all = turn.swarm().modes().size() > 1 && turn.random().oneIn(2);
-    turn.watch(
+  private static void inspect(OperationContext context) {
+    String key = context.keys().asList().get(0);
+    boolean all = context.swarm().modes().size() > 1 && context.random().oneIn(2);
+    context.watch(
         Kind.INSPECT,
         LockKeys.of(key),
-        all ? turn.locker().holders(key).collectList() : turn.locker().inspect(key));
+        all ? context.locker().holders(key).collectList() : context.locker().inspect(key));
   }
 }

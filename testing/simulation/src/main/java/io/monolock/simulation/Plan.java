@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * All that a seed decides before a run begins: what the fleet is like, what its callers are to do,
+ * All that a seed decides before a run begins: what the run is like, what its callers are to do,
  * and what is to go wrong. Each part draws from a seed of its own, so that it stays the same when
  * others are left out.
  */

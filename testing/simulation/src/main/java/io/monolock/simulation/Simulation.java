@@ -25,7 +25,7 @@ import reactor.core.publisher.Hooks;
 @Command(
     name = "simulation",
     description = {
-      "Runs fleets of lockers, servers and callers in virtual time, lets go wrong what can, and "
+      "Runs deployments of lockers, servers and callers in virtual time, lets go wrong what can, and "
           + "checks after every event that no promise is broken. A seed decides everything.",
       ""
     },
@@ -55,7 +55,7 @@ public final class Simulation implements Callable<Integer> {
               + " default: ${DEFAULT-VALUE}.")
   private String seeds;
 
-  @Option(names = "--quorums", description = "Only seeds whose fleet has a quorum: every third.")
+  @Option(names = "--quorums", description = "Only seeds whose run has a quorum: every third.")
   private boolean quorums;
 
   @Option(names = "--replay", description = "Tells the story of this seed.")
@@ -125,11 +125,11 @@ public final class Simulation implements Callable<Integer> {
 
   private int replay(long seed, Set<String> ignored) {
     Plan plan = Plan.of(seed);
-    Fleet.Outcome outcome = Fleet.run(plan, true, ignored, plant);
+    SimulationRun.Outcome outcome = SimulationRun.run(plan, true, ignored, plant);
     Violation violation = outcome.violation();
     if (violation != null && !whole) {
       plan = new Shrinker(plan, violation, ignored, plant).shrink();
-      outcome = Fleet.run(plan, true, ignored, plant);
+      outcome = SimulationRun.run(plan, true, ignored, plant);
       violation = outcome.violation();
     }
     String word = about != null ? about : violation == null ? "" : violation.subject();

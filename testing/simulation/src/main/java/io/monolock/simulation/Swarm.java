@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What one fleet is like: which of all that could be there is there. A run that had everything
- * would never reach some states.
+ * What one run is like: which of all that could be there is there. A run that had everything would
+ * never reach some states.
  *
  * @param servers 1, or the members of a quorum
  * @param places how many processes
@@ -41,7 +41,7 @@ record Swarm(
     List<Use> uses,
     List<Body> bodies,
     List<Ending> endings,
-    List<Wish.Feature> features,
+    List<CallOptions.Feature> features,
     List<Fault> faults,
     List<Duration> ttls,
     List<Duration> waits,
@@ -86,7 +86,7 @@ record Swarm(
         random.subset(Use.class, 60),
         random.subset(Body.class, 40),
         withWaiting(random.subset(Ending.class, 40)),
-        random.subset(Wish.Feature.class, 25),
+        random.subset(CallOptions.Feature.class, 25),
         random.subset(Fault.class, 25),
         random.some(millis(20), millis(100), millis(400), millis(2_000), millis(30_000)),
         random.some(millis(5), millis(100), millis(1_000), millis(10_000)),
@@ -94,7 +94,7 @@ record Swarm(
         random.some(Duration.ZERO, millis(2), millis(30), millis(300), millis(3_000)));
   }
 
-  /** Half of all fleets have exclusive locks only. */
+  /** Half of all deployments have exclusive locks only. */
   private static List<Mode> modes(boolean quorum, Chance random) {
     if (random.oneIn(2)) {
       return List.of(Mode.EXCLUSIVE);
@@ -157,8 +157,8 @@ record Swarm(
   /** How long a lock may live at most. */
   Duration largestTtl() {
     Duration largest = ttls.stream().max(Duration::compareTo).orElseThrow();
-    return features.contains(Wish.Feature.HOLD_AT_LEAST)
-        ? largest.multipliedBy(Wish.LONGEST_HOLD)
+    return features.contains(CallOptions.Feature.HOLD_AT_LEAST)
+        ? largest.multipliedBy(CallOptions.LONGEST_HOLD)
         : largest;
   }
 }

@@ -8,40 +8,41 @@ import java.time.Duration;
 
 /** What a caller does with a lock before it gives it back, or after. */
 enum Use {
-  HOLD((turn, handle, then) -> turn.later(turn.holdTime(), then)),
+  HOLD((context, handle, then) -> context.later(context.holdTime(), then)),
 
   EXTEND(
-      (turn, handle, then) -> {
-        Duration ttl = turn.random().pick(turn.swarm().ttls());
-        turn.watch(Kind.EXTEND, handle, handle.lock().extend(ttl), then);
+      (context, handle, then) -> {
+        Duration ttl = context.random().pick(context.swarm().ttls());
+        context.watch(Kind.EXTEND, handle, handle.lock().extend(ttl), then);
       }),
 
   /** Extends some of its keys, and does not wait for that. */
   EXTEND_SOME(
-      (turn, handle, then) -> {
-        LockKeys some = turn.random().some(handle.lock().keys());
-        Duration ttl = turn.random().pick(turn.swarm().ttls());
-        turn.watch(Kind.EXTEND, handle, handle.lock().extend(some.asSet(), ttl), () -> {});
+      (context, handle, then) -> {
+        LockKeys some = context.random().some(handle.lock().keys());
+        Duration ttl = context.random().pick(context.swarm().ttls());
+        context.watch(Kind.EXTEND, handle, handle.lock().extend(some.asSet(), ttl), () -> {});
         then.run();
       }),
 
   KEEP_ALIVE(
-      (turn, handle, then) ->
-          turn.watchFor(turn.holdTime(), Kind.KEEP_ALIVE, handle, handle.lock().keepAlive(), then)),
+      (context, handle, then) ->
+          context.watchFor(
+              context.holdTime(), Kind.KEEP_ALIVE, handle, handle.lock().keepAlive(), then)),
 
   WHILE_HELD(
-      (turn, handle, then) ->
-          turn.watch(
+      (context, handle, then) ->
+          context.watch(
               Kind.WHILE_HELD,
               handle,
-              handle.lock().whileHeld(turn.delay().thenReturn("held")),
+              handle.lock().whileHeld(context.delay().thenReturn("held")),
               then)),
 
-  TTL((turn, handle, then) -> turn.watch(Kind.TTL, handle, handle.lock().ttl(), then));
+  TTL((context, handle, then) -> context.watch(Kind.TTL, handle, handle.lock().ttl(), then));
 
   /** How it is done. */
   interface Action {
-    void apply(Turn turn, Handle handle, Runnable then);
+    void apply(OperationContext context, Handle handle, Runnable then);
   }
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
@@ -51,7 +52,7 @@ enum Use {
     this.action = action;
   }
 
-  void apply(Turn turn, Handle handle, Runnable then) {
-    action.apply(turn, handle, then);
+  void apply(OperationContext context, Handle handle, Runnable then) {
+    action.apply(context, handle, then);
   }
 }

@@ -48,10 +48,10 @@ class PlantTest {
     known.removeIf(signature -> signature.startsWith(plant.signature()));
     known.addAll(BROKEN_BEFORE.getOrDefault(plant, Set.of()));
     for (int seed = FROM.getOrDefault(plant, 1); seed <= MOST_SEEDS; seed++) {
-      Violation violation = Fleet.run(Plan.of(seed), false, known, plant).violation();
+      Violation violation = SimulationRun.run(Plan.of(seed), false, known, plant).violation();
       if (violation != null
           && violation.signature().startsWith(plant.signature())
-          && Fleet.run(Plan.of(seed), false, known, Plant.NONE).violation() == null) {
+          && SimulationRun.run(Plan.of(seed), false, known, Plant.NONE).violation() == null) {
         System.out.println(plant + " is found in " + seed + ": " + violation.signature());
         return;
       }
@@ -65,6 +65,6 @@ class PlantTest {
         Arrays.stream(Plant.values())
             .map(plant -> plant.signature().replaceAll(":.*", ""))
             .collect(Collectors.toCollection(TreeSet::new));
-    assertThat(rules).containsAll(Fleet.ruleNames());
+    assertThat(rules).containsAll(SimulationRun.ruleNames());
   }
 }

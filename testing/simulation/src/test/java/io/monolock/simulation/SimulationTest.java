@@ -39,7 +39,7 @@ class SimulationTest {
     assertThat(exitCode).as("%s%s", out, err).isZero();
   }
 
-  /** And the fleets are as large as they are to be. */
+  /** And the deployments are as large as they are to be. */
   @Test
   void everyPromiseIsKept() {
     keepsEveryPromise(1, SHORT);

@@ -42,7 +42,7 @@ public final class Checker implements Witness {
   private @Nullable Violation violation;
 
   /**
-   * What a fleet is like, as far as rules depend on it.
+   * What a run is like, as far as rules depend on it.
    *
    * @param longestHop how long a signal waits for a thread at most, in nanoseconds
    * @param tightTimeouts whether commands may be given up though nothing is wrong

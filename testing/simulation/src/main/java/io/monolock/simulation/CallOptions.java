@@ -12,7 +12,7 @@ import reactor.util.retry.Retry;
  *
  * @param longestPause the longest pause of the retry spec, in nanoseconds
  */
-record Wish(LockOptions options, long longestPause) {
+record CallOptions(LockOptions options, long longestPause) {
 
   /** The longest hold, in ttl's. */
   static final int LONGEST_HOLD = 8;
@@ -32,7 +32,7 @@ record Wish(LockOptions options, long longestPause) {
     RETRY_SPEC_THROWS
   }
 
-  static Wish draw(Swarm swarm, Chance random) {
+  static CallOptions draw(Swarm swarm, Chance random) {
     Duration pause = random.pick(swarm.pauses());
     LockOptions options =
         LockOptions.of(random.pick(swarm.ttls()))
@@ -44,7 +44,7 @@ record Wish(LockOptions options, long longestPause) {
       }
     }
     Mode mode = swarm.modes().size() == 1 ? swarm.modes().get(0) : random.pick(swarm.modes());
-    return new Wish(in(mode, options, swarm), pause.toNanos());
+    return new CallOptions(in(mode, options, swarm), pause.toNanos());
   }
 
   /** In another mode, and without a fencing number if there is none for that. */

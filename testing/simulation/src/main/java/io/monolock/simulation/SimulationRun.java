@@ -32,7 +32,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Servers, processes with their lockers, and callers in them: one run of one plan. */
-final class Fleet {
+final class SimulationRun {
 
   private static final long LONG_AGO = 3_600_000_000_000L;
   private static final long LONGEST_WAIT = 3_000_000_000L;
@@ -43,7 +43,7 @@ final class Fleet {
   private static final long TICK = 10_000_000;
   private static final long SLICE = 100_000_000;
 
-  /** A fleet that has sent more is brought to an end before its time. */
+  /** A run that has sent more is brought to an end before its time. */
   private static final long MOST_COMMANDS = 2_000;
 
   private static final long UNTIL_QUIET = 16_000_000_000L;
@@ -81,7 +81,7 @@ final class Fleet {
       long faults,
       World world) {}
 
-  private Fleet(Plan plan, boolean isTold, Set<String> tolerated, Plant plant) {
+  private SimulationRun(Plan plan, boolean isTold, Set<String> tolerated, Plant plant) {
     this.plan = plan;
     this.swarm = plan.swarm();
     this.random = new Chance(~plan.seed());
@@ -126,20 +126,20 @@ final class Fleet {
 
   /** Runs a plan to its end, or to the first promise that is not kept. */
   static Outcome run(Plan plan, boolean isTold, Set<String> tolerated, Plant plant) {
-    Fleet fleet = new Fleet(plan, isTold, tolerated, plant);
-    fleet.run();
+    SimulationRun run = new SimulationRun(plan, isTold, tolerated, plant);
+    run.run();
     return new Outcome(
-        fleet.checker.violation(),
-        fleet.checker.seen(),
-        fleet.sometimes,
-        fleet.commands(),
-        fleet.faults,
-        fleet.world);
+        run.checker.violation(),
+        run.checker.seen(),
+        run.sometimes,
+        run.commands(),
+        run.faults,
+        run.world);
   }
 
   /** The names of all rules that are looked at. */
   static List<String> ruleNames() {
-    return new Fleet(Plan.of(1), false, Set.of(), Plant.NONE).checker.ruleNames();
+    return new SimulationRun(Plan.of(1), false, Set.of(), Plant.NONE).checker.ruleNames();
   }
 
   private long commands() {
@@ -167,7 +167,8 @@ final class Fleet {
             .commandTimeout(settings.commandTimeout())
             .turn(settings.turn())
             .observer(
-                new FleetObserver(sometimes, checker, swarm.observed(), swarm.observedSneakily()))
+                new RecordingObserver(
+                    sometimes, checker, swarm.observed(), swarm.observedSneakily()))
             .build();
     return new Instance(
         place,

@@ -13,7 +13,7 @@ import java.util.Set;
 import reactor.util.context.ContextView;
 
 /** Hears what a locker tells observers, and throws at times. */
-final class FleetObserver implements LockObserver {
+final class RecordingObserver implements LockObserver {
 
   private final Sometimes sometimes;
   private final Checker checker;
@@ -22,7 +22,7 @@ final class FleetObserver implements LockObserver {
   private final Map<Long, Call> calls = new HashMap<>();
   private int heard;
 
-  FleetObserver(
+  RecordingObserver(
       Sometimes sometimes, Checker checker, boolean throwsAtTimes, boolean throwsSneakily) {
     this.throwsSneakily = throwsSneakily;
     this.sometimes = sometimes;

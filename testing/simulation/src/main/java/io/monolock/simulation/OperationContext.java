@@ -24,20 +24,21 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
 /** One operation of one caller under way, and all that it may do. */
-final class Turn {
+final class OperationContext {
 
   private static final int MOST_USES = 3;
   private static final int MOST_DEMANDS = 12;
 
-  private final Fleet fleet;
+  private final SimulationRun run;
   private final Caller caller;
   private final Instance instance;
   private final Chance random;
   private final Runnable whenDone;
   private boolean done;
 
-  Turn(Fleet fleet, Caller caller, Instance instance, Chance random, Runnable whenDone) {
-    this.fleet = fleet;
+  OperationContext(
+      SimulationRun run, Caller caller, Instance instance, Chance random, Runnable whenDone) {
+    this.run = run;
     this.caller = caller;
     this.instance = instance;
     this.random = random;
@@ -49,11 +50,11 @@ final class Turn {
   }
 
   Swarm swarm() {
-    return fleet.swarm();
+    return run.swarm();
   }
 
   Checker checker() {
-    return fleet.checker();
+    return run.checker();
   }
 
   ReactiveLocker locker() {
@@ -77,16 +78,16 @@ final class Turn {
   }
 
   void replaceProcess() {
-    fleet.replace(instance);
+    run.replace(instance);
   }
 
   /** One key or some. */
   LockKeys keys() {
-    return random.some(fleet.keys());
+    return random.some(run.keys());
   }
 
-  Wish wish() {
-    return Wish.draw(swarm(), random);
+  CallOptions callOptions() {
+    return CallOptions.draw(swarm(), random);
   }
 
   long holdTime() {
@@ -98,11 +99,11 @@ final class Turn {
   }
 
   @Nullable Handle someHandle() {
-    return fleet.someHandle(random);
+    return run.someHandle(random);
   }
 
   Handle remember(Handle handle) {
-    fleet.remember(handle);
+    run.remember(handle);
     return handle;
   }
 
@@ -117,7 +118,7 @@ final class Turn {
 
   /** Keeps the present thread busy. */
   void block() {
-    fleet.sometimes().reached(State.THREAD_BLOCKED);
+    run.sometimes().reached(State.THREAD_BLOCKED);
     instance.process().block(random.duration(1_000_000, 300_000_000));
   }
 
@@ -136,57 +137,61 @@ final class Turn {
   /** A body under a lock, each subscription a call of its own. */
   Flux<Object> scope(Body body) {
     LockKeys keys = keys();
-    Wish wish = wish();
+    CallOptions callOptions = callOptions();
     return watchedScope(
         keys,
-        wish,
+        callOptions,
         call ->
-            locker().withLock(keys.asSet(), wish.options(), lock -> body.single(this, call, lock)));
+            locker()
+                .withLock(
+                    keys.asSet(), callOptions.options(), lock -> body.single(this, call, lock)));
   }
 
   /** A body of many elements under a lock. */
   Flux<Object> scopeOfMany(Body body) {
     LockKeys keys = keys();
-    Wish wish = wish();
+    CallOptions callOptions = callOptions();
     return watchedScope(
         keys,
-        wish,
+        callOptions,
         call ->
             locker()
-                .withLockMany(keys.asSet(), wish.options(), lock -> body.run(this, call, lock)));
+                .withLockMany(
+                    keys.asSet(), callOptions.options(), lock -> body.run(this, call, lock)));
   }
 
   private Flux<Object> watchedScope(
-      LockKeys keys, Wish wish, Function<Call, Publisher<Object>> scope) {
+      LockKeys keys, CallOptions callOptions, Function<Call, Publisher<Object>> scope) {
     return Flux.defer(
         () -> {
-          Call call = call(Call.Kind.SCOPE, keys, wish, null);
+          Call call = call(Call.Kind.SCOPE, keys, callOptions, null);
           return watched(scope.apply(call), () -> call, handle -> {});
         });
   }
 
-  Call call(Call.Kind kind, LockKeys keys, Wish wish, @Nullable Handle handle) {
-    return new Call(kind, instance, keys, wish.options(), handle, wish.longestPause());
+  Call call(Call.Kind kind, LockKeys keys, CallOptions callOptions, @Nullable Handle handle) {
+    return new Call(
+        kind, instance, keys, callOptions.options(), handle, callOptions.longestPause());
   }
 
   /** Takes a lock, and then uses it. */
-  void take(Call.Kind kind, LockKeys keys, Wish wish) {
+  void take(Call.Kind kind, LockKeys keys, CallOptions callOptions) {
     AtomicReference<Handle> given = new AtomicReference<>();
     Mono<Lock> source =
         kind == Call.Kind.ACQUIRE
-            ? locker().acquire(keys.asSet(), wish.options())
-            : locker().tryAcquire(keys.asSet(), wish.options());
-    useWhatComes(watched(source, () -> call(kind, keys, wish, null), given::set), given);
+            ? locker().acquire(keys.asSet(), callOptions.options())
+            : locker().tryAcquire(keys.asSet(), callOptions.options());
+    useWhatComes(watched(source, () -> call(kind, keys, callOptions, null), given::set), given);
   }
 
   /** Waits for a lock for so long, and gives it back at once if it comes. */
-  void takeFor(long stay, LockKeys keys, Wish wish) {
+  void takeFor(long stay, LockKeys keys, CallOptions callOptions) {
     AtomicReference<Handle> given = new AtomicReference<>();
     Demanding<Lock> subscriber =
         new Demanding<>(Ending.WAITS, lock -> giveBack(given.get(), () -> {}), () -> {}, false);
     watched(
-            locker().acquire(keys.asSet(), wish.options()),
-            () -> call(Call.Kind.ACQUIRE, keys, wish, null),
+            locker().acquire(keys.asSet(), callOptions.options()),
+            () -> call(Call.Kind.ACQUIRE, keys, callOptions, null),
             given::set)
         .subscribe(subscriber);
     caller.opened(subscriber);
@@ -196,7 +201,7 @@ final class Turn {
   /** Watches each subscription as a call of its own. */
   <T> Flux<T> watched(Publisher<T> source, Supplier<Call> call, Consumer<Handle> delivered) {
     return Watch.flux(
-        made -> fleet.signals(made.kind(), source, instance), checker(), call, delivered);
+        made -> run.signals(made.kind(), source, instance), checker(), call, delivered);
   }
 
   void useWhatComes(Flux<Lock> source, AtomicReference<Handle> given) {
@@ -230,9 +235,9 @@ final class Turn {
     random.pick(swarm().uses()).apply(this, handle, () -> use(uses - 1, handle));
   }
 
-  /** Its process has ended, or its fleet is to come to an end. */
+  /** Its process has ended, or its run is to come to an end. */
   private boolean isGone() {
-    return instance.process().isDead() || fleet.isOver();
+    return instance.process().isDead() || run.isOver();
   }
 
   private void giveBack(@Nullable Handle handle, Runnable then) {
@@ -255,9 +260,9 @@ final class Turn {
   }
 
   void watch(Call.Kind kind, LockKeys keys, Mono<?> source) {
-    Wish wish = wish();
+    CallOptions callOptions = callOptions();
     subscribe(
-        watched(source.cast(Object.class), () -> call(kind, keys, wish, null), handle -> {}),
+        watched(source.cast(Object.class), () -> call(kind, keys, callOptions, null), handle -> {}),
         value -> {});
   }
 
@@ -280,7 +285,7 @@ final class Turn {
 
   private Call callOn(Call.Kind kind, Handle handle) {
     LockOptions options = LockOptions.of(Duration.ofSeconds(1));
-    return call(kind, LockKeys.of(handle.lock().keys()), new Wish(options, 0), handle);
+    return call(kind, LockKeys.of(handle.lock().keys()), new CallOptions(options, 0), handle);
   }
 
   <T> void subscribe(Flux<T> source, Consumer<T> next) {
