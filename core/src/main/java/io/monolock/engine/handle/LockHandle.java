@@ -70,6 +70,11 @@ public final class LockHandle implements Lock, HoldListener {
     return engine.lock().call(hold::exposeToken);
   }
 
+  /** For the simulation, which must learn the token without exposing it. */
+  Hold hold() {
+    return hold;
+  }
+
   @Override
   public String metadata() {
     return hold.options().metadata();

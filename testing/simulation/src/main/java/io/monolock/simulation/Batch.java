@@ -59,8 +59,10 @@ final class Batch {
       known.merge(signature, new Finding(seed, 1, signature), Finding::plus);
     }
     fingerprint = 31 * fingerprint + 7 * outcome.commands() + outcome.world().happened();
-    commands.add(outcome.commands());
-    faults.add(outcome.faults());
+    if (plan.load() == null) {
+      commands.add(outcome.commands());
+      faults.add(outcome.faults());
+    }
     Violation violation = outcome.violation();
     if (violation != null) {
       found(seed, violation);
@@ -106,7 +108,7 @@ final class Batch {
   }
 
   String summary() {
-    return "%d seeds, %.0f a second; of a run in the median %d commands and %d faults%nfingerprint %x%nreached %s"
+    return "%d seeds, %.0f a second; of a run with random calls in the median %d commands and %d faults%nfingerprint %x%nreached %s"
         .formatted(
             seeds, seedsPerSecond(), median(commands), median(faults), fingerprint, sometimes);
   }

@@ -13,13 +13,18 @@ final class Caller {
 
   private static final long LONG = 1_000_000_000;
 
+  /** What a caller does in one step. It tells the context when it is done. */
+  interface Action {
+    void run(OperationContext context);
+  }
+
   /**
    * One operation.
    *
    * @param seed what all its choices are drawn from
    * @param pause before it, in nanoseconds
    */
-  record Step(Operation operation, long seed, long pause) {}
+  record Step(Action operation, long seed, long pause) {}
 
   private final SimulationRun run;
   private final int place;

@@ -5,7 +5,6 @@ import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -84,18 +83,9 @@ final class Chance {
   }
 
   /** Each of them or not, but one at least. */
-  <E extends Enum<E>> List<E> subset(Class<E> type, int percent) {
-    Set<E> subset = EnumSet.noneOf(type);
-    E[] all = type.getEnumConstants();
-    for (E one : all) {
-      if (random.nextInt(100) < percent) {
-        subset.add(one);
-      }
-    }
-    if (subset.isEmpty()) {
-      subset.add(all[random.nextInt(all.length)]);
-    }
-    return List.copyOf(subset);
+  <E> List<E> subset(List<E> all, int percent) {
+    List<E> subset = all.stream().filter(one -> random.nextInt(100) < percent).toList();
+    return subset.isEmpty() ? List.of(pick(all)) : subset;
   }
 
   /** Some of the durations, one at least. */

@@ -85,7 +85,7 @@ enum Fault {
   FLUSH_AT_COMMAND(
       (run, random) -> {
         Server server = server(run, random);
-        server.ambush(kind(random), random.between(1, 40), random.oneIn(2), server::flush);
+        server.ambush(kind(run, random), random.between(1, 40), random.oneIn(2), server::flush);
       }),
 
   /** Another server takes over, which lacks the last writes. */
@@ -105,14 +105,16 @@ enum Fault {
       }),
 
   /** A server refuses commands for a while. */
-  TROUBLE((run, random) -> server(run, random).trouble(trouble(random), random.time(1, 2_000))),
+  TROUBLE(
+      (run, random) -> server(run, random).trouble(trouble(run, random), random.time(1, 2_000))),
 
   /** A server refuses one command. */
   REFUSE_COMMAND(
       (run, random) -> {
         Server server = server(run, random);
-        Server.Trouble trouble = trouble(random);
-        server.ambush(kind(random), random.between(1, 4), true, () -> server.trouble(trouble, 1));
+        Server.Trouble trouble = trouble(run, random);
+        server.ambush(
+            kind(run, random), random.between(1, 4), true, () -> server.trouble(trouble, 1));
       }),
 
   /** A process stands still for a while. */
@@ -171,16 +173,16 @@ enum Fault {
     return random.pick(run.servers());
   }
 
-  private static Server.Trouble trouble(Chance random) {
-    return random.pick(List.of(Server.Trouble.values()));
+  private static Server.Trouble trouble(SimulationRun run, Chance random) {
+    return random.pick(run.swarm().catalog().values(Server.Trouble.class));
   }
 
-  private static Kind kind(Chance random) {
-    return random.pick(List.of(Kind.values()));
+  private static Kind kind(SimulationRun run, Chance random) {
+    return random.pick(run.swarm().catalog().values(Kind.class));
   }
 
   private static void ambush(SimulationRun run, Chance random, Runnable action) {
-    server(run, random).ambush(kind(random), random.between(1, 4), random.oneIn(2), action);
+    server(run, random).ambush(kind(run, random), random.between(1, 4), random.oneIn(2), action);
   }
 
   private static void mute(SimulationRun run, Link link, Chance random) {

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /** What a caller does with a locker. */
-enum Operation {
+enum Operation implements Caller.Action {
   /** Waits for a lock, uses it, gives it back. */
   ACQUIRE(8, context -> context.take(Kind.ACQUIRE, context.keys(), context.callOptions())),
 
@@ -71,7 +71,8 @@ enum Operation {
   }
 
   /** Begins it; the context is told when it is done. */
-  void run(OperationContext context) {
+  @Override
+  public void run(OperationContext context) {
     action.accept(context);
   }
 

@@ -35,6 +35,7 @@ final class OperationContext {
   private final Chance random;
   private final Runnable whenDone;
   private boolean done;
+  private @Nullable Duration fixedHold;
 
   OperationContext(
       SimulationRun run, Caller caller, Instance instance, Chance random, Runnable whenDone) {
@@ -94,7 +95,27 @@ final class OperationContext {
     return random.pick(swarm().holds()).toNanos() / 100 * (50 + random.below(100));
   }
 
+  /** Runs a body of exactly this length under a lock. */
+  void hold(CallOptions callOptions, Duration time) {
+    fixedHold = time;
+    LockKeys keys = keys();
+    subscribe(
+        watchedScope(
+            keys,
+            callOptions,
+            call ->
+                locker()
+                    .withLock(
+                        keys.asSet(),
+                        callOptions.options(),
+                        lock -> Body.VALUE.single(this, call, lock))),
+        value -> {});
+  }
+
   Mono<Long> delay() {
+    if (fixedHold != null) {
+      return Mono.delay(fixedHold, publishOn());
+    }
     return random.oneIn(4) ? Mono.just(0L) : Mono.delay(Duration.ofNanos(holdTime()), publishOn());
   }
 

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
+import io.monolock.simulation.check.Load;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All that a seed decides before a run begins: what the run is like, what its callers are to do,
  * and what is to go wrong. Each part draws from a seed of its own, so that it stays the same when
  * others are left out.
+ *
+ * @param load null for random calls and faults, otherwise what a {@link Workload} puts on one key
  */
-record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles) {
+record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles, @Nullable Load load) {
 
   /** How long callers begin something, in nanoseconds. */
   static final long DURATION = 10_000_000_000L;
@@ -21,8 +25,14 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles) {
   record Trouble(Fault fault, long time, long seed) {}
 
   static Plan of(long seed) {
+    Catalog catalog = Catalog.of(seed);
+    List<Workload> workloads = catalog.values(Workload.class);
+    Chance ofLoad = new Chance(Long.reverse(seed));
+    if (!workloads.isEmpty() && ofLoad.oneIn(8)) {
+      return ofLoad.pick(workloads).plan(new LoadPlanner(seed, catalog, ofLoad));
+    }
     Chance random = new Chance(seed);
-    Swarm swarm = Swarm.draw(random, new Chance(-seed));
+    Swarm swarm = Swarm.draw(catalog, random, new Chance(-seed));
     List<Work> work = new ArrayList<>();
     int most = swarm.servers() > 1 ? 20 : random.oneIn(8) ? 50 : 24;
     int callers = random.between(5, most);
@@ -36,7 +46,7 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles) {
           new Trouble(
               random.pick(swarm.faults()), random.duration(1, DURATION * 8 / 10), random.seed()));
     }
-    return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles));
+    return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles), null);
   }
 
   private static Work work(Swarm swarm, Chance random) {
@@ -64,7 +74,7 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles) {
   }
 
   Plan with(List<Work> lessWork, List<Trouble> lessTrouble) {
-    return new Plan(seed, swarm, List.copyOf(lessWork), List.copyOf(lessTrouble));
+    return new Plan(seed, swarm, List.copyOf(lessWork), List.copyOf(lessTrouble), load);
   }
 
   int steps() {

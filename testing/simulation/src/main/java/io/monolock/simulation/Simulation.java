@@ -58,6 +58,9 @@ public final class Simulation implements Callable<Integer> {
   @Option(names = "--quorums", description = "Only seeds whose run has a quorum: every third.")
   private boolean quorums;
 
+  @Option(names = "--load", description = "Only seeds that put a load on one key: every eighth.")
+  private boolean load;
+
   @Option(names = "--replay", description = "Tells the story of this seed.")
   private @Nullable Long replay;
 
@@ -146,7 +149,8 @@ public final class Simulation implements Callable<Integer> {
     long[] range = range();
     Batch batch = new Batch(ignored, plant);
     for (long seed = range[0]; seed <= range[1]; seed++) {
-      if (!quorums || Plan.of(seed).swarm().servers() > 1) {
+      if ((!quorums || Plan.of(seed).swarm().servers() > 1)
+          && (!load || Plan.of(seed).load() != null)) {
         batch.run(seed).ifPresent(found -> say("found by %d: %s", found.seed(), found.text()));
       }
       if (seed % PROGRESS_EACH == 0) {

@@ -9,6 +9,7 @@ import io.monolock.quorum.QuorumSnapshot;
 import io.monolock.simulation.check.Call;
 import io.monolock.simulation.check.Checker;
 import io.monolock.simulation.check.Handle;
+import io.monolock.simulation.check.Load;
 import io.monolock.simulation.check.Sometimes;
 import io.monolock.simulation.check.Sometimes.State;
 import io.monolock.simulation.check.Violation;
@@ -45,6 +46,8 @@ final class SimulationRun {
 
   /** A run that has sent more is brought to an end before its time. */
   private static final long MOST_COMMANDS = 2_000;
+
+  private static final long MOST_COMMANDS_UNDER_LOAD = 10_000;
 
   private static final long UNTIL_QUIET = 16_000_000_000L;
 
@@ -100,7 +103,8 @@ final class SimulationRun {
                 swarm.servers(),
                 swarm.servers() > 1 && swarm.isNew() && !swarm.isDeclared(),
                 swarm.abilities().pushes(),
-                swarm.kind()),
+                swarm.kind(),
+                plan.load()),
             sometimes,
             tolerated);
     for (int i = 0; i < swarm.servers(); i++) {
@@ -154,7 +158,7 @@ final class SimulationRun {
     List<Link> links = new ArrayList<>();
     List<LockStore> stores = new ArrayList<>();
     for (Server server : servers) {
-      Link link = new Link(world, process, server, checker, swarm.speed(), random.split());
+      Link link = new Link(world, process, server, checker, speedAt(place), random.split());
       links.add(link);
       SimulatedStore store = SimulatedStore.on(link, swarm.abilities());
       stores.add(plant == Plant.NONE ? store : new PlantedStore(store, plant, plantChance));
@@ -177,6 +181,15 @@ final class SimulationRun {
         new LockerSnapshot(locker, random.split()),
         links,
         memberTimeout(settings));
+  }
+
+  private Link.Speed speedAt(int place) {
+    Load load = plan.load();
+    if (load == null) {
+      return swarm.speed();
+    }
+    long latency = load.latencies().get(place);
+    return new Link.Speed(latency * 8 / 10, latency, 0, 1, false);
   }
 
   private static Duration memberTimeout(Swarm.Settings settings) {
@@ -208,7 +221,10 @@ final class SimulationRun {
     for (Plan.Trouble trouble : plan.troubles()) {
       var unused = world.after(beginsAt + trouble.time(), () -> apply(trouble));
     }
-    while (world.now() < Plan.DURATION && commands() < MOST_COMMANDS && isRunning()) {
+    Load load = plan.load();
+    long duration = load == null ? Plan.DURATION : load.duration();
+    long mostCommands = load == null ? MOST_COMMANDS : MOST_COMMANDS_UNDER_LOAD;
+    while (world.now() < duration && commands() < mostCommands && isRunning()) {
       world.runUntil(world.now() + SLICE);
     }
     over = true;

@@ -24,6 +24,7 @@ import java.util.List;
  * @param settings of the lockers, from which each process draws its own
  */
 record Swarm(
+    Catalog catalog,
     int servers,
     int places,
     int keys,
@@ -63,11 +64,12 @@ record Swarm(
    *
    * @param ofModes decides which modes locks have, and nothing else
    */
-  static Swarm draw(Chance random, Chance ofModes) {
+  static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
     boolean quorum = random.oneIn(3);
     boolean tight = random.oneIn(4);
     Link.Speed speed = speed(random);
     return new Swarm(
+        catalog,
         !quorum ? 1 : random.oneIn(8) ? 5 : 3,
         random.between(2, 5),
         random.pick(List.of(1, 1, 2, 3, 4)),
@@ -82,16 +84,47 @@ record Swarm(
         speed,
         modes(quorum, ofModes),
         settings(tight, longestCommand(speed, quorum), random),
-        random.subset(Operation.class, 60),
-        random.subset(Use.class, 60),
-        random.subset(Body.class, 40),
-        withWaiting(random.subset(Ending.class, 40)),
-        random.subset(CallOptions.Feature.class, 25),
-        random.subset(Fault.class, 25),
+        random.subset(catalog.values(Operation.class), 60),
+        random.subset(catalog.values(Use.class), 60),
+        random.subset(catalog.values(Body.class), 40),
+        withWaiting(random.subset(catalog.values(Ending.class), 40)),
+        random.subset(catalog.values(CallOptions.Feature.class), 25),
+        random.subset(catalog.values(Fault.class), 25),
         random.some(millis(20), millis(100), millis(400), millis(2_000), millis(30_000)),
         random.some(millis(5), millis(100), millis(1_000), millis(10_000)),
         random.some(millis(60), millis(300), millis(1_000), millis(20_000)),
         random.some(Duration.ZERO, millis(2), millis(30), millis(300), millis(3_000)));
+  }
+
+  /**
+   * Returns one server with notifications and one key, for callers that bring their own options.
+   */
+  static Swarm forLoad(Catalog catalog, int processes, Link.Speed speed, Duration turn) {
+    return new Swarm(
+        catalog,
+        1,
+        processes,
+        1,
+        new SimulatedStore.Abilities(true, true, false, false),
+        false,
+        false,
+        false,
+        false,
+        false,
+        50 * MICRO,
+        speed,
+        List.of(Mode.EXCLUSIVE),
+        List.of(new Settings(millis(2_000), turn)),
+        List.of(),
+        List.of(),
+        List.of(),
+        List.of(Ending.WAITS),
+        List.of(),
+        List.of(),
+        List.of(millis(30_000)),
+        List.of(),
+        List.of(),
+        List.of());
   }
 
   /** Half of all deployments have exclusive locks only. */

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
@@ -33,7 +34,7 @@ class SimulationTest {
     return commandLine.execute(args);
   }
 
-  private void keepsEveryPromise(int from, int to) {
+  private void keepsEveryPromise(long from, long to) {
     int exitCode = run("--seeds", from + ".." + to);
     System.out.println(out);
     assertThat(exitCode).as("%s%s", out, err).isZero();
@@ -54,9 +55,9 @@ class SimulationTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {5_380, 34_406_256, 50_002_033, 50_005_844, 50_013_989})
+  @MethodSource("io.monolock.simulation.Catalog#pinnedSeeds")
   @Tag("thorough")
-  void guaranteesHoldInRareScenarios(int seed) {
+  void guaranteesHoldInRareScenarios(long seed) {
     keepsEveryPromise(seed, seed);
   }
 

@@ -3,6 +3,7 @@ package io.monolock.simulation.check;
 
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
+import io.monolock.engine.handle.HandleSnapshot;
 import io.monolock.simulation.Instance;
 import io.monolock.simulation.check.Sometimes.State;
 import io.monolock.simulation.world.Command;
@@ -19,6 +20,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Knows what happened so far, and lets every {@link Rule} look at it. */
@@ -51,6 +53,7 @@ public final class Checker implements Witness {
    * @param isNew whether members of a quorum are first asked now, so that some may not vote yet
    * @param pushes whether waiters are woken
    * @param kind of store, in words
+   * @param load null unless the invariants of progress apply
    */
   public record Settings(
       long longestHop,
@@ -59,7 +62,8 @@ public final class Checker implements Witness {
       int servers,
       boolean isNew,
       boolean pushes,
-      String kind) {}
+      String kind,
+      @Nullable Load load) {}
 
   /**
    * A checker that has seen nothing yet.
@@ -78,7 +82,9 @@ public final class Checker implements Witness {
     this.sometimes = sometimes;
     this.settings = settings;
     this.tolerated = tolerated;
-    this.rules = rules(this);
+    this.rules =
+        Stream.concat(Stream.of(rules(this)), progressRules(this, settings.load))
+            .toArray(Rule[]::new);
   }
 
   private static Rule[] rules(Checker checker) {
@@ -103,6 +109,16 @@ public final class Checker implements Witness {
       new FewCommands(checker),
       new NothingLeft(checker)
     };
+  }
+
+  private static Stream<Rule> progressRules(Checker checker, @Nullable Load load) {
+    return load == null
+        ? Stream.empty()
+        : Stream.of(
+            new IdleCapacity(checker, load),
+            new Throughput(checker, load),
+            new BacklogClears(checker, load),
+            new InstanceStarvation(checker, load));
   }
 
   /** The names of all rules, in the order in which they look. */
@@ -263,9 +279,14 @@ public final class Checker implements Witness {
     }
   }
 
+  /** Random callers read their tokens, and those of a load do not. */
+  private String tokenOf(Lock lock) {
+    return settings.load == null ? lock.token() : HandleSnapshot.tokenOf(lock);
+  }
+
   /** The handle of a lock. */
   public Handle handleOf(Lock lock) {
-    for (Handle handle : facts(lock.token()).handles) {
+    for (Handle handle : facts(tokenOf(lock)).handles) {
       if (handle.lock == lock) {
         return handle;
       }
@@ -293,8 +314,8 @@ public final class Checker implements Witness {
 
   /** A caller was given a handle. */
   public Handle delivered(Lock lock, Call call) {
-    TokenFacts facts = facts(lock.token());
-    Handle handle = new Handle(lock, call, facts);
+    TokenFacts facts = facts(tokenOf(lock));
+    Handle handle = new Handle(lock, tokenOf(lock), call, facts);
     facts.handles.add(handle);
     facts.isUsers |= handle.isUsers;
     if (!facts.isUsers) {

@@ -37,11 +37,11 @@ public final class Handle {
   long invalidSince;
 
   /** One that was just delivered. */
-  Handle(Lock lock, Call call, TokenFacts facts) {
+  Handle(Lock lock, String token, Call call, TokenFacts facts) {
     this.lock = lock;
     this.call = call;
     this.keys = LockKeys.of(lock.keys());
-    this.token = lock.token();
+    this.token = token;
     this.facts = facts;
     this.deliveredAt = call.instance.process().world().now();
     this.grantedAt = facts.grantedAt;

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation;
+
+import io.monolock.LockOptions;
+import io.monolock.simulation.check.Load;
+import io.monolock.simulation.world.Link;
+import io.monolock.store.Mode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.LongStream;
+import reactor.util.retry.Retry;
+
+/** Draws the processes and the calls of a {@link Workload}. Times are in nanoseconds. */
+final class LoadPlanner {
+  private static final long MILLI = 1_000_000;
+  private static final long SECOND = 1_000 * MILLI;
+  private static final int MAX_CALLS = 1_600;
+
+  /** A call whose body takes a fixed time. */
+  private record Hold(Mode mode, boolean fenced, Duration waitAtMost, Duration time)
+      implements Caller.Action {
+    @Override
+    public void run(OperationContext context) {
+      Retry retry =
+          Retry.backoff(Long.MAX_VALUE, Duration.ofMillis(50))
+              .maxBackoff(Duration.ofSeconds(1))
+              .jitter(0);
+      LockOptions options =
+          LockOptions.of(Duration.ofSeconds(30))
+              .waitAtMost(waitAtMost)
+              .retry(retry)
+              .permits(mode.permits())
+              .fair(mode.fair())
+              .fenced(fenced && mode.permits() == 1);
+      context.hold(new CallOptions(options, SECOND), time);
+    }
+  }
+
+  private final long seed;
+  private final Catalog catalog;
+  private final Chance random;
+  private final List<Long> latencies;
+  private final boolean fenced;
+  private final List<Plan.Work> work = new ArrayList<>();
+  private final List<Plan.Trouble> troubles = new ArrayList<>();
+  private Mode mode = Mode.EXCLUSIVE;
+  private Duration waitAtMost = Duration.ofSeconds(20);
+  private long hold;
+  private long duration = 4 * SECOND;
+  private long clearsBy = Long.MAX_VALUE;
+  private boolean isUniform = true;
+
+  LoadPlanner(long seed, Catalog catalog, Chance random) {
+    this.seed = seed;
+    this.catalog = catalog;
+    this.random = random;
+    long nearest = random.duration(MILLI / 5, 10 * MILLI);
+    long farthest = nearest * random.between(1, 3);
+    int processes = random.pick(List.of(1, 2, 4, 8, 16, 24, 32));
+    this.latencies =
+        LongStream.range(0, processes).mapToObj(i -> random.duration(nearest, farthest)).toList();
+    this.fenced = random.oneIn(2);
+    this.hold = random.time(5, 40);
+  }
+
+  int between(int least, int most) {
+    return random.between(least, most);
+  }
+
+  /** Returns a mode that limits the number of holders. */
+  Mode anyLimited() {
+    return random.pick(
+        List.of(Mode.EXCLUSIVE, new Mode(1, true), new Mode(random.between(2, 6), false)));
+  }
+
+  LoadPlanner mode(Mode chosen) {
+    mode = chosen;
+    return this;
+  }
+
+  LoadPlanner timeOutAfter(int leastMillis, int mostMillis) {
+    waitAtMost = Duration.ofNanos(random.time(leastMillis, mostMillis));
+    return this;
+  }
+
+  /** Adds callers that arrive independently of each other, at a share of the key's capacity. */
+  LoadPlanner arrivals(double leastShare, double mostShare) {
+    double share = leastShare + (mostShare - leastShare) * random.below(101) / 100;
+    duration = share < 1 ? 8 * SECOND : duration;
+    long switching = Load.switchTime(latencies);
+    // Longer bodies keep the share while they bound the number of calls.
+    hold = Math.max(hold, (long) (share * mode.permits() * duration / MAX_CALLS) - switching);
+    long calls = (long) (share * mode.permits() * duration / (hold + switching));
+    for (int i = 0; i < calls; i++) {
+      add(anyProcess(), random.below((int) (duration / 1_000)) * 1_000L, List.of(step(mode, hold)));
+    }
+    return this;
+  }
+
+  LoadPlanner drain() {
+    add(anyProcess(), SECOND, List.of(step(Mode.EXCLUSIVE, 500 * MILLI)));
+    isUniform = false;
+    clearsBy = 4 * SECOND + 4 * hold;
+    return this;
+  }
+
+  /** Queue entries may outlive the outage by 3 s. */
+  LoadPlanner outage() {
+    troubles.add(new Plan.Trouble(Fault.RESTART_KEPT, SECOND / 2, random.seed()));
+    clearsBy = 6 * SECOND + 4 * hold;
+    return this;
+  }
+
+  LoadPlanner burst(int callsPerProcess) {
+    for (int i = 0; i < callsPerProcess * latencies.size(); i++) {
+      add(i % latencies.size(), 0, List.of(step(mode, hold)));
+    }
+    return this;
+  }
+
+  LoadPlanner loops() {
+    for (int process = 0; process < latencies.size(); process++) {
+      add(process, 0, Collections.nCopies((int) (duration / hold), step(mode, hold)));
+    }
+    return this;
+  }
+
+  /** Adds groups of callers in some of the modes, each group in one process. */
+  LoadPlanner mixed(List<Mode> all) {
+    List<Mode> modes = random.subset(all, 60);
+    for (int group = random.between(2, 12); group > 0; group--) {
+      int process = anyProcess();
+      long start = random.below(3_000) * MILLI;
+      for (int i = random.between(1, 6); i > 0; i--) {
+        add(process, start, List.of(step(random.pick(modes), random.time(5, 1_500))));
+      }
+    }
+    isUniform = false;
+    duration = 8 * SECOND;
+    return this;
+  }
+
+  /** Adds groups of callers in one mode, each followed by a caller in another. */
+  LoadPlanner localQueues(Mode first, Mode last) {
+    for (int group = 0; group < 3; group++) {
+      int process = anyProcess();
+      long start = group * 2 * SECOND;
+      for (int i = first.permits() + random.between(1, 2); i > 0; i--) {
+        add(process, start, List.of(step(first, random.time(20, 1_500))));
+      }
+      add(process, start, List.of(step(last, hold)));
+    }
+    isUniform = false;
+    duration = 8 * SECOND;
+    return this;
+  }
+
+  private int anyProcess() {
+    return random.below(latencies.size());
+  }
+
+  private Caller.Step step(Mode in, long time) {
+    return new Caller.Step(
+        new Hold(in, fenced, waitAtMost, Duration.ofNanos(time)), random.seed(), 0);
+  }
+
+  private void add(int process, long start, List<Caller.Step> steps) {
+    work.add(new Plan.Work(process, start, steps));
+  }
+
+  Plan build() {
+    Duration turn = Duration.ofMillis(random.pick(List.of(0, 20, 100, 100)));
+    long farthest = Collections.max(latencies);
+    Swarm swarm =
+        Swarm.forLoad(
+            catalog, latencies.size(), new Link.Speed(farthest, farthest, 0, 1, false), turn);
+    Load load =
+        new Load(latencies, isUniform ? mode : null, hold, turn.toNanos(), duration, clearsBy);
+    return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles), load);
+  }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.check;
+
+import io.monolock.store.Mode;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the invariants of progress know about a load on one key. Times are in nanoseconds.
+ *
+ * @param latencies the one-way latency of each process
+ * @param mode that of all calls; null if they differ
+ * @param hold how long a body takes, if all have one mode
+ * @param turn the time slice of the lockers
+ * @param clearsBy when the backlog of an interruption must be gone
+ */
+public record Load(
+    List<Long> latencies, @Nullable Mode mode, long hold, long turn, long duration, long clearsBy) {
+
+  /** Returns how long a key takes to change processes: two round trips, and the wake-up gap. */
+  public static long switchTime(List<Long> latencies) {
+    return 4 * Collections.max(latencies) + 5_000_000;
+  }
+
+  /**
+   * Returns for how long usable capacity may be idle: six round trips, and 150 ms for the pauses
+   * after a time slice, a refusal or a departure, and for the delay of an expiry notification.
+   */
+  long idleBound() {
+    return 12 * Collections.max(latencies) + 150_000_000;
+  }
+}

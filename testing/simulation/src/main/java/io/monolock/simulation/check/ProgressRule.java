@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.check;
+
+import io.monolock.simulation.Instance;
+import io.monolock.store.Mode;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/** An invariant of progress under a {@link Load}, on one key and one server with notifications. */
+abstract class ProgressRule extends Rule {
+  /** After a fault, a queue entry can last for 3 s and a retry can take another second. */
+  private static final long RECOVERY = 4_000_000_000L;
+
+  final Load load;
+  private final List<Call> waiting = new ArrayList<>();
+  private final Set<Instance> instances = new LinkedHashSet<>();
+
+  ProgressRule(Checker checker, Load load) {
+    super(checker);
+    this.load = load;
+  }
+
+  @Override
+  final void asked(Call call) {
+    if (call.isInLine()) {
+      waiting.add(call);
+      instances.add(call.instance);
+    }
+  }
+
+  /** Returns the callers that wait, in the order of their arrival. */
+  final List<Call> waiting() {
+    waiting.removeIf(call -> !call.isInLine());
+    return waiting;
+  }
+
+  final boolean hasRecoveredBy(long time) {
+    return instances.stream()
+        .allMatch(one -> checker.isUntroubled(one, Math.max(0, time - RECOVERY)));
+  }
+
+  static String modeOf(Call call) {
+    if (call.options.permits() > 1) {
+      return call.options.permits() == Mode.UNLIMITED ? "a read lock" : "a permit";
+    }
+    return call.options.fair() ? "a fair lock" : "a default lock";
+  }
+}
