@@ -8,6 +8,7 @@ import io.monolock.chaos.CallEvent.HandleHeld;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -17,7 +18,7 @@ import java.util.stream.Collectors;
 /** Prints the figures, the faults and the violations of a run. */
 final class ChaosReport {
 
-  private static final int MOST_VIOLATIONS = 5;
+  private static final int MAX_VIOLATIONS_PER_RULE = 5;
 
   private final PrintWriter out;
 
@@ -44,7 +45,12 @@ final class ChaosReport {
     out.println();
     lossyFailOvers(result);
     List<Violation> violations = result.findings().violations();
-    violations.stream().limit(MOST_VIOLATIONS).forEach(violation -> print(violation, result));
+    violations.stream()
+        .collect(Collectors.groupingBy(Violation::rule, LinkedHashMap::new, Collectors.toList()))
+        .values()
+        .stream()
+        .flatMap(ofRule -> ofRule.stream().limit(MAX_VIOLATIONS_PER_RULE))
+        .forEach(violation -> print(violation, result));
     if (violations.isEmpty()) {
       out.println("No guarantee was broken.");
     } else {

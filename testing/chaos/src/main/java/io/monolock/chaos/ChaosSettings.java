@@ -19,4 +19,13 @@ record ChaosSettings(
     int clients,
     int workers,
     Breakage breakage,
-    boolean wipedVotes) {}
+    boolean wipedVotes) {
+
+  /**
+   * Whether the violation ends the run. An injected bug may break several rules in any order, so
+   * such a run continues until the rule that it is meant to test has fired.
+   */
+  boolean looksFor(Violation violation) {
+    return wipedVotes ? violation.rule().equals(Checker.EXCLUSION) : breakage.isShownBy(violation);
+  }
+}

@@ -45,7 +45,7 @@ final class Experiment implements AutoCloseable {
     this.start = System.nanoTime();
   }
 
-  /** Runs to the end, or to the first violation. */
+  /** Runs to the end, or to the first violation that the run is looking for. */
   static ChaosResult run(ChaosSettings settings, PrintWriter out) throws InterruptedException {
     try (Experiment experiment = new Experiment(settings, out)) {
       return experiment.run();
@@ -60,7 +60,7 @@ final class Experiment implements AutoCloseable {
     leaveInPeace(progress);
     injector.run(progress::isOver);
     Findings findings = progress.findings;
-    if (!findings.isViolation()) {
+    if (!progress.isDecided) {
       servers.settle();
       Thread.sleep(CALM_MILLIS);
       findings = endAndCheck();
@@ -166,18 +166,18 @@ final class Experiment implements AutoCloseable {
     private final long end = System.nanoTime() + Duration.ofSeconds(settings.seconds()).toNanos();
     private long nextCheck = start + CHECK_INTERVAL.toNanos();
     private Findings findings = Findings.NONE;
+    private boolean isDecided;
 
     boolean isOver() {
       long now = System.nanoTime();
-      if (!findings.isViolation() && now - nextCheck > 0) {
+      if (!isDecided && now - nextCheck > 0) {
         findings = checker().soFar(history);
+        isDecided = findings.violations().stream().anyMatch(settings::looksFor);
         // the longer a check takes, the rarer
         long took = System.nanoTime() - now;
         nextCheck = System.nanoTime() + CHECK_INTERVAL.toNanos() + 20 * took;
       }
-      return findings.isViolation()
-          || now - end > 0
-          || journals.stream().anyMatch(CompletableFuture::isDone);
+      return isDecided || now - end > 0 || journals.stream().anyMatch(CompletableFuture::isDone);
     }
   }
 }
