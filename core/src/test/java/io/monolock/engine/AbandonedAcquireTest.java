@@ -14,6 +14,7 @@ import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -294,6 +295,35 @@ class AbandonedAcquireTest {
 
       v.pass(Duration.ofSeconds(2));
       assertThat(isFree(v)).isTrue();
+    }
+
+    @Test
+    void thatTakesEffectAfterTheReleaseIsReleasedUntilThatSucceeds() {
+      releaseBeforeALateAcquisitionAndAnOutage(lock -> {});
+
+      assertThat(isFree(v)).isTrue();
+    }
+
+    @Test
+    void thatOutlastsBothRepetitionsIsLeftToExpireIfTheTokenWasRead() {
+      releaseBeforeALateAcquisitionAndAnOutage(lock -> assertThat(lock.token()).isNotEmpty());
+      assertThat(isFree(v)).isFalse();
+
+      v.pass(TTL);
+      assertThat(isFree(v)).isTrue();
+    }
+
+    private void releaseBeforeALateAcquisitionAndAnOutage(Consumer<Lock> use) {
+      v.store.next(
+          ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
+      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
+      v.pass(Duration.ofMillis(400));
+      use.accept(probe.value());
+      v.get(probe.value().release());
+      for (int i = 0; i < 6; i++) {
+        v.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+      }
+      v.pass(Duration.ofSeconds(8));
     }
 
     @Test

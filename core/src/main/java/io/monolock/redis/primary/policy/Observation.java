@@ -17,7 +17,7 @@ public sealed interface Observation {
     Endpoint endpoint();
   }
 
-  /** A server that says it is a primary, or hides its role. */
+  /** A server that says it is a primary, or that hides its role and accepts a write. */
   record Primary(Endpoint endpoint, String server) implements Report {}
 
   /**
