@@ -10,8 +10,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** Many seeds, one after the other, and what they have shown. */
+/** Many seeds, and what they have shown. */
 final class Batch {
 
   private static final int TWICE_EACH = 100;
@@ -40,47 +42,53 @@ final class Batch {
     this.plant = plant;
   }
 
-  /**
-   * Runs one seed; some twice, to see that they tell the same story.
-   *
-   * @return what no seed before it has shown
-   */
-  Optional<Finding> run(long seed) {
-    int foundBefore = findings.size();
-    seeds++;
+  /** What one seed has shown. */
+  record Result(
+      long seed, boolean isLoad, SimulationRun.Outcome outcome, @Nullable Violation difference) {}
+
+  /** Runs one seed, and some twice to compare their traces. May be called on any thread. */
+  Result run(long seed) {
     Plan plan = Plan.of(seed);
     boolean twice = seed % TWICE_EACH == 0;
-    SimulationRun.Outcome outcome = SimulationRun.run(plan, twice, tolerated, plant);
-    if (twice) {
-      compare(seed, outcome, SimulationRun.run(plan, true, tolerated, plant));
-    }
+    SimulationRun.Outcome outcome = SimulationRun.run(plan, twice, tolerated::contains, plant);
+    Violation difference =
+        twice ? compare(outcome, SimulationRun.run(plan, true, tolerated::contains, plant)) : null;
+    return new Result(seed, plan.load() != null, outcome, difference);
+  }
+
+  /** Counts a result, in the order of the seeds, and returns what no earlier seed has shown. */
+  Optional<Finding> add(Result result) {
+    int foundBefore = findings.size();
+    SimulationRun.Outcome outcome = result.outcome;
+    seeds++;
     sometimes.add(outcome.sometimes());
     for (String signature : outcome.seen()) {
-      known.merge(signature, new Finding(seed, 1, signature), Finding::plus);
+      known.merge(signature, new Finding(result.seed, 1, signature), Finding::plus);
     }
     fingerprint = 31 * fingerprint + 7 * outcome.commands() + outcome.world().happened();
-    if (plan.load() == null) {
+    if (!result.isLoad) {
       commands.add(outcome.commands());
       faults.add(outcome.faults());
     }
-    Violation violation = outcome.violation();
-    if (violation != null) {
-      found(seed, violation);
-    }
+    Stream.of(result.difference, outcome.violation())
+        .flatMap(Stream::ofNullable)
+        .forEach(violation -> found(result.seed, violation));
     return findings.values().stream().skip(foundBefore).findFirst();
   }
 
-  private void compare(long seed, SimulationRun.Outcome first, SimulationRun.Outcome second) {
+  private static @Nullable Violation compare(
+      SimulationRun.Outcome first, SimulationRun.Outcome second) {
     List<String> one = first.world().story("");
     List<String> two = second.world().story("");
-    if (!one.equals(two)) {
-      int i = 0;
-      while (i < Math.min(one.size(), two.size()) && one.get(i).equals(two.get(i))) {
-        i++;
-      }
-      String line = i < one.size() ? one.get(i) : "the end";
-      found(seed, new Violation("Determinism: two runs of a seed differ", "", line, 0));
+    if (one.equals(two)) {
+      return null;
     }
+    int i = 0;
+    while (i < Math.min(one.size(), two.size()) && one.get(i).equals(two.get(i))) {
+      i++;
+    }
+    String line = i < one.size() ? one.get(i) : "the end";
+    return new Violation("Determinism: two runs of a seed differ", "", line, 0);
   }
 
   private void found(long seed, Violation violation) {
@@ -108,7 +116,7 @@ final class Batch {
   }
 
   String summary() {
-    return "%d seeds, %.0f a second; of a run with random calls in the median %d commands and %d faults%nfingerprint %x%nreached %s"
+    return "%d seeds, %.1f a second; of a run with random calls in the median %d commands and %d faults%nfingerprint %x%nreached %s"
         .formatted(
             seeds, seedsPerSecond(), median(commands), median(faults), fingerprint, sometimes);
   }

@@ -55,6 +55,16 @@ record Catalog(@Nullable Map<String, List<String>> pinned) {
     return values;
   }
 
+  /**
+   * Draws an option. A seed that was pinned before the option existed draws nothing.
+   *
+   * @param former what scenarios did before the option existed
+   */
+  <E extends Enum<E>> E pick(E former, Chance random) {
+    List<E> values = values(former.getDeclaringClass());
+    return values.isEmpty() ? former : random.pick(values);
+  }
+
   @Override
   public String toString() {
     return pinned == null ? "current" : "pinned";

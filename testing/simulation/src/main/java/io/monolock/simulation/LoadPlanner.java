@@ -19,14 +19,13 @@ final class LoadPlanner {
   private static final int MAX_CALLS = 1_600;
 
   /** A call whose body takes a fixed time. */
-  private record Hold(Mode mode, boolean fenced, Duration waitAtMost, Duration time)
+  private record Hold(
+      Mode mode, boolean fenced, Duration waitAtMost, Duration firstPause, Duration time)
       implements Caller.Action {
     @Override
     public void run(OperationContext context) {
       Retry retry =
-          Retry.backoff(Long.MAX_VALUE, Duration.ofMillis(50))
-              .maxBackoff(Duration.ofSeconds(1))
-              .jitter(0);
+          Retry.backoff(Long.MAX_VALUE, firstPause).maxBackoff(Duration.ofSeconds(1)).jitter(0);
       LockOptions options =
           LockOptions.of(Duration.ofSeconds(30))
               .waitAtMost(waitAtMost)
@@ -43,6 +42,10 @@ final class LoadPlanner {
   private final Chance random;
   private final List<Long> latencies;
   private final boolean fenced;
+
+  /** With a long pause, retries cannot make up for a lost notification. */
+  private final Duration firstPause;
+
   private final List<Plan.Work> work = new ArrayList<>();
   private final List<Plan.Trouble> troubles = new ArrayList<>();
   private Mode mode = Mode.EXCLUSIVE;
@@ -63,6 +66,7 @@ final class LoadPlanner {
         LongStream.range(0, processes).mapToObj(i -> random.duration(nearest, farthest)).toList();
     this.fenced = random.oneIn(2);
     this.hold = random.time(5, 40);
+    this.firstPause = Duration.ofMillis(random.pick(List.of(50, 1_000)));
   }
 
   int between(int least, int most) {
@@ -146,7 +150,7 @@ final class LoadPlanner {
   LoadPlanner localQueues(Mode first, Mode last) {
     for (int group = 0; group < 3; group++) {
       int process = anyProcess();
-      long start = group * 2 * SECOND;
+      long start = 2 * SECOND * group;
       for (int i = first.permits() + random.between(1, 2); i > 0; i--) {
         add(process, start, List.of(step(first, random.time(20, 1_500))));
       }
@@ -163,7 +167,7 @@ final class LoadPlanner {
 
   private Caller.Step step(Mode in, long time) {
     return new Caller.Step(
-        new Hold(in, fenced, waitAtMost, Duration.ofNanos(time)), random.seed(), 0);
+        new Hold(in, fenced, waitAtMost, firstPause, Duration.ofNanos(time)), random.seed(), 0);
   }
 
   private void add(int process, long start, List<Caller.Step> steps) {

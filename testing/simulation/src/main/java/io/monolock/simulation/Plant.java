@@ -59,6 +59,18 @@ enum Plant {
   /** The same, beside others that get the keys meanwhile. */
   WAITERS_STARVE("Starvation: the oldest waiter"),
 
+  /** The store gives no hint that a key may be free. */
+  WAKE_UPS_ARE_LOST("IdleCapacity: "),
+
+  /** Each attempt waits before it is sent. */
+  ATTEMPTS_ARE_SLOW("Throughput: "),
+
+  /** The same, under a light load that is interrupted once. */
+  RECOVERY_IS_SLOW("BacklogClears: "),
+
+  /** Waiters ignore the queue, so that the nearest process keeps winning. */
+  NEAREST_WINS("InstanceStarvation: a process is overtaken for a fair lock"),
+
   OVERDUE_THROWS("Thrown: IllegalStateException");
 
   static final Duration SHORT = Duration.ofMillis(50);

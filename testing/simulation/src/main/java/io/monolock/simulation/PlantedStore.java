@@ -10,18 +10,24 @@ import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.OptionalLong;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /** A store with a fault in it. */
 final class PlantedStore extends DelegatingLockStore {
 
+  private static final Duration SLOW = Duration.ofMillis(500);
+
   private final Plant plant;
+  private final Scheduler timer;
   private final Chance chance;
 
-  PlantedStore(LockStore store, Plant plant, Chance chance) {
+  PlantedStore(LockStore store, Plant plant, Chance chance, Scheduler timer) {
     super(store);
+    this.timer = timer;
     this.plant = plant;
     this.chance = chance;
   }
@@ -30,7 +36,8 @@ final class PlantedStore extends DelegatingLockStore {
   public LockStore in(Mode mode) {
     boolean isCounted = mode.permits() > 1 && mode.permits() < Mode.UNLIMITED;
     int more = plant == Plant.ONE_TOO_MANY && isCounted ? 1 : 0;
-    return new PlantedStore(store.in(new Mode(mode.permits() + more, mode.fair())), plant, chance);
+    return new PlantedStore(
+        store.in(new Mode(mode.permits() + more, mode.fair())), plant, chance, timer);
   }
 
   @Override
@@ -42,9 +49,18 @@ final class PlantedStore extends DelegatingLockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return plant == Plant.DOOR_LEFT_OPEN
+    return ignoresQueue()
         ? store.acquire(keys, token, metadata, ttl, fenced)
         : planted(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, fenced);
+  }
+
+  private boolean ignoresQueue() {
+    return plant == Plant.DOOR_LEFT_OPEN || plant == Plant.NEAREST_WINS;
+  }
+
+  @Override
+  public Flux<LockKeys> wakeUps(LockKeys keys) {
+    return plant == Plant.WAKE_UPS_ARE_LOST ? Flux.never() : store.wakeUps(keys);
   }
 
   @Override
@@ -61,13 +77,16 @@ final class PlantedStore extends DelegatingLockStore {
       case SHARERS_ARE_NUMBERED -> grant.map(one -> chance.oneIn(5) ? numbered(one, 1) : one);
       case HOLDER_IS_ROBBED ->
           chance.oneIn(20) ? store.forceRelease(keys.asList().get(0)).then(grant) : grant;
-      case MEMBERS_ALWAYS_VOTE -> grant.map(PlantedStore::old);
+      // Refusing is harmless by itself, and leaves many locks with a bare majority.
+      case MEMBERS_ALWAYS_VOTE -> chance.oneIn(3) ? Mono.just(BUSY) : grant.map(PlantedStore::old);
       case NUMBERS_FALL -> grant.map(one -> chance.oneIn(5) ? numbered(one, -10_000_000) : one);
       case ATTEMPTS_ARE_MULTIPLIED -> Flux.range(0, 5).concatMap(i -> grant).last();
+      case ATTEMPTS_ARE_SLOW, RECOVERY_IS_SLOW -> grant.delaySubscription(SLOW, timer);
       default -> grant;
     };
   }
 
+  private static final Grant BUSY = new Grant.Busy(Optional.of(Plant.SHORT));
   private static final Grant FRESH = new Grant.Granted(true, OptionalLong.empty());
 
   private static Grant old(Grant grant) {
@@ -126,7 +145,7 @@ final class PlantedStore extends DelegatingLockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return plant == Plant.DOOR_LEFT_OPEN
+    return ignoresQueue()
         ? store.transfer(keys, from, to, metadata, ttl, fenced)
         : store.transfer(keys, from, to, metadata, ttl, fenced, next);
   }

@@ -94,7 +94,7 @@ final class Shrinker {
       return false;
     }
     runs++;
-    Violation violation = SimulationRun.run(smaller, false, tolerated, plant).violation();
+    Violation violation = SimulationRun.run(smaller, false, tolerated::contains, plant).violation();
     if (violation == null || !violation.signature().equals(signature)) {
       return false;
     }

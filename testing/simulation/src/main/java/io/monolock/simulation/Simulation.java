@@ -12,6 +12,8 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -19,7 +21,11 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Hooks;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
 
 /** The command line: runs seeds, or tells the story of one. */
 @Command(
@@ -45,6 +51,7 @@ public final class Simulation implements Callable<Integer> {
   private static final int UNSUPPORTED = 3;
 
   private static final int PROGRESS_EACH = 1_000;
+  private static final int SEEDS_AHEAD_PER_THREAD = 16;
   private static final long A_DAY = 100_000;
 
   @Option(
@@ -60,6 +67,9 @@ public final class Simulation implements Callable<Integer> {
 
   @Option(names = "--load", description = "Only seeds that put a load on one key: every eighth.")
   private boolean load;
+
+  @Option(names = "--threads", description = "How many seeds run at a time; default: one per core.")
+  private int threads = Runtime.getRuntime().availableProcessors();
 
   @Option(names = "--replay", description = "Tells the story of this seed.")
   private @Nullable Long replay;
@@ -128,11 +138,11 @@ public final class Simulation implements Callable<Integer> {
 
   private int replay(long seed, Set<String> ignored) {
     Plan plan = Plan.of(seed);
-    SimulationRun.Outcome outcome = SimulationRun.run(plan, true, ignored, plant);
+    SimulationRun.Outcome outcome = SimulationRun.run(plan, true, ignored::contains, plant);
     Violation violation = outcome.violation();
     if (violation != null && !whole) {
       plan = new Shrinker(plan, violation, ignored, plant).shrink();
-      outcome = SimulationRun.run(plan, true, ignored, plant);
+      outcome = SimulationRun.run(plan, true, ignored::contains, plant);
       violation = outcome.violation();
     }
     String word = about != null ? about : violation == null ? "" : violation.subject();
@@ -146,18 +156,30 @@ public final class Simulation implements Callable<Integer> {
   }
 
   private int runAll(Set<String> ignored) {
+    if (threads < 1) {
+      throw new ParameterException(
+          spec.commandLine(), "--threads must be at least 1, was " + threads);
+    }
     long[] range = range();
     Batch batch = new Batch(ignored, plant);
-    for (long seed = range[0]; seed <= range[1]; seed++) {
-      if ((!quorums || Plan.of(seed).swarm().servers() > 1)
-          && (!load || Plan.of(seed).load() != null)) {
-        batch.run(seed).ifPresent(found -> say("found by %d: %s", found.seed(), found.text()));
+    Scheduler workers = Schedulers.fromExecutorService(Executors.newFixedThreadPool(threads));
+    Iterable<Batch.Result> results =
+        Flux.fromStream(LongStream.rangeClosed(range[0], range[1]).filter(this::isChosen).boxed())
+            .flatMapSequential(
+                seed -> Mono.fromCallable(() -> batch.run(seed)).subscribeOn(workers),
+                SEEDS_AHEAD_PER_THREAD * threads)
+            .toIterable(1);
+    try {
+      for (Batch.Result result : results) {
+        batch.add(result).ifPresent(found -> say("found by %d: %s", found.seed(), found.text()));
+        if (result.seed() % PROGRESS_EACH == 0) {
+          say(
+              "seed %d, %.1f a second, findings %d",
+              result.seed(), batch.seedsPerSecond(), batch.findings().size());
+        }
       }
-      if (seed % PROGRESS_EACH == 0) {
-        say(
-            "seed %d, %.0f a second, findings %d",
-            seed, batch.seedsPerSecond(), batch.findings().size());
-      }
+    } finally {
+      workers.dispose();
     }
     batch.known().forEach((signature, known) -> report("KNOWN", known));
     batch.findings().forEach((signature, found) -> report("BROKEN", found));
@@ -166,6 +188,11 @@ public final class Simulation implements Callable<Integer> {
       say("NEVER REACHED %s", batch.missed());
     }
     return batch.findings().isEmpty() && batch.missed().isEmpty() ? 0 : BROKEN;
+  }
+
+  private boolean isChosen(long seed) {
+    return (!quorums || Plan.of(seed).swarm().servers() > 1)
+        && (!load || Plan.of(seed).load() != null);
   }
 
   private void report(String how, Batch.Finding found) {

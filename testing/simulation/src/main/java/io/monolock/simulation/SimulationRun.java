@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -84,7 +85,7 @@ final class SimulationRun {
       long faults,
       World world) {}
 
-  private SimulationRun(Plan plan, boolean isTold, Set<String> tolerated, Plant plant) {
+  private SimulationRun(Plan plan, boolean isTold, Predicate<String> tolerated, Plant plant) {
     this.plan = plan;
     this.swarm = plan.swarm();
     this.random = new Chance(~plan.seed());
@@ -103,6 +104,7 @@ final class SimulationRun {
                 swarm.servers(),
                 swarm.servers() > 1 && swarm.isNew() && !swarm.isDeclared(),
                 swarm.abilities().pushes(),
+                swarm.tokenAccess() == TokenAccess.READ,
                 swarm.kind(),
                 plan.load()),
             sometimes,
@@ -129,7 +131,7 @@ final class SimulationRun {
   }
 
   /** Runs a plan to its end, or to the first promise that is not kept. */
-  static Outcome run(Plan plan, boolean isTold, Set<String> tolerated, Plant plant) {
+  static Outcome run(Plan plan, boolean isTold, Predicate<String> tolerated, Plant plant) {
     SimulationRun run = new SimulationRun(plan, isTold, tolerated, plant);
     run.run();
     return new Outcome(
@@ -143,7 +145,8 @@ final class SimulationRun {
 
   /** The names of all rules that are looked at. */
   static List<String> ruleNames() {
-    return new SimulationRun(Plan.of(1), false, Set.of(), Plant.NONE).checker.ruleNames();
+    Plan load = Workload.BURST.plan(new LoadPlanner(1, Catalog.of(1), new Chance(1)));
+    return new SimulationRun(load, false, any -> false, Plant.NONE).checker.ruleNames();
   }
 
   private long commands() {
@@ -161,7 +164,10 @@ final class SimulationRun {
       Link link = new Link(world, process, server, checker, speedAt(place), random.split());
       links.add(link);
       SimulatedStore store = SimulatedStore.on(link, swarm.abilities());
-      stores.add(plant == Plant.NONE ? store : new PlantedStore(store, plant, plantChance));
+      stores.add(
+          plant == Plant.NONE
+              ? store
+              : new PlantedStore(store, plant, plantChance, process.timer()));
     }
     ReactiveLocker locker =
         ReactiveLocker.builder(

@@ -21,6 +21,7 @@ import java.util.List;
  * @param tightTimeouts whether commands may be given up though nothing is wrong
  * @param longestHop how long a signal waits for a thread at most, in nanoseconds
  * @param modes of the locks, from which each caller draws
+ * @param tokenAccess whether every caller reads its token
  * @param settings of the lockers, from which each process draws its own
  */
 record Swarm(
@@ -37,6 +38,7 @@ record Swarm(
     long longestHop,
     Link.Speed speed,
     List<Mode> modes,
+    TokenAccess tokenAccess,
     List<Settings> settings,
     List<Operation> operations,
     List<Use> uses,
@@ -62,7 +64,7 @@ record Swarm(
   /**
    * Draws one.
    *
-   * @param ofModes decides which modes locks have, and nothing else
+   * @param ofModes decides the modes of locks and the access to tokens, and nothing else
    */
   static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
     boolean quorum = random.oneIn(3);
@@ -83,6 +85,7 @@ record Swarm(
         random.pick(List.of(0L, 50 * MICRO, 2 * MILLI)),
         speed,
         modes(quorum, ofModes),
+        catalog.pick(TokenAccess.READ, ofModes),
         settings(tight, longestCommand(speed, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
@@ -114,6 +117,7 @@ record Swarm(
         50 * MICRO,
         speed,
         List.of(Mode.EXCLUSIVE),
+        TokenAccess.UNREAD,
         List.of(new Settings(millis(2_000), turn)),
         List.of(),
         List.of(),

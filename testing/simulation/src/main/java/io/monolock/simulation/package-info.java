@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * A deployment in virtual time: lockers over stores, servers and links that are simulated, callers
- * that do whatever the API has, faults, and a checker that looks after each step. One seed decides
- * it all.
+ * A deterministic simulation: real lockers and stores, with simulated time, servers, links and
+ * callers. One seed decides everything, and invariants are checked after each event.
  *
- * <p>{@link io.monolock.simulation.Simulation} is the command line. {@code Plan} is what a seed
- * decides before a run begins; of all that could be there, {@code Swarm} says what is. {@code
- * SimulationRun} is one run, {@code Batch} many of them. A {@code Caller} does one {@code
- * Operation} after the other, each of which is an {@code OperationContext}; what it asks for is a
- * {@code CallOptions}, what it does with a lock a {@code Use}, what runs under one a {@code Body},
- * and how it treats a subscription an {@code Ending}. {@code Fault} lists what goes wrong. {@code
- * Shrinker} cuts a run down that fails. {@code Plant} lists faults that are put in to see that the
- * checker finds them.
+ * <p>{@link io.monolock.simulation.Simulation} is the command line. It runs a {@code Batch} of
+ * seeds, each as a {@code SimulationRun} of a {@code Plan}. A plan is either a {@code Workload} on
+ * one key, or random calls and faults from the subset that its {@code Swarm} enables. {@code
+ * Catalog} keeps the plans of regression seeds stable.
  *
- * <p>Beneath: {@code world} is time, servers and links; {@code check} what must hold, one class for
- * each rule.
+ * <p>A {@code Caller} runs one {@code Operation} after another, each in an {@code
+ * OperationContext}, with random {@code CallOptions}, {@code Use}, {@code Body} and {@code Ending}.
+ * {@code Fault} lists what can go wrong, {@code Shrinker} minimizes a failing plan, and {@code
+ * Plant} lists injected bugs that the invariants must find.
+ *
+ * <p>Subpackages: {@code redis} executes the scripts, {@code world} has time, servers and links,
+ * and {@code check} has one class for each invariant.
  */
 @NullMarked
 package io.monolock.simulation;

@@ -3,12 +3,17 @@ package io.monolock.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.simulation.CallOptions.Feature;
+import io.monolock.simulation.check.Load;
 import io.monolock.simulation.check.Violation;
 import io.monolock.simulation.redis.LuaAvailable;
+import io.monolock.store.Mode;
+import java.time.Duration;
 import java.util.Arrays;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,40 +25,61 @@ import org.junit.jupiter.params.provider.EnumSource;
 @ExtendWith(LuaAvailable.class)
 class PlantTest {
 
-  /** Seeds that are tried, the first one of which is enough for most. */
-  private static final int MOST_SEEDS = 20_000;
+  private static final int MAX_SEEDS = 200_000;
 
-  /** Where a search begins that would take long from the first seed on. */
-  private static final Map<Plant, Integer> FROM =
-      Map.of(
-          Plant.MEMBERS_ALWAYS_VOTE, 12_480,
-          Plant.HOLDER_IS_ROBBED, 430,
-          Plant.RELEASES_ARE_SWALLOWED, 160,
-          Plant.SHARERS_ARE_NUMBERED, 1_770);
+  /** Skips scenarios in which a fault cannot show, or only rarely. */
+  private static boolean suits(Plant plant, Plan plan) {
+    Swarm swarm = plan.swarm();
+    Load load = plan.load();
+    return switch (plant) {
+      case WAKE_UPS_ARE_LOST, ATTEMPTS_ARE_SLOW -> load != null;
+      case RECOVERY_IS_SLOW -> load != null && load.clearsBy() < load.duration();
+      case NEAREST_WINS -> load != null && new Mode(1, true).equals(load.mode());
+      case MEMBERS_ALWAYS_VOTE ->
+          swarm.servers() == 3
+              && !swarm.isNew()
+              && swarm.keys() == 1
+              && swarm.largestTtl().toSeconds() >= 2
+              && swarm.holds().contains(Duration.ofSeconds(3))
+              && count(Fault.RESTART_EMPTY, plan) == 1;
+      case ATTEMPTS_ARE_MULTIPLIED ->
+          swarm.speed().isInstant() && swarm.operations().contains(Operation.CROWD);
+      case FORGOTTEN_PLACE, DOOR_LEFT_OPEN ->
+          swarm.servers() == 1 && swarm.modes().stream().anyMatch(Mode::fair);
+      case SHARERS_ARE_NUMBERED ->
+          swarm.servers() == 1
+              && !swarm.operations().contains(Operation.FORCE_RELEASE)
+              && swarm.features().contains(Feature.FENCED)
+              && swarm.modes().equals(List.of(new Mode(Mode.UNLIMITED, false)));
+      case HOLDER_IS_ROBBED, RELEASES_ARE_SWALLOWED ->
+          swarm.servers() == 1
+              && swarm.ttls().equals(List.of(Duration.ofSeconds(30)))
+              && !swarm.operations().contains(Operation.FORCE_RELEASE)
+              && load == null;
+      default -> load == null;
+    };
+  }
 
-  /** What the same fault breaks sooner, so that the run would end before what is looked for. */
-  private static final Map<Plant, Set<String>> BROKEN_BEFORE =
-      Map.of(
-          Plant.WAITERS_STARVE,
-          Set.of(
-              "OrderInLine: a waiter overtakes",
-              "OrderInLine: a single attempt overtakes",
-              "NoIdleWaiter: longer than its retry pause"));
+  private static long count(Fault fault, Plan plan) {
+    return plan.troubles().stream().filter(trouble -> trouble.fault() == fault).count();
+  }
 
   @Tag("thorough")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
   void itIsFound(Plant plant) {
-    Set<String> known = KnownFailures.load();
-    known.removeIf(signature -> signature.startsWith(plant.signature()));
-    known.addAll(BROKEN_BEFORE.getOrDefault(plant, Set.of()));
-    for (int seed = FROM.getOrDefault(plant, 1); seed <= MOST_SEEDS; seed++) {
-      Violation violation = SimulationRun.run(Plan.of(seed), false, known, plant).violation();
-      if (violation != null
-          && violation.signature().startsWith(plant.signature())
-          && SimulationRun.run(Plan.of(seed), false, known, Plant.NONE).violation() == null) {
-        System.out.println(plant + " is found in " + seed + ": " + violation.signature());
-        return;
+    Predicate<String> others = signature -> !signature.startsWith(plant.signature());
+    int tried = 0;
+    for (int seed = 1; seed <= MAX_SEEDS && tried < 300; seed++) {
+      Plan plan = Plan.of(seed);
+      if (suits(plant, plan)) {
+        tried++;
+        Violation violation = SimulationRun.run(plan, false, others, plant).violation();
+        if (violation != null
+            && SimulationRun.run(plan, false, others, Plant.NONE).violation() == null) {
+          System.out.printf("%s is found by seed %d, in scenario %d%n", plant, seed, tried);
+          return;
+        }
       }
     }
     throw new AssertionError(plant + " is not found");

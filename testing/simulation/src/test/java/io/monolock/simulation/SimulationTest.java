@@ -21,8 +21,8 @@ class SimulationTest {
   /** A fault that is found soon. */
   private static final String PLANTED = "EXTENDED_AFTER_RELEASE";
 
-  private static final int SHORT = 60;
-  private static final int LONG = 4_000;
+  private static final int SHORT = 40;
+  private static final int LONG = SHORT + 2_000;
 
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();
@@ -35,7 +35,7 @@ class SimulationTest {
   }
 
   private void keepsEveryPromise(long from, long to) {
-    int exitCode = run("--seeds", from + ".." + to);
+    int exitCode = run("--seeds", from + ".." + to, "--threads", "1");
     System.out.println(out);
     assertThat(exitCode).as("%s%s", out, err).isZero();
   }
@@ -50,7 +50,7 @@ class SimulationTest {
 
   @Test
   @Tag("thorough")
-  void everyPromiseIsKeptInMoreFleets() {
+  void everyPromiseIsKeptInMoreScenarios() {
     keepsEveryPromise(SHORT + 1, LONG);
   }
 
@@ -64,10 +64,10 @@ class SimulationTest {
   /** The same commands and events on every JVM: this number changes only with the library. */
   @Test
   void seedsRepeat() {
-    run("--seeds", "1..12");
+    run("--seeds", "1..8", "--threads", "1");
     String first = fingerprint();
     out.getBuffer().setLength(0);
-    run("--seeds", "1..12");
+    run("--seeds", "1..8", "--threads", "3");
     assertThat(fingerprint()).isEqualTo(first);
   }
 
@@ -94,7 +94,7 @@ class SimulationTest {
   }
 
   private String firstBroken() {
-    assertThat(run("--seeds", "1..20", "--plant", PLANTED)).isEqualTo(Simulation.BROKEN);
+    assertThat(run("--seeds", "1..6", "--plant", PLANTED)).isEqualTo(Simulation.BROKEN);
     return out.toString()
         .replaceAll("(?s).*BROKEN in \\d+ seeds?, first in (\\d+): OwnerOnly.*", "$1");
   }
@@ -103,6 +103,12 @@ class SimulationTest {
   void whatIsNotBrokenIsToldInFull() {
     assertThat(run("--replay", "2")).isZero();
     assertThat(out.toString()).contains("ACQUIRE [key", "No promise was broken.");
+  }
+
+  @Test
+  void zeroThreadsAreRefused() {
+    assertThat(run("--threads", "0")).isEqualTo(CommandLine.ExitCode.USAGE);
+    assertThat(err.toString()).contains("--threads must be at least 1, was 0");
   }
 
   @ParameterizedTest

@@ -48,6 +48,9 @@ public final class Call {
   @Nullable BodyRun body;
   long freeSeen = World.NEVER;
 
+  /** When it was last seen in a state in which no notification is owed to it. */
+  long unnotifiedAt;
+
   /**
    * A call that is not subscribed yet.
    *

@@ -20,6 +20,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,7 @@ public final class Checker implements Witness {
   final List<Handle> open = new ArrayList<>();
   final Map<String, TokenFacts> tokens = new LinkedHashMap<>();
   private final Rule[] rules;
-  private final Set<String> tolerated;
+  private final Predicate<String> tolerated;
   private final Set<String> seen = new LinkedHashSet<>();
   private final Disturbances disturbances = new Disturbances();
   private long order;
@@ -52,6 +53,7 @@ public final class Checker implements Witness {
    * @param servers how many there will be
    * @param isNew whether members of a quorum are first asked now, so that some may not vote yet
    * @param pushes whether waiters are woken
+   * @param readsTokens whether every caller reads its token
    * @param kind of store, in words
    * @param load null unless the invariants of progress apply
    */
@@ -62,6 +64,7 @@ public final class Checker implements Witness {
       int servers,
       boolean isNew,
       boolean pushes,
+      boolean readsTokens,
       String kind,
       @Nullable Load load) {}
 
@@ -75,7 +78,7 @@ public final class Checker implements Witness {
       List<Server> servers,
       Settings settings,
       Sometimes sometimes,
-      Set<String> tolerated) {
+      Predicate<String> tolerated) {
     this.world = world;
     this.servers = servers;
     this.losses = new Losses(settings.servers, settings.largestTtl);
@@ -127,7 +130,7 @@ public final class Checker implements Witness {
   }
 
   void broken(String signature, String subject, String detail) {
-    if (tolerated.contains(signature)) {
+    if (tolerated.test(signature)) {
       seen.add(signature);
     } else if (violation == null) {
       String word = subject.length() == TOKEN_LENGTH ? Command.shortened(subject) : subject;
@@ -279,9 +282,8 @@ public final class Checker implements Witness {
     }
   }
 
-  /** Random callers read their tokens, and those of a load do not. */
   private String tokenOf(Lock lock) {
-    return settings.load == null ? lock.token() : HandleSnapshot.tokenOf(lock);
+    return settings.readsTokens ? lock.token() : HandleSnapshot.tokenOf(lock);
   }
 
   /** The handle of a lock. */
@@ -316,6 +318,9 @@ public final class Checker implements Witness {
   public Handle delivered(Lock lock, Call call) {
     TokenFacts facts = facts(tokenOf(lock));
     Handle handle = new Handle(lock, tokenOf(lock), call, facts);
+    if (!facts.handles.isEmpty() && !facts.isUsers && !handle.isUsers) {
+      sometimes.reached(State.LOCAL_HANDOFF);
+    }
     facts.handles.add(handle);
     facts.isUsers |= handle.isUsers;
     if (!facts.isUsers) {
@@ -355,6 +360,9 @@ public final class Checker implements Witness {
   public void executed(Server server, Command command, @Nullable Object answer) {
     TokenFacts facts = facts(command.token());
     sometimes.executed(command, answer);
+    if (answer instanceof Grant.Busy && server.data().overflows(command.keys().asList().get(0))) {
+      sometimes.reached(State.QUEUE_OVERFLOWED);
+    }
     boolean yes = Boolean.TRUE.equals(answer);
     switch (command.kind()) {
       case ACQUIRE -> {
@@ -369,6 +377,7 @@ public final class Checker implements Witness {
           facts.freed(server, command, world.now());
           if (answer instanceof Grant.Granted) {
             facts(command.next()).granted(server, command, world.now(), order++);
+            facts(command.next()).freshlyGrantedAt = world.now();
           }
         }
       }

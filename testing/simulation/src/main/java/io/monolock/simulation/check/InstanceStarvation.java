@@ -9,7 +9,7 @@ import java.util.Set;
 
 /**
  * Later callers in other processes overtake a process for no longer than it takes to give every
- * process two time slices.
+ * process two time slices. Callers that arrive within one switch of each other are simultaneous.
  */
 final class InstanceStarvation extends ProgressRule {
   private final Map<Call, Long> firstOvertakenAt = new HashMap<>();
@@ -26,10 +26,11 @@ final class InstanceStarvation extends ProgressRule {
     }
     long now = checker.world.now();
     long slice = load.turn() + load.hold() + Load.switchTime(load.latencies());
-    long bound = load.idleBound() + 2 * load.latencies().size() * slice;
+    long bound = load.idleBound() + 2 * slice * load.latencies().size();
     Set<Instance> seen = new HashSet<>(Set.of(handle.instance()));
     for (Call call : waiting()) {
-      if (call.askedOrder < handle.call.askedOrder && seen.add(call.instance)) {
+      if (call.askedAt + Load.switchTime(load.latencies()) < handle.call.askedAt
+          && seen.add(call.instance)) {
         long since = firstOvertakenAt.computeIfAbsent(call, any -> now);
         if (now - since > bound && hasRecoveredBy(since)) {
           broken(

@@ -28,6 +28,10 @@ public record Load(
    * after a time slice, a refusal or a departure, and for the delay of an expiry notification.
    */
   long idleBound() {
-    return 12 * Collections.max(latencies) + 150_000_000;
+    return idleBound(Collections.max(latencies));
+  }
+
+  static long idleBound(long latency) {
+    return 12 * latency + 150_000_000;
   }
 }

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The first one of a line does not stand beside free keys: if its own locker has freed them, it has
- * them after a step back and some round trips; else at the latest after its retry pause.
+ * them after a step back and some round trips; while notifications work, within {@link
+ * Load#idleBound}; else at the latest after its retry pause.
  */
 final class NoIdleWaiter extends Rule {
 
@@ -41,6 +42,9 @@ final class NoIdleWaiter extends Rule {
   /** From when on each knows which servers answer: from its first lock on, or a while later. */
   private final Map<SimulatedProcess, Long> acquaintedAt = new HashMap<>();
 
+  /** After a grant that no replica has confirmed, the retry spec decides. */
+  private final Map<SimulatedProcess, Long> notReplicatedAt = new HashMap<>();
+
   NoIdleWaiter(Checker checker) {
     super(checker);
   }
@@ -60,6 +64,7 @@ final class NoIdleWaiter extends Rule {
           (any, last) -> last.command.process().equals(command.process()) ? null : last);
     }
     if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(answer)) {
+      notReplicatedAt.put(command.process(), checker.world.now());
       for (Call call : waiting) {
         if (call.instance.process().equals(command.process()) && call.keys.equals(command.keys())) {
           call.freeSeen = World.NEVER; // it was granted, and no replica has that
@@ -187,14 +192,17 @@ final class NoIdleWaiter extends Rule {
   }
 
   private void check(Call call) {
+    if (!isNotified(call)) {
+      call.unnotifiedAt = checker.world.now();
+    }
     long idle = checker.world.now() - call.freeSeen - byMembers(call);
     long roundTrips = SLACK + 40 * call.instance.usualDelay() + 10 * checker.settings.longestHop();
-    if (idle <= roundTrips
-        || call.isTooShort()
-        || !checker.isAwakeSince(call.instance, call.freeSeen)) {
+    if (call.isTooShort() || !checker.isAwakeSince(call.instance, call.freeSeen)) {
       return;
     }
     Freed last = freed.get(call.keys);
+    long notifiedBound =
+        Load.idleBound(call.instance.usualDelay()) + 10 * checker.settings.longestHop();
     long ownBound = roundTrips + LONGEST_STEP_BACK;
     if (last != null
         && isOwn(last, call)
@@ -202,10 +210,32 @@ final class NoIdleWaiter extends Rule {
         && checker.isCalm(call.instance, last.time)) {
       String whose = last.wasAttached ? " when a lock that was attached ended" : "";
       broken("beside keys that its own locker freed" + whose, subject(call), call + " for " + idle);
+    } else if (Math.min(idle, checker.world.now() - call.unnotifiedAt) > notifiedBound) {
+      broken("although notifications work", subject(call), call + " for " + idle);
     } else if (idle > roundTrips + 2 * call.longestPause
         && checker.isCalm(call.instance, call.freeSeen)) {
       broken("longer than its retry pause", subject(call), call + " for " + idle);
     }
+  }
+
+  /** Under a load, {@link IdleCapacity} checks this instead. */
+  private boolean isNotified(Call call) {
+    return checker.settings.pushes()
+        && checker.settings.load() == null
+        && notReplicatedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE)
+            < call.askedAt - LATE
+        && checker.servers.size() == 1
+        && checker.isUntroubled(call.instance, call.askedAt - LATE)
+        && checker.isAwakeSince(call.instance, call.askedAt)
+        && !call.instance.wasLateSince(call.askedAt)
+        && checker.open.stream().noneMatch(handle -> isLocalHolder(handle, call));
+  }
+
+  /** A locker ignores hints about a key that one of its callers has lost without noticing yet. */
+  private static boolean isLocalHolder(Handle handle, Call call) {
+    return handle.permits == 1
+        && handle.instance().equals(call.instance)
+        && handle.keys.overlaps(call.keys);
   }
 
   /** How long the members of a quorum may hold an attempt up: a silent one could decide it. */

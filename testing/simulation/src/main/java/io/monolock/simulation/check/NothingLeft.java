@@ -7,7 +7,9 @@ import io.monolock.simulation.world.Entry;
 import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.simulation.world.World;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -16,8 +18,50 @@ import java.util.Set;
  */
 final class NothingLeft extends Rule {
 
+  /** When each process last had a caller that waited for a lock. */
+  private final Map<SimulatedProcess, Long> waitedAt = new HashMap<>();
+
   NothingLeft(Checker checker) {
     super(checker);
+  }
+
+  @Override
+  void delivered(Handle handle) {
+    waitedAt.put(handle.instance().process(), checker.world.now());
+  }
+
+  /** A queue entry expires within seconds, so it must be looked for soon after its waiter left. */
+  @Override
+  void ended(Call call) {
+    if (call.wantsLock() && !call.hasLock() && checker.servers.size() == 1) {
+      long leftAt = checker.world.now();
+      waitedAt.put(call.instance.process(), leftAt);
+      checker.world.inBackground(
+          Load.idleBound(call.instance.usualDelay()), () -> checkPlaces(call, leftAt));
+    }
+  }
+
+  private void checkPlaces(Call departed, long leftAt) {
+    Instance instance = departed.instance;
+    if (waitedAt.getOrDefault(instance.process(), leftAt) > leftAt
+        || !checker.isAwakeSince(instance, leftAt)
+        || instance.wasLateSince(departed.askedAt)
+        || checker.calls.stream()
+            .anyMatch(
+                call ->
+                    call.instance.equals(instance)
+                        && call.wantsLock()
+                        && !call.isOver()
+                        && !call.hasLock())) {
+      return;
+    }
+    Server server = checker.servers.get(0);
+    for (String key : departed.keys.asList()) {
+      server.data().waitersFor(key).stream()
+          .filter(token -> checker.facts(token).process == instance.process())
+          .filter(token -> !checker.facts(token).isUsers)
+          .forEach(token -> checkPlace(server, key, token));
+    }
   }
 
   @Override
@@ -129,10 +173,23 @@ final class NothingLeft extends Rule {
         || facts.denied
         || facts.wasNotFreed(server)
         || isReleasedAgain(server, facts)
+        || hasOutlastedRepeats(server, process, facts)
         || !checker.isCalm(server, process, checker.world.now())
         || wasLost(key, facts)
         || (checker.servers.size() > 1 && facts.keys.stream().anyMatch(one -> wasLost(one, facts)))
         || facts.handles.stream().anyMatch(handle -> isLeftToItsTtl(facts, handle));
+  }
+
+  /**
+   * A command that arrives after the release is undone by repeating the release. If the token was
+   * read, a repetition that a fault defeats is not retried.
+   */
+  private boolean hasOutlastedRepeats(Server server, SimulatedProcess process, TokenFacts facts) {
+    long writtenAt = facts.writtenAt.getOrDefault(server, -1L);
+    return checker.settings.readsTokens()
+        && !facts.handles.isEmpty()
+        && facts.freedAt.getOrDefault(server, World.NEVER) < writtenAt
+        && !checker.isCalm(server, process, writtenAt);
   }
 
   /** A quorum releases what came to a member after its release, at half of its ttl. */

@@ -53,6 +53,8 @@ public final class Sometimes {
 
     NO_PERMIT_LEFT,
     PERMIT_HANDED_OVER,
+    LOCAL_HANDOFF,
+    QUEUE_OVERFLOWED,
 
     /** A token has asked for what it has in another way. */
     OTHER_MODE

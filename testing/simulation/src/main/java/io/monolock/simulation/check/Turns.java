@@ -10,8 +10,10 @@ import io.monolock.store.Mode;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +46,8 @@ final class Turns extends Rule {
 
   private final List<Waiter> waiting = new ArrayList<>();
   private final Map<Line, Long> givenBackAt = new HashMap<>();
+  private final Map<Line, Long> departedAt = new HashMap<>();
+  private final Set<Handle> heirs = new HashSet<>();
   private final Map<String, Long> forcedAt = new HashMap<>();
 
   /** All that were served in the order of arrival, in the order in which they were. */
@@ -102,6 +106,9 @@ final class Turns extends Rule {
     if (call.isTooShort()) {
       givenBackAt.put(lineOf(call), checker.world.now());
     }
+    if (call.wantsLock() && !call.hasLock()) {
+      departedAt.put(lineOf(call), checker.world.now());
+    }
     left(call, false);
   }
 
@@ -127,6 +134,10 @@ final class Turns extends Rule {
     left(handle.call, handle.permits == 1);
     if (isOrdered(handle.call.options) && !handle.isUsers) {
       served.add(handle);
+      long departure = departedAt.getOrDefault(lineOf(handle.call), Long.MIN_VALUE);
+      if (departure > handle.deliveredAt - handle.instance().usualDelay() * 2) {
+        heirs.add(handle);
+      }
     }
   }
 
@@ -150,7 +161,8 @@ final class Turns extends Rule {
           && isUndisturbed(other, call.askedAt)
           && checker.calls.stream().noneMatch(one -> isUnfairBefore(one, call))) {
         String detail = handle + " of " + call + " after " + other + " of " + other.call;
-        broken("a caller is served after one that came later", call.keys.asList().get(0), detail);
+        String overtaker = heirs.contains(other) ? "inherited a turn" : "came later";
+        broken("a caller is served after one that " + overtaker, call.keys.asList().get(0), detail);
         return;
       }
     }

@@ -50,6 +50,8 @@ public final class LuaInterpreter {
         return {err = 'ERR ' .. reply}
       end
       KEYS, ARGV = {}, {}
+      -- The heap is so small that the default would collect it every few calls.
+      collectgarbage('setpause', 1000)
       local function undeclared(_, name)
         -- The Java binding uses one global of its own.
         if name ~= '__jthrowable__' then error('global variable ' .. name) end

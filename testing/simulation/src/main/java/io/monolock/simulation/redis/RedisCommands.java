@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.redis;
 
-import io.monolock.simulation.redis.Value.Type;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -103,12 +102,12 @@ public final class RedisCommands {
               : value.expiresAt() == Value.NO_EXPIRY ? -1L : value.expiresAt() - keyspace.millis();
       case "TYPE" ->
           new Status(value == null ? "none" : value.type().name().toLowerCase(Locale.ROOT));
-      case "HGET" -> typed(key, Type.HASH).fields().get(args.get(0));
+      case "HGET" -> typed(key, Value.Type.HASH).fields().get(args.get(0));
       case "HGETALL" ->
-          typed(key, Type.HASH).fields().entrySet().stream()
+          typed(key, Value.Type.HASH).fields().entrySet().stream()
               .flatMap(field -> Stream.of(field.getKey(), field.getValue()))
               .toList();
-      case "ZCOUNT" -> SortedSets.count(typed(key, Type.ZSET).scores(), args);
+      case "ZCOUNT" -> SortedSets.count(typed(key, Value.Type.ZSET).scores(), args);
       case "ZRANGEBYSCORE" -> range(key, args, "BYSCORE");
       case "ZREVRANGEBYSCORE" -> range(key, args, "BYSCORE", "REV");
       default -> range(key, args);
@@ -118,26 +117,27 @@ public final class RedisCommands {
   private List<String> range(String key, List<String> args, String... options) {
     List<String> all = new ArrayList<>(args);
     all.addAll(List.of(options));
-    return SortedSets.range(typed(key, Type.ZSET).scores(), all);
+    return SortedSets.range(typed(key, Value.Type.ZSET).scores(), all);
   }
 
   private @Nullable Object write(String name, String key, List<String> args) {
     return switch (name) {
       case "SET" -> set(key, args);
-      case "GETEX" -> keyspace.get(key) == null ? null : typed(key, Type.STRING).text();
+      case "GETEX" -> keyspace.get(key) == null ? null : typed(key, Value.Type.STRING).text();
       case "SETRANGE" -> {
         if (!args.get(1).isEmpty()) {
           throw new UnsupportedOperationException("SETRANGE is simulated only with an empty value");
         }
-        yield (long) typed(key, Type.STRING).text().length();
+        yield (long) typed(key, Value.Type.STRING).text().length();
       }
       case "DEL" -> delete(key) + args.stream().mapToLong(this::delete).sum();
       case "PEXPIRE" -> expire(key, keyspace.millis() + integer(args.get(0)));
       case "PEXPIREAT" -> expire(key, integer(args.get(0)));
       case "HSET" -> setFields(key, args);
-      case "HDEL", "ZREM" -> remove(key, name.equals("HDEL") ? Type.HASH : Type.ZSET, args);
+      case "HDEL", "ZREM" ->
+          remove(key, name.equals("HDEL") ? Value.Type.HASH : Value.Type.ZSET, args);
       case "ZADD" -> {
-        Value set = typed(key, Type.ZSET);
+        Value set = typed(key, Value.Type.ZSET);
         yield SortedSets.add(set.scores(), args, next -> keyspace.put(key, set.withScores(next)));
       }
       default -> throw new UnsupportedOperationException(name + " is not simulated; add it here");
@@ -180,7 +180,7 @@ public final class RedisCommands {
   }
 
   private long setFields(String key, List<String> args) {
-    Value hash = typed(key, Type.HASH);
+    Value hash = typed(key, Value.Type.HASH);
     Map<String, String> fields = new LinkedHashMap<>(hash.fields());
     for (int i = 0; i < args.size(); i += 2) {
       fields.put(args.get(i), args.get(i + 1));
@@ -189,7 +189,7 @@ public final class RedisCommands {
     return (long) fields.size() - hash.fields().size();
   }
 
-  private long remove(String key, Type type, List<String> members) {
+  private long remove(String key, Value.Type type, List<String> members) {
     Value value = typed(key, type);
     Map<String, String> fields = new LinkedHashMap<>(value.fields());
     Map<String, Double> scores = new HashMap<>(value.scores());
@@ -205,7 +205,7 @@ public final class RedisCommands {
   }
 
   /** Returns the value, or an empty one if the key does not exist. */
-  private Value typed(String key, Type type) {
+  private Value typed(String key, Value.Type type) {
     Value value = keyspace.get(key);
     if (value != null && value.type() != type) {
       throw new ErrorReplyException("WRONGTYPE the key holds another type of value");

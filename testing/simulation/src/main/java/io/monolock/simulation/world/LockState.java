@@ -82,6 +82,11 @@ public final class LockState {
     return queue(key).stream().map(Waiter::token).collect(Collectors.toCollection(TreeSet::new));
   }
 
+  /** Returns whether the queue of a key has outgrown its hash. */
+  public boolean overflows(String key) {
+    return keyspace.peek(key + KeyNames.OVERFLOW) != null;
+  }
+
   /** Returns whether another waiter may be ahead of one that has waited so many nanoseconds. */
   public boolean isAwaited(String key, long waited) {
     long arrival = keyspace.micros() - waited / 1_000 + waited / 50_000 + 1_000;

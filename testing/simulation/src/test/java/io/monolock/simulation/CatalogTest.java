@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+/** A pinned seed keeps its scenario when faults and options are added. */
+class CatalogTest {
+
+  @Test
+  void aSeedHasTheAlternativesAboveIt() {
+    Map<Long, Catalog> pinned =
+        Catalog.parse(List.of("Fault: CUT", "Use: TTL", "1", "Fault: CUT CRASH", "2"));
+
+    assertThat(pinned.get(1L).values(Fault.class)).containsExactly(Fault.CUT);
+    assertThat(pinned.get(2L).values(Fault.class)).containsExactly(Fault.CUT, Fault.CRASH);
+    assertThat(pinned.get(2L).values(Use.class)).containsExactly(Use.TTL);
+  }
+
+  @Test
+  void anOptionThatIsNewerThanThePinDrawsNothing() {
+    Catalog pinned = Catalog.parse(List.of("Fault: CUT", "1")).get(1L);
+    Chance random = new Chance(7);
+
+    assertThat(pinned.pick(TokenAccess.READ, random)).isEqualTo(TokenAccess.READ);
+    assertThat(random.seed()).isEqualTo(new Chance(7).seed());
+  }
+
+  /** If this fails, a new draw bypasses the catalog. Do not change the numbers. */
+  @Test
+  void pinnedSeedsKeepTheirCallsAndFaults() {
+    Map<Long, Integer> hashes =
+        Catalog.pinnedSeeds().stream()
+            .collect(Collectors.toMap(seed -> seed, seed -> describe(Plan.of(seed)).hashCode()));
+
+    assertThat(hashes)
+        .containsAllEntriesOf(
+            Map.of(
+                5380L,
+                -1377290849,
+                34406256L,
+                1498708832,
+                50002033L,
+                -1358671758,
+                50005844L,
+                -1648183466,
+                50007785L,
+                -894065203,
+                50013989L,
+                620039215));
+  }
+
+  /** Calls and faults are drawn last, so they change with every draw before them. */
+  private static String describe(Plan plan) {
+    return plan.swarm().modes() + " " + plan.work() + " " + plan.troubles();
+  }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation;
+
+/** A one-line fault in a script or a waiting class of the core module. */
+enum Mutation {
+  ACQUIRE_WITHOUT_NX("redis/acquire.lua", "value, 'NX', 'PX', ttl)", "value, 'PX', ttl)"),
+  WAKE_UP_DURING_ATTEMPT_IS_DROPPED(
+      "engine/queue/AttemptSchedule.java", "woken = true;", "woken = !inFlight;"),
+  RELEASE_IGNORES_TOKEN(
+      "redis/release.lua", " and string.sub(value, 1, TOKEN_LENGTH) == token", ""),
+  EXTENSION_HAS_NO_EFFECT("redis/extend.lua", "< tonumber(ttl) then", "< 0 then"),
+  SHARED_EXTENSION_OMITS_LOCK_KEY(
+      "redis/extend_shared.lua", "redis.call('PEXPIREAT', KEYS[lock], expiry)", ""),
+  ONE_PERMIT_TOO_MANY("redis/holders.lua", "live >= permits", "live > permits"),
+  READERS_PASS_WRITERS("redis/queue.lua", " or earlier == Queue.EXCLUSIVE", ""),
+  LEAVING_KEEPS_ENTRY("redis/leave.lua", "Queue.remove(queue, entry)", ""),
+  FENCING_TOKEN_IS_REUSED(
+      "redis/fence.lua", "issued = reuse and highest", "issued = highest > 0 and highest"),
+  GRANT_KEEPS_TICKET(
+      "redis/attempt.lua",
+      "isWaiter and own then\n      redis.call('DEL', KEYS[ticket])",
+      "isWaiter and own then"),
+  TRANSFER_IGNORES_QUEUE("redis/transfer_fair.lua", "Attempt.checkQueue(attempt, lock)", ""),
+  OVERFLOW_IS_SERVED_LAST_FIRST(
+      "redis/overflow.lua", "min, max, 'BYSCORE', 'LIMIT'", "max, min, 'BYSCORE', 'REV', 'LIMIT'"),
+  PERMIT_WAITER_IGNORES_HOLDERS(
+      "redis/waiting/QueueWatch.java",
+      "if (needsPermit && wasTracked)",
+      "if (!needsPermit && wasTracked)"),
+  WAITER_STOPS_LISTENING(
+      "redis/waiting/WakeUps.java",
+      "state == State.QUEUED || !Arrays",
+      "state != State.NEW || !Arrays"),
+  WAITING_TIME_IS_NOT_REPORTED("redis/waiting/FairLocks.java", "waited(turn),", "waited(null),"),
+  NEXT_SHARER_IS_NOT_ATTEMPTED(
+      "engine/queue/WaitQueue.java",
+      "if (waiter.permits() > 1 && !waiters.isEmpty())",
+      "if (waiter.permits() < 1)"),
+  WAKE_UPS_ARE_DEFERRED(
+      "engine/queue/FairQueuePosition.java",
+      "Math.max(AttemptSchedule.MIN_WAKE_UP_GAP, (ahead",
+      "Math.max(AttemptSchedule.POLL_INTERVAL, (ahead");
+
+  /** Relative to the package {@code io.monolock}. */
+  final String file;
+
+  final String original;
+  final String replacement;
+
+  Mutation(String file, String original, String replacement) {
+    this.file = file;
+    this.original = original;
+    this.replacement = replacement;
+  }
+}
