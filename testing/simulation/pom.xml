@@ -9,7 +9,7 @@
   </parent>
   <artifactId>monolock-simulation</artifactId>
   <name>Monolock simulation</name>
-  <description>A program that runs fleets of lockers in virtual time, lets go wrong what can, and checks every promise after every event.</description>
+  <description>Runs lockers and the Redis store in virtual time, injects faults, and checks the guarantees after every event.</description>
 
   <properties>
     <module.name>io.monolock.simulation</module.name>

@@ -1,15 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Set;
 
-/** Defects that are known and not mended yet: their signatures, one in a line of a file. */
+/**
+ * Defects that are not fixed yet. Each line of their file has a seed and the signature it shows.
+ */
 final class KnownFailures {
 
   private KnownFailures() {}
 
   static Set<String> load() {
-    return new LinkedHashSet<>(Resources.lines("known-failures.txt"));
+    return seedsBySignature().keySet();
+  }
+
+  static Map<String, Long> seedsBySignature() {
+    Map<String, Long> seeds = new LinkedHashMap<>();
+    for (String line : Resources.lines("known-failures.txt")) {
+      String[] parts = line.split(" ", 2);
+      seeds.put(parts[1], Long.parseLong(parts[0]));
+    }
+    return seeds;
   }
 }

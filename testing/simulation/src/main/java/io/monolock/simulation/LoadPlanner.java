@@ -124,7 +124,9 @@ final class LoadPlanner {
     return this;
   }
 
+  /** Lasts long enough for a process among 32 to starve. */
   LoadPlanner loops() {
+    duration = Math.max(duration, latencies.size() * SECOND / 2);
     for (int process = 0; process < latencies.size(); process++) {
       add(process, 0, Collections.nCopies((int) (duration / hold), step(mode, hold)));
     }

@@ -25,7 +25,10 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles, @Nu
   record Trouble(Fault fault, long time, long seed) {}
 
   static Plan of(long seed) {
-    Catalog catalog = Catalog.of(seed);
+    return of(seed, Catalog.of(seed));
+  }
+
+  static Plan of(long seed, Catalog catalog) {
     List<Workload> workloads = catalog.values(Workload.class);
     Chance ofLoad = new Chance(Long.reverse(seed));
     if (!workloads.isEmpty() && ofLoad.oneIn(8)) {

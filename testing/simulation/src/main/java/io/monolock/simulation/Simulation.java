@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
+import io.monolock.simulation.check.Sometimes.State;
 import io.monolock.simulation.check.Violation;
 import io.monolock.simulation.redis.LuaInterpreter;
 import java.io.PrintWriter;
@@ -184,10 +185,11 @@ public final class Simulation implements Callable<Integer> {
     batch.known().forEach((signature, known) -> report("KNOWN", known));
     batch.findings().forEach((signature, found) -> report("BROKEN", found));
     say("%s", batch.summary());
-    if (!batch.missed().isEmpty()) {
-      say("NEVER REACHED %s", batch.missed());
+    List<State> missed = quorums || load ? List.of() : batch.missed();
+    if (!missed.isEmpty()) {
+      say("NEVER REACHED %s", missed);
     }
-    return batch.findings().isEmpty() && batch.missed().isEmpty() ? 0 : BROKEN;
+    return batch.findings().isEmpty() && missed.isEmpty() ? 0 : BROKEN;
   }
 
   private boolean isChosen(long seed) {

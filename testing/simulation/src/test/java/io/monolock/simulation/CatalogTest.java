@@ -3,6 +3,9 @@ package io.monolock.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.simulation.world.Command;
+import io.monolock.simulation.world.Server;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -28,6 +31,22 @@ class CatalogTest {
 
     assertThat(pinned.pick(TokenAccess.READ, random)).isEqualTo(TokenAccess.READ);
     assertThat(random.seed()).isEqualTo(new Chance(7).seed());
+  }
+
+  @Test
+  void appendingASeedKeepsItsScenario() {
+    List<String> lines = new ArrayList<>(Resources.lines("regression-seeds.txt"));
+    lines.add("1");
+    Catalog appended = Catalog.parse(lines).get(1L);
+
+    for (long seed = 1; seed <= 50; seed++) {
+      assertThat(describe(Plan.of(seed, appended)))
+          .as("Append the changed enum to regression-seeds.txt")
+          .isEqualTo(describe(Plan.of(seed)));
+    }
+    assertThat(appended.values(Command.Kind.class)).containsExactly(Command.Kind.values());
+    assertThat(appended.values(Server.Trouble.class)).containsExactly(Server.Trouble.values());
+    assertThat(appended.values(TokenAccess.class)).containsExactly(TokenAccess.values());
   }
 
   /** If this fails, a new draw bypasses the catalog. Do not change the numbers. */

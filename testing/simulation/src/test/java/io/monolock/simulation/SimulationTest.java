@@ -61,6 +61,17 @@ class SimulationTest {
     keepsEveryPromise(seed, seed);
   }
 
+  @Test
+  @Tag("thorough")
+  void knownFailuresStillOccur() {
+    KnownFailures.seedsBySignature()
+        .forEach(
+            (signature, seed) ->
+                assertThat(SimulationRun.run(Plan.of(seed), false, any -> true, Plant.NONE).seen())
+                    .as("Seed %d; remove the line if the defect is fixed", seed)
+                    .contains(signature));
+  }
+
   /** The same commands and events on every JVM: this number changes only with the library. */
   @Test
   void seedsRepeat() {

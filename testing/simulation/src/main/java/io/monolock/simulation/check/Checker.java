@@ -347,7 +347,9 @@ public final class Checker implements Witness {
       facts.firstAskedAt = world.now();
       facts.process = command.process();
     }
-    if (command.kind() == Command.Kind.TRANSFER) {
+    if (command.kind() == Command.Kind.RELEASE) {
+      facts.releaseSentAt = world.now();
+    } else if (command.kind() == Command.Kind.TRANSFER) {
       facts(command.next()).keys.addAll(command.keys().asList());
     }
     facts.keys.addAll(command.keys().asList());

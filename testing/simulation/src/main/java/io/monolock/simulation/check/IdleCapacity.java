@@ -32,17 +32,9 @@ final class IdleCapacity extends ProgressRule {
   private final Map<Instance, Long> permitGrantedAt = new HashMap<>();
   private Map<Call, Long> eligibleSince = Map.of();
   private long freeSince = World.NEVER;
-  private long departedAt = Long.MIN_VALUE;
 
   IdleCapacity(Checker checker, Load load) {
     super(checker, load);
-  }
-
-  @Override
-  void ended(Call call) {
-    if (call.wantsLock() && !call.hasLock()) {
-      departedAt = checker.world.now();
-    }
   }
 
   @Override
@@ -118,7 +110,7 @@ final class IdleCapacity extends ProgressRule {
   }
 
   private String circumstance(Call call, long since, boolean isBehindPermit) {
-    if (departedAt > since - RECENT) {
+    if (hasDepartureSince(since - RECENT)) {
       return " while waiters time out";
     }
     if (refusals.getOrDefault(call.instance.process(), 0) >= MANY_REFUSALS) {

@@ -3,16 +3,20 @@ package io.monolock.simulation.check;
 
 import io.monolock.simulation.Instance;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Set;
 
 /**
- * Later callers in other processes overtake a process for no longer than it takes to give every
- * process two time slices. Callers that arrive within one switch of each other are simultaneous.
+ * A process that keeps waiting is not overtaken by later callers in other processes for longer than
+ * it takes to give every process two time slices. Callers that arrive within one switch of each
+ * other are simultaneous.
  */
 final class InstanceStarvation extends ProgressRule {
-  private final Map<Call, Long> firstOvertakenAt = new HashMap<>();
+
+  /** The overtakes since a process was last served, or last had no waiter. */
+  private record Overtakes(long since, int count) {}
+
+  private final Map<Instance, Overtakes> overtakes = new HashMap<>();
 
   InstanceStarvation(Checker checker, Load load) {
     super(checker, load);
@@ -20,25 +24,29 @@ final class InstanceStarvation extends ProgressRule {
 
   @Override
   void delivered(Handle handle) {
-    firstOvertakenAt.remove(handle.call);
-    if (load.mode() == null) {
-      return;
-    }
-    long now = checker.world.now();
-    long slice = load.turn() + load.hold() + Load.switchTime(load.latencies());
-    long bound = load.idleBound() + 2 * slice * load.latencies().size();
-    Set<Instance> seen = new HashSet<>(Set.of(handle.instance()));
-    for (Call call : waiting()) {
-      if (call.askedAt + Load.switchTime(load.latencies()) < handle.call.askedAt
-          && seen.add(call.instance)) {
-        long since = firstOvertakenAt.computeIfAbsent(call, any -> now);
-        if (now - since > bound && hasRecoveredBy(since)) {
-          broken(
-              "a process is overtaken for " + modeOf(call),
-              "",
-              call + " for " + (now - since) / 1_000_000 + " ms");
-        }
+    Map<Instance, Call> heads = new LinkedHashMap<>();
+    waiting().forEach(call -> heads.putIfAbsent(call.instance, call));
+    heads.remove(handle.instance());
+    overtakes.keySet().retainAll(heads.keySet());
+    for (Call head : heads.values()) {
+      if (load.mode() != null
+          && head.askedAt + Load.switchTime(load.latencies()) < handle.call.askedAt) {
+        onOvertaken(head);
       }
+    }
+  }
+
+  private void onOvertaken(Call head) {
+    long now = checker.world.now();
+    Overtakes before = overtakes.getOrDefault(head.instance, new Overtakes(now, 0));
+    overtakes.put(head.instance, new Overtakes(before.since, before.count + 1));
+    if (now - before.since > load.starvationBound()
+        && before.count >= 2 * load.latencies().size()
+        && hasRecoveredBy(before.since)) {
+      broken(
+          "a process is overtaken for " + modeOf(head),
+          "",
+          head.instance + " for " + (now - before.since) / 1_000_000 + " ms");
     }
   }
 }

@@ -34,4 +34,9 @@ public record Load(
   static long idleBound(long latency) {
     return 12 * latency + 150_000_000;
   }
+
+  /** Returns how long it takes to give every process two time slices. */
+  public long starvationBound() {
+    return idleBound() + 2 * (turn + hold + switchTime(latencies)) * latencies.size();
+  }
 }

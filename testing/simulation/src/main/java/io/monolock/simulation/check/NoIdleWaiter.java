@@ -225,7 +225,7 @@ final class NoIdleWaiter extends Rule {
         && notReplicatedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE)
             < call.askedAt - LATE
         && checker.servers.size() == 1
-        && checker.isUntroubled(call.instance, call.askedAt - LATE)
+        && checker.isUntroubled(call.instance, Math.max(0, call.askedAt - LATE))
         && checker.isAwakeSince(call.instance, call.askedAt)
         && !call.instance.wasLateSince(call.askedAt)
         && checker.open.stream().noneMatch(handle -> isLocalHolder(handle, call));

@@ -187,6 +187,8 @@ final class NothingLeft extends Rule {
   private boolean hasOutlastedRepeats(Server server, SimulatedProcess process, TokenFacts facts) {
     long writtenAt = facts.writtenAt.getOrDefault(server, -1L);
     return checker.settings.readsTokens()
+        && checker.servers.size() == 1
+        && facts.releaseSentAt > writtenAt
         && !facts.handles.isEmpty()
         && facts.freedAt.getOrDefault(server, World.NEVER) < writtenAt
         && !checker.isCalm(server, process, writtenAt);

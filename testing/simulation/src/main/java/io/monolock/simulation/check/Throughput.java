@@ -33,8 +33,9 @@ final class Throughput extends ProgressRule {
       }
       long capacity = mode.permits() * (now - windowStart) / cycle;
       if (grants < capacity / 2 && hasRecoveredBy(windowStart)) {
+        String circumstance = hasDepartureSince(windowStart) ? " while waiters time out" : "";
         broken(
-            modeOf(waiting.get(0)) + " serves less than half of its capacity",
+            modeOf(waiting.get(0)) + " serves less than half of its capacity" + circumstance,
             "",
             grants + " of " + capacity);
       }

@@ -36,6 +36,7 @@ final class TokenFacts {
   boolean isUsers;
 
   boolean releaseAsked;
+  long releaseSentAt = -1;
 
   /** A release without an answer was carried out later. */
   boolean releasedLate;

@@ -10,10 +10,10 @@ import io.monolock.store.Mode;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,8 +46,7 @@ final class Turns extends Rule {
 
   private final List<Waiter> waiting = new ArrayList<>();
   private final Map<Line, Long> givenBackAt = new HashMap<>();
-  private final Map<Line, Long> departedAt = new HashMap<>();
-  private final Set<Handle> heirs = new HashSet<>();
+  private final NavigableMap<Long, List<Call>> departures = new TreeMap<>();
   private final Map<String, Long> forcedAt = new HashMap<>();
 
   /** All that were served in the order of arrival, in the order in which they were. */
@@ -106,8 +105,8 @@ final class Turns extends Rule {
     if (call.isTooShort()) {
       givenBackAt.put(lineOf(call), checker.world.now());
     }
-    if (call.wantsLock() && !call.hasLock()) {
-      departedAt.put(lineOf(call), checker.world.now());
+    if (call.wantsLock() && !call.hasLock() && !call.options.waitAtMost().isZero()) {
+      departures.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(call);
     }
     left(call, false);
   }
@@ -134,10 +133,6 @@ final class Turns extends Rule {
     left(handle.call, handle.permits == 1);
     if (isOrdered(handle.call.options) && !handle.isUsers) {
       served.add(handle);
-      long departure = departedAt.getOrDefault(lineOf(handle.call), Long.MIN_VALUE);
-      if (departure > handle.deliveredAt - handle.instance().usualDelay() * 2) {
-        heirs.add(handle);
-      }
     }
   }
 
@@ -161,11 +156,20 @@ final class Turns extends Rule {
           && isUndisturbed(other, call.askedAt)
           && checker.calls.stream().noneMatch(one -> isUnfairBefore(one, call))) {
         String detail = handle + " of " + call + " after " + other + " of " + other.call;
-        String overtaker = heirs.contains(other) ? "inherited a turn" : "came later";
+        String overtaker =
+            inheritsFromOlder(other, call.askedAt + underWay) ? "inherited a turn" : "came later";
         broken("a caller is served after one that " + overtaker, call.keys.asList().get(0), detail);
-        return;
       }
     }
+  }
+
+  /** Whether the attempt was made for a waiter that had asked by then, and gave up meanwhile. */
+  private boolean inheritsFromOlder(Handle handle, long askedBy) {
+    long hops = 4 * checker.settings.longestHop();
+    long sentAt = handle.deliveredAt - 2 * handle.instance().usualDelay() - hops;
+    return departures.subMap(sentAt, handle.deliveredAt + hops).values().stream()
+        .flatMap(List::stream)
+        .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
   }
 
   private static boolean isOrdered(LockOptions options) {

@@ -62,6 +62,7 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
     return Mono.fromSupplier(
         () -> {
           scripts.add(request.script().name());
+          deleteKeysThatExpireSoon();
           Object reply = compare(request);
           compare(new ScriptRequest(DUMP, ScriptRequest.ReplyType.LIST, request.keys()));
           if (reply instanceof String error) {
@@ -69,6 +70,19 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
           }
           return decoder.apply(reply);
         });
+  }
+
+  /** Keeps a slow run from comparing across the moment at which a key expires. */
+  private void deleteKeysThatExpireSoon() {
+    List<?> time =
+        (List<?>) server.command("EVAL", "return {tonumber(redis.call('TIME')[1])}", "0");
+    long soon = ((Long) time.get(0) + 2) * 1_000 + 500;
+    for (String key : keyspace.keys()) {
+      if (keyspace.peek(key).expiresAt() < soon) {
+        server.command("DEL", key);
+        keyspace.put(key, null);
+      }
+    }
   }
 
   private Object compare(ScriptRequest request) {
