@@ -80,11 +80,13 @@ final class IdleCapacity extends ProgressRule {
     }
     Set<Instance> blocked = new HashSet<>();
     Map<Instance, Integer> localRanks = new HashMap<>();
+    List<Call> writers = waiting.stream().filter(call -> call.options.permits() == 1).toList();
     int rank = held == null ? 0 : held.shares().size();
     for (Call call : waiting) {
       int limit = call.options.permits();
       boolean fits = limit == 1 ? rank == 0 && held == null : rank < limit;
       if (fits
+          && (limit == 1 || !isTiedWithWriter(call, writers))
           && !blocked.contains(call.instance)
           && localRanks.merge(call.instance, 1, Integer::sum) <= MAX_ATTEMPTS_PER_LOCKER) {
         eligible.put(call, eligibleSince.getOrDefault(call, now));
@@ -97,6 +99,14 @@ final class IdleCapacity extends ProgressRule {
       rank++;
     }
     return eligible;
+  }
+
+  /** The store orders callers of different processes only to within latency and clock drift. */
+  private boolean isTiedWithWriter(Call call, List<Call> writers) {
+    long drift = (checker.world.now() - call.askedAt) / 100;
+    long tiedUntil = call.askedAt + Load.switchTime(load.latencies()) + drift;
+    return writers.stream()
+        .anyMatch(writer -> writer.askedAt < tiedUntil && !writer.instance.equals(call.instance));
   }
 
   private void check(Call call, long since, boolean isBehindPermit) {

@@ -42,8 +42,8 @@ final class NoIdleWaiter extends Rule {
   /** From when on each knows which servers answer: from its first lock on, or a while later. */
   private final Map<SimulatedProcess, Long> acquaintedAt = new HashMap<>();
 
-  /** After a grant that no replica has confirmed, the retry spec decides. */
-  private final Map<SimulatedProcess, Long> notReplicatedAt = new HashMap<>();
+  /** After a grant that no replica confirmed, or that came too late, the retry spec decides. */
+  private final Map<SimulatedProcess, Long> failedAt = new HashMap<>();
 
   NoIdleWaiter(Checker checker) {
     super(checker);
@@ -57,6 +57,13 @@ final class NoIdleWaiter extends Rule {
   }
 
   @Override
+  void ended(Call call) {
+    if (call.wantsLock() && call.isTooShort()) {
+      failedAt.put(call.instance.process(), checker.world.now());
+    }
+  }
+
+  @Override
   void executed(Server server, Command command, @Nullable Object answer) {
     if (answer instanceof Grant.Busy) { // by a holder or a waiter of another process
       freed.computeIfPresent(
@@ -64,7 +71,7 @@ final class NoIdleWaiter extends Rule {
           (any, last) -> last.command.process().equals(command.process()) ? null : last);
     }
     if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(answer)) {
-      notReplicatedAt.put(command.process(), checker.world.now());
+      failedAt.put(command.process(), checker.world.now());
       for (Call call : waiting) {
         if (call.instance.process().equals(command.process()) && call.keys.equals(command.keys())) {
           call.freeSeen = World.NEVER; // it was granted, and no replica has that
@@ -222,8 +229,7 @@ final class NoIdleWaiter extends Rule {
   private boolean isNotified(Call call) {
     return checker.settings.pushes()
         && checker.settings.load() == null
-        && notReplicatedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE)
-            < call.askedAt - LATE
+        && failedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE) < call.askedAt - LATE
         && checker.servers.size() == 1
         && checker.isUntroubled(call.instance, Math.max(0, call.askedAt - LATE))
         && checker.isAwakeSince(call.instance, call.askedAt)
