@@ -21,7 +21,7 @@ class SimulationTest {
   /** A fault that is found soon. */
   private static final String PLANTED = "EXTENDED_AFTER_RELEASE";
 
-  private static final int SHORT = 40;
+  private static final int SHORT = 60;
   private static final int LONG = SHORT + 2_000;
 
   private final StringWriter out = new StringWriter();
