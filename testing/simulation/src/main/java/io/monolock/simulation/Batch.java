@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class Batch {
 
   private static final int TWICE_EACH = 100;
-  private static final int ENOUGH_TO_REACH_ALL = 2_000;
+  private static final int ENOUGH_TO_REACH_ALL = 1_000;
 
   private final Set<String> tolerated;
   private final Plant plant;

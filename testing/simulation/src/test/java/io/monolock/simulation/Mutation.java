@@ -52,4 +52,22 @@ enum Mutation {
     this.original = original;
     this.replacement = replacement;
   }
+
+  /** Whether a load shows the fault so much sooner that random scenarios are not worth running. */
+  boolean needsLoad() {
+    return switch (this) {
+      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED,
+          ONE_PERMIT_TOO_MANY,
+          LEAVING_KEEPS_ENTRY,
+          GRANT_KEEPS_TICKET,
+          TRANSFER_IGNORES_QUEUE,
+          OVERFLOW_IS_SERVED_LAST_FIRST,
+          PERMIT_WAITER_IGNORES_HOLDERS,
+          WAITER_STOPS_LISTENING,
+          NEXT_SHARER_IS_NOT_ATTEMPTED,
+          WAKE_UPS_ARE_DEFERRED ->
+          true;
+      default -> false;
+    };
+  }
 }

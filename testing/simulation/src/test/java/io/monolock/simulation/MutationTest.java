@@ -23,9 +23,16 @@ class MutationTest {
 
   /** Returns the first seed that violates an invariant, and the violation. */
   public static final class Search implements Supplier<Optional<String>> {
+    private final boolean needsLoad;
+
+    public Search(boolean needsLoad) {
+      this.needsLoad = needsLoad;
+    }
+
     @Override
     public Optional<String> get() {
       return LongStream.rangeClosed(1, MAX_SEEDS)
+          .filter(seed -> !needsLoad || Plan.of(seed).load() != null)
           .mapToObj(seed -> signature(seed).map(found -> seed + " " + found))
           .flatMap(Optional::stream)
           .findFirst();
@@ -45,7 +52,11 @@ class MutationTest {
   void isFound(Mutation mutation, @TempDir Path folder) throws Exception {
     try (MutantLoader loader = MutantLoader.of(mutation, folder)) {
       Supplier<?> search =
-          (Supplier<?>) loader.loadClass(Search.class.getName()).getConstructor().newInstance();
+          (Supplier<?>)
+              loader
+                  .loadClass(Search.class.getName())
+                  .getConstructor(boolean.class)
+                  .newInstance(mutation.needsLoad());
       Optional<?> found = (Optional<?>) search.get();
 
       assertThat(found).as("A violation within %d seeds", MAX_SEEDS).isPresent();
