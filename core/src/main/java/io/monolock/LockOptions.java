@@ -157,8 +157,8 @@ public final class LockOptions {
    *
    * <p>The locker makes extra attempts that the spec does not count: after a wake-up notification,
    * when the holder's lease expires, and at least once a second while other callers are queued
-   * behind this one. A spec without a delay gets a delay of 1 ms. Delays that would run on {@code
-   * Schedulers.parallel()} use the locker's timer.
+   * behind this one or it has an entry in the store's queue. A spec without a delay gets a delay of
+   * 1 ms. Delays that would run on {@code Schedulers.parallel()} use the locker's timer.
    *
    * @param retry the spec, shared by all acquisitions that use these options
    * @return a copy with this setting
@@ -295,10 +295,11 @@ public final class LockOptions {
    * Selects a semaphore that admits the given number of holders across all processes. Each
    * acquisition takes one permit. A crashed holder's permit expires after its TTL.
    *
-   * <p>The limit is not stored: a permit is granted if the key has fewer holders, including
-   * readers, than this caller's limit. While callers use different limits, as in a rolling deploy,
-   * the largest one bounds the number of holders. An exclusive lock on the same key excludes all
-   * permit holders. Permits cannot be fenced.
+   * <p>The limit is not stored with the lock: a permit is granted if the holders, including
+   * readers, and the earlier permit waiters together are fewer than this caller's limit. While
+   * callers use different limits, as in a rolling deploy, the largest one bounds the number of
+   * holders. An exclusive lock on the same key excludes all permit holders. Permits cannot be
+   * fenced.
    *
    * @param atMost 1 to 1,000,000, or {@link #UNLIMITED}; the default of 1 is an exclusive lock
    * @return a copy with this setting
@@ -310,8 +311,8 @@ public final class LockOptions {
 
   /**
    * Sets whether an exclusive lock is granted in FIFO order across processes. Otherwise each locker
-   * serves its own callers in order, and processes compete in no guaranteed order. Shared locks and
-   * permits are always fair.
+   * serves its own callers in order, and processes take turns where the store allows it. Shared
+   * locks and permits are always fair.
    *
    * <p>A caller that does not request fairness can overtake the queue. A crashed waiter is skipped
    * after about 3 seconds. Fairness costs up to one extra store call per handoff, and a quorum

@@ -96,7 +96,9 @@ public interface ReactiveLocker {
    *
    * <p>The result is empty if another caller holds a key or is ahead in the queue: a waiter for the
    * same keys in this locker, or, for fair, shared and permit locks, a waiter in any process. A
-   * store error is signalled as {@link LockStoreException} and never as an empty result.
+   * default lock defers to waiters in other processes only right after this locker's {@linkplain
+   * Builder#turn turn}. A store error is signalled as {@link LockStoreException} and never as an
+   * empty result.
    *
    * <p>If the connection is dead or the store does not respond, the request is resent once with the
    * same token. If it is refused while this locker is still releasing one of the keys, for example
@@ -1173,9 +1175,10 @@ public interface ReactiveLocker {
 
     /**
      * Sets the maximum time slice during which this locker hands a lock from one local caller to
-     * the next. After each slice, it releases the lock in the store and briefly yields to other
-     * processes. While other processes compete for the lock, a slice is shortened to 16 store round
-     * trips, but not below 5 ms. A running body is never interrupted.
+     * the next, or reacquires it ahead of queued processes. After each slice, it releases the lock
+     * in the store and briefly yields to other processes. While other processes compete for the
+     * lock, a slice is shortened to 16 store round trips, but not below 5 ms. A running body is
+     * never interrupted.
      *
      * <p>A longer turn favors throughput; a shorter one favors fairness between processes.
      *

@@ -13,7 +13,7 @@ import reactor.core.publisher.Mono;
 final class FairInMemory extends OrderedInMemory {
 
   FairInMemory(InMemoryLockStore store) {
-    super(store, Queues.Kind.EXCLUSIVE);
+    super(store, 1);
   }
 
   @Override

@@ -66,6 +66,7 @@ public final class InMemoryLockStore implements LockStore {
   private final Map<String, Shares> shared = new HashMap<>();
   final Queues queues = new Queues();
   final Waiters waiters;
+  private final Set<String> changedKeys = new LinkedHashSet<>();
   private final Set<Runnable> toWake = new LinkedHashSet<>();
   private int sweepAt = FIRST_SWEEP;
   private long lastNumber;
@@ -253,18 +254,18 @@ public final class InMemoryLockStore implements LockStore {
     return Flux.create(
         sink -> {
           Runnable waiter = () -> sink.next(keys);
-          var attempts = new Waiters.Attempts(keys, WaiterToken.from(sink.contextView()));
-          await(attempts, waiter);
+          String token = WaiterToken.from(sink.contextView());
+          await(keys, token, waiter);
           waiter.run();
-          sink.onDispose(() -> leave(attempts, waiter));
+          sink.onDispose(() -> leave(keys, token, waiter));
         },
         OverflowStrategy.LATEST);
   }
 
-  private synchronized void await(Waiters.Attempts attempts, Runnable waiter) {
+  private synchronized void await(LockKeys keys, @Nullable String token, Runnable waiter) {
     long now = clock.now(TimeUnit.NANOSECONDS);
-    waiters.add(attempts, waiter);
-    for (String key : attempts.keys().asList()) {
+    waiters.add(keys, token, waiter);
+    for (String key : keys.asList()) {
       boolean unused = isWatched(key, now);
     }
   }
@@ -281,8 +282,8 @@ public final class InMemoryLockStore implements LockStore {
     return entry != null || shares != null;
   }
 
-  private synchronized void leave(Waiters.Attempts attempts, Runnable waiter) {
-    waiters.remove(attempts, waiter);
+  private synchronized void leave(LockKeys keys, @Nullable String token, Runnable waiter) {
+    waiters.remove(keys, token, waiter);
   }
 
   /**
@@ -296,7 +297,8 @@ public final class InMemoryLockStore implements LockStore {
       if (isWatched(key, now)) {
         return;
       }
-      woken = List.copyOf(waiters.of(key));
+      wake(key);
+      woken = takeWoken(now);
     }
     woken.forEach(Runnable::run);
   }
@@ -342,17 +344,33 @@ public final class InMemoryLockStore implements LockStore {
               throw new StoreFailure(
                   StoreProblem.Reason.UNAVAILABLE, false, "the store is closed", null);
             }
-            result = step.apply(clock.now(TimeUnit.NANOSECONDS));
-            woken = List.copyOf(toWake);
-            toWake.clear();
+            long now = clock.now(TimeUnit.NANOSECONDS);
+            result = step.apply(now);
+            woken = takeWoken(now);
           }
           woken.forEach(Runnable::run);
           return result;
         });
   }
 
+  /** Returns the subscribers for which the changes of this step may have made room. */
+  private List<Runnable> takeWoken(long now) {
+    for (String key : changedKeys) {
+      if (live(key, now) == null) {
+        queues
+            .wake(key, sharers(key, now), now)
+            .forEach(token -> toWake.addAll(waiters.of(key, token)));
+        toWake.addAll(waiters.unqueued(key));
+      }
+    }
+    changedKeys.clear();
+    List<Runnable> woken = List.copyOf(toWake);
+    toWake.clear();
+    return woken;
+  }
+
   Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
-    waiters.unpark(keys, token);
+    keys.asList().forEach(key -> waiters.setQueued(key, token, false));
     Stream<Duration> alone =
         entriesOf(keys, now).filter(e -> !e.token.equals(token)).map(e -> e.remaining(now));
     List<Shares> shares =
@@ -408,6 +426,11 @@ public final class InMemoryLockStore implements LockStore {
     return shares;
   }
 
+  int sharers(String key, long now) {
+    Shares shares = shares(key, now);
+    return shares == null ? 0 : shares.count();
+  }
+
   /** The holders that share the key, which are none at first. */
   Shares sharesToJoin(String key, long now) {
     Shares shares = shares(key, now);
@@ -422,17 +445,20 @@ public final class InMemoryLockStore implements LockStore {
     }
   }
 
-  /** A holder that shared the key has left, or a waiter that others stood behind. */
+  /** Wakes the waiters for which the key has room at the end of this step. */
   void wake(String key) {
-    toWake.addAll(waiters.of(key));
+    changedKeys.add(key);
   }
 
   /** The token was served, or waits no more. */
   void leaveQueue(String key, String token) {
     if (queues.leave(key, token)) {
-      waiters.unparkSuccessors(new Waiters.Queued(key, token));
+      if (waiters.of(key, token).size() > 1) {
+        toWake.addAll(waiters.of(key, token)); // They shared the entry, and may now reenter.
+      }
       wake(key);
     }
+    waiters.setQueued(key, token, false);
   }
 
   boolean isHeldAlone(String key, String token, long now) {
@@ -488,13 +514,12 @@ public final class InMemoryLockStore implements LockStore {
   private void put(String key, Entry entry, long now) {
     entries.put(key, entry);
     waiters.endsAfter(key, entry.end - now);
-    toWake.removeAll(waiters.of(key));
   }
 
   private void remove(String key) {
     entries.remove(key);
     shared.remove(key);
-    toWake.addAll(waiters.of(key));
+    wake(key);
   }
 
   private Stream<Entry> entriesOf(LockKeys keys, long now) {

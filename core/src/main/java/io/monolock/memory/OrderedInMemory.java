@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.memory;
 
+import io.monolock.memory.KeyQueue.Entry;
+import io.monolock.memory.KeyQueue.Kind;
+import io.monolock.memory.KeyQueue.Position;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -19,16 +22,22 @@ import reactor.core.publisher.Mono;
  */
 abstract class OrderedInMemory extends DelegatingLockStore {
 
-  /** A waiter behind this many others is woken only when its predecessor leaves the queue. */
-  private static final int PARK_BEHIND = 8;
+  /** An entry expires this long after its last attempt, so that a crashed waiter is skipped. */
+  private static final long ENTRY_TTL = Duration.ofSeconds(3).toNanos();
+
+  /** After this wait, the first waiter at a full semaphore imposes its limit on later ones. */
+  private static final long MAX_OVERTAKEN = Duration.ofSeconds(1).toNanos();
 
   final InMemoryLockStore memory;
-  private final Queues.Kind kind;
+  final int permits;
+  private final Kind kind;
 
-  OrderedInMemory(InMemoryLockStore store, Queues.Kind kind) {
+  OrderedInMemory(InMemoryLockStore store, int permits) {
     super(store);
     this.memory = store;
-    this.kind = kind;
+    this.permits = permits;
+    this.kind =
+        permits == 1 ? Kind.EXCLUSIVE : permits == Mode.UNLIMITED ? Kind.SHARED : Kind.PERMIT;
   }
 
   /** Whether the token has the key in this mode; fails if it has it in the other one. */
@@ -52,36 +61,61 @@ abstract class OrderedInMemory extends DelegatingLockStore {
       long now) {
     List<String> asked = keys.asList().stream().filter(key -> !has(key, token, now)).toList();
     long arrival = memory.queues.arrival(keys.asList(), token, turn, now);
-    memory.waiters.unpark(keys, token);
+    Entry waiter = new Entry(token, kind, permits, arrival, now + ENTRY_TTL, false);
+    boolean moves = turn != null && !turn.hasPlace();
+    if (asked.stream()
+        .allMatch(key -> admits(key, moves ? inherited(key, waiter, now) : waiter, now))) {
+      return dequeued(take(keys, token, metadata, ttl, fenced, now), keys, asked, token, now);
+    }
     int ahead = 0;
-    Waiters.Queued predecessor = null;
     boolean isShared = false;
     Duration remaining = Duration.ZERO;
     for (String key : asked) {
-      Queues.Position position = memory.queues.position(key, token, kind, arrival, now);
-      if (position.predecessor() != null && position.ahead() > ahead) {
-        ahead = position.ahead();
-        predecessor = new Waiters.Queued(key, position.predecessor());
-      }
+      Position position = position(key, waiter, now);
+      ahead = Math.max(ahead, position.ahead());
       isShared |= memory.shares(key, now) != null;
       remaining = longer(remaining, position.until());
-      if (position.ahead() == 0 || turn == null) {
+      if (turn == null || position(key, waiter, 0, now).isAdmitted()) {
         remaining = longer(remaining, busy(key, now));
       }
-    }
-    if (remaining.isZero()) {
-      return dequeued(take(keys, token, metadata, ttl, fenced, now), keys, asked, token, now);
-    }
-    if (turn != null) {
-      if (!turn.hasPlace()) {
-        // The token may have been queued for an earlier waiter, whose successors now move up.
-        asked.forEach(key -> memory.leaveQueue(key, token));
-      } else if (predecessor != null && ahead >= PARK_BEHIND) {
-        memory.waiters.park(keys, token, predecessor);
+      if (turn != null) {
+        enqueue(key, waiter, position.ahead() == 0 && memory.sharers(key, now) >= permits, now);
       }
-      asked.forEach(key -> memory.queues.enqueue(key, token, kind, arrival, now));
+      memory.waiters.setQueued(key, token, turn != null);
     }
     return new Grant.Busy(Optional.of(remaining), ahead, isShared);
+  }
+
+  private boolean admits(String key, Entry waiter, long now) {
+    return busy(key, now).isZero() && position(key, waiter, now).isAdmitted();
+  }
+
+  private Position position(String key, Entry waiter, long now) {
+    return position(key, waiter, memory.sharers(key, now), now);
+  }
+
+  private Position position(String key, Entry waiter, int holders, long now) {
+    return memory.queues.position(key, waiter, holders, now);
+  }
+
+  /** An entry that is to move back is checked at its old position first; see attempt.lua. */
+  private Entry inherited(String key, Entry waiter, long now) {
+    Entry own = memory.queues.entry(key, waiter.token(), now);
+    return own != null && own.kind() == kind && own.compareTo(waiter) < 0
+        ? new Entry(own.token(), kind, permits, own.arrival(), own.expiry(), false)
+        : waiter;
+  }
+
+  private void enqueue(String key, Entry waiter, boolean isFirstAndFull, long now) {
+    Entry own = memory.queues.entry(key, waiter.token(), now);
+    if (own != null && (own.kind() != kind || own.arrival() != waiter.arrival())) {
+      memory.wake(key); // Its successors move up.
+    }
+    boolean imposesLimit =
+        kind == Kind.PERMIT && isFirstAndFull && now - waiter.arrival() > MAX_OVERTAKEN;
+    memory.queues.enqueue(
+        key,
+        new Entry(waiter.token(), kind, permits, waiter.arrival(), waiter.expiry(), imposesLimit));
   }
 
   /** Removes the token from all queues, and adds to the grant whether others remain queued. */
@@ -115,7 +149,6 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         .atomically(
             now -> {
               keys.asList().forEach(key -> memory.leaveQueue(key, token));
-              memory.waiters.unpark(keys, token);
               return true;
             })
         .then();

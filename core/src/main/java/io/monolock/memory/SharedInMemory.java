@@ -16,11 +16,8 @@ import reactor.core.publisher.Mono;
 /** Keys with several holders: the view of an {@link InMemoryLockStore} in a mode. */
 final class SharedInMemory extends OrderedInMemory {
 
-  private final int permits;
-
   SharedInMemory(InMemoryLockStore store, int permits) {
-    super(store, permits == Mode.UNLIMITED ? Queues.Kind.SHARED : Queues.Kind.PERMIT);
-    this.permits = permits;
+    super(store, permits);
   }
 
   @Override

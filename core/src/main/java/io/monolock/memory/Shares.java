@@ -5,6 +5,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,9 +15,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class Shares {
 
-  private record Share(String metadata, long end) {}
+  private record Share(String token, String metadata, long end) implements Comparable<Share> {
+
+    @Override
+    public int compareTo(Share other) {
+      return end == other.end ? token.compareTo(other.token) : Long.signum(end - other.end);
+    }
+  }
 
   private final Map<String, Share> holders = new HashMap<>();
+  private final NavigableSet<Share> byEnd = new TreeSet<>();
 
   /** The fencing number of all, 0 when none was asked for. */
   private long number;
@@ -30,7 +39,9 @@ final class Shares {
 
   /** Whether no holder is left, once holders whose time is over are dropped. */
   boolean isOver(long now) {
-    holders.values().removeIf(share -> share.end - now <= 0);
+    while (!byEnd.isEmpty() && byEnd.first().end - now <= 0) {
+      leave(byEnd.first().token);
+    }
     return holders.isEmpty();
   }
 
@@ -57,12 +68,12 @@ final class Shares {
 
   /** Until the first one's time is over. */
   Duration first(long now) {
-    return Duration.ofNanos(holders.values().stream().mapToLong(s -> s.end - now).min().orElse(0));
+    return Duration.ofNanos(byEnd.isEmpty() ? 0 : byEnd.first().end - now);
   }
 
   /** Until the last one's time is over. */
   Duration last(long now) {
-    return Duration.ofNanos(holders.values().stream().mapToLong(s -> s.end - now).max().orElse(0));
+    return Duration.ofNanos(byEnd.isEmpty() ? 0 : byEnd.last().end - now);
   }
 
   /** Joins, or goes on, for at least so long; null keeps the metadata. */
@@ -70,22 +81,29 @@ final class Shares {
     Share before = holders.get(token);
     long left = before == null ? 0 : before.end - now;
     String kept = before == null ? "" : before.metadata;
-    holders.put(
-        token, new Share(metadata == null ? kept : metadata, now + Math.max(left, ttl.toNanos())));
+    put(new Share(token, metadata == null ? kept : metadata, now + Math.max(left, ttl.toNanos())));
   }
 
   void keep(String token, Duration time, long now) {
-    holders.put(token, new Share(share(token).metadata, now + time.toNanos()));
+    put(new Share(token, share(token).metadata, now + time.toNanos()));
+  }
+
+  private void put(Share share) {
+    leave(share.token);
+    holders.put(share.token, share);
+    byEnd.add(share);
   }
 
   void leave(String token) {
-    holders.remove(token);
+    Share share = holders.remove(token);
+    if (share != null) {
+      byEnd.remove(share);
+    }
   }
 
   /** The metadata of the holders, the longest first, and how long each still is one. */
   List<Map.Entry<String, Duration>> longestFirst(long now) {
-    return holders.values().stream()
-        .sorted((some, other) -> Long.compare(other.end - now, some.end - now))
+    return byEnd.descendingSet().stream()
         .map(share -> Map.entry(share.metadata, Duration.ofNanos(share.end - now)))
         .toList();
   }

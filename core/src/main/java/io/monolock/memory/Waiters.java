@@ -5,7 +5,6 @@ import io.monolock.store.LockKeys;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
@@ -19,25 +18,14 @@ import reactor.core.scheduler.Scheduler;
 /**
  * The wake-up subscribers of each key, and an expiry timer for each key that has subscribers.
  *
- * <p>A waiter far back in a queue is parked: it is not woken until its predecessor leaves the
- * queue.
+ * <p>A subscriber whose token is queued for a key is woken only by that token. The others are woken
+ * whenever the key may have room.
  */
 final class Waiters {
-
-  /** The attempts that a subscriber makes; a null token stands for any token. */
-  record Attempts(LockKeys keys, @Nullable String token) {}
-
-  /** Identifies a queue entry. */
-  record Queued(String key, String token) {}
-
-  private record Parked(LockKeys keys, Runnable waiter) {}
 
   private final Scheduler clock;
   private final Consumer<String> onExpiry;
   private final Map<String, AwaitedKey> awaited = new HashMap<>();
-  private final Map<Attempts, Set<Runnable>> subscribers = new HashMap<>();
-  private final Map<Parked, Queued> predecessors = new HashMap<>();
-  private final Map<Queued, Set<Parked>> successors = new HashMap<>();
 
   /**
    * @param onExpiry called with each key that has waiters, at its end
@@ -47,73 +35,46 @@ final class Waiters {
     this.onExpiry = onExpiry;
   }
 
-  void add(Attempts attempts, Runnable waiter) {
-    unpark(attempts.keys, attempts.token);
-    subscribers.computeIfAbsent(attempts, any -> new LinkedHashSet<>()).add(waiter);
-    for (String key : attempts.keys.asList()) {
+  /** Adds a subscriber; a null token stands for any token. */
+  void add(LockKeys keys, @Nullable String token, Runnable waiter) {
+    for (String key : keys.asList()) {
       AwaitedKey entry = awaited.computeIfAbsent(key, any -> new AwaitedKey());
-      entry.waiters.add(waiter);
-      entry.subscribers++;
+      entry.byToken.computeIfAbsent(token, any -> new LinkedHashSet<>()).add(waiter);
+      entry.unqueued.add(waiter);
     }
   }
 
-  void remove(Attempts attempts, Runnable waiter) {
-    unpark(new Parked(attempts.keys, waiter));
-    removeFrom(subscribers, attempts, waiter);
-    for (String key : attempts.keys.asList()) {
+  void remove(LockKeys keys, @Nullable String token, Runnable waiter) {
+    for (String key : keys.asList()) {
       AwaitedKey entry = awaited.get(key);
-      if (entry != null && entry.waiters.remove(waiter) && --entry.subscribers == 0) {
-        entry.timer.dispose();
-        awaited.remove(key);
+      if (entry != null) {
+        entry.unqueued.remove(waiter);
+        entry.byToken.computeIfPresent(
+            token, (any, all) -> all.remove(waiter) && all.isEmpty() ? null : all);
+        if (entry.byToken.isEmpty()) {
+          entry.timer.dispose();
+          awaited.remove(key);
+        }
       }
     }
   }
 
-  private static <K, V> void removeFrom(Map<K, Set<V>> map, K key, V value) {
-    map.computeIfPresent(key, (any, all) -> all.remove(value) && all.isEmpty() ? null : all);
-  }
-
-  /** Parks the subscriber that made an attempt, unless several could have made it. */
-  void park(LockKeys keys, String token, Queued predecessor) {
-    Parked parked = onlySubscriber(keys, token);
-    if (parked != null) {
-      predecessors.put(parked, predecessor);
-      successors.computeIfAbsent(predecessor, any -> new LinkedHashSet<>()).add(parked);
-      keys.asList().forEach(key -> of(key).remove(parked.waiter));
-    }
-  }
-
-  private @Nullable Parked onlySubscriber(LockKeys keys, @Nullable String token) {
-    Set<Runnable> all =
-        subscribers.getOrDefault(
-            new Attempts(keys, token),
-            subscribers.getOrDefault(new Attempts(keys, null), Set.of()));
-    return all.size() == 1 ? new Parked(keys, all.iterator().next()) : null;
-  }
-
-  void unpark(LockKeys keys, @Nullable String token) {
-    Parked parked = predecessors.isEmpty() ? null : onlySubscriber(keys, token);
-    if (parked != null) {
-      unpark(parked);
-    }
-  }
-
-  private void unpark(Parked parked) {
-    Queued predecessor = predecessors.remove(parked);
-    if (predecessor != null) {
-      removeFrom(successors, predecessor, parked);
-      parked.keys.asList().forEach(key -> of(key).add(parked.waiter));
-    }
-  }
-
-  void unparkSuccessors(Queued predecessor) {
-    List.copyOf(successors.getOrDefault(predecessor, Set.of())).forEach(this::unpark);
-  }
-
-  /** Returns the subscribers of a key that are not parked. */
-  Collection<Runnable> of(String key) {
+  /** Records whether a token waits for a key in its queue. */
+  void setQueued(String key, String token, boolean isQueued) {
     AwaitedKey entry = awaited.get(key);
-    return entry == null ? Set.of() : entry.waiters;
+    if (entry != null) {
+      of(key, token).forEach(isQueued ? entry.unqueued::remove : entry.unqueued::add);
+    }
+  }
+
+  Collection<Runnable> of(String key, String token) {
+    AwaitedKey entry = awaited.get(key);
+    return entry == null ? Set.of() : entry.byToken.getOrDefault(token, Set.of());
+  }
+
+  Collection<Runnable> unqueued(String key) {
+    AwaitedKey entry = awaited.get(key);
+    return entry == null ? Set.of() : entry.unqueued;
   }
 
   /** Sets the end of the key, in place of the previous one. */
@@ -139,8 +100,8 @@ final class Waiters {
   }
 
   private static final class AwaitedKey {
-    final Set<Runnable> waiters = new LinkedHashSet<>();
-    int subscribers;
+    final Map<@Nullable String, Set<Runnable>> byToken = new HashMap<>();
+    final Set<Runnable> unqueued = new LinkedHashSet<>();
     Disposable timer = Disposables.disposed();
   }
 }

@@ -14,8 +14,8 @@ import java.util.OptionalInt;
  * @param remaining the remaining TTL of the key; empty if it has no TTL
  * @param holders the holders and their metadata, as {@link LockStore#holders} reports them
  * @param queued the number of entries in the store's wait queue for the key, usually one per
- *     waiting locker and key set; empty if unknown. Waiters for a non-fair exclusive lock are
- *     normally not queued in the store, so zero does not mean that nobody is waiting.
+ *     waiting locker and key set; empty if unknown. Waiters for a non-fair exclusive lock are not
+ *     always queued in the store, so zero does not mean that nobody is waiting.
  */
 public record LockInfo(
     String key,

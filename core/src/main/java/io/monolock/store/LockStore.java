@@ -85,8 +85,13 @@ public interface LockStore {
   /**
    * Acquires all keys, or queues the token for them in FIFO order across processes. The queue
    * position is derived from the time already waited. In a fair or shared {@linkplain #in mode}, an
-   * attempt is busy while a conflicting waiter is ahead of it. An attempt without a {@link Turn}
-   * ranks last and is not queued.
+   * attempt is busy while a conflicting waiter is ahead of it. Earlier permit waiters conflict with
+   * a later one only if they and the holders together reach its limit. An attempt without a {@link
+   * Turn} ranks last and is not queued.
+   *
+   * <p>If the token's entry is older than a turn without a place says, its previous waiter has
+   * left. The attempt should then be checked at the old position, and move the entry only if it is
+   * busy.
    *
    * <p>A queue entry expires after about 3 seconds so that crashed waiters are skipped; live
    * waiters renew it by repeating this call. An expired entry is recreated at its original
@@ -295,10 +300,11 @@ public interface LockStore {
    * Notifies a waiter that the keys may have become free. Notifications only reduce latency: they
    * can be missed or spurious without affecting correctness.
    *
-   * <p>A waiter subscribes after its first busy attempt and stays subscribed while it retries. The
-   * store may use those retries to register for changes. It emits once as soon as it is ready to do
-   * so, to cover releases that happened earlier. A {@link WaiterToken} in the subscriber's context
-   * lets the store wake one waiter selectively.
+   * <p>A waiter subscribes once it has found the keys busy, which can be before the first attempt
+   * with its current token, and stays subscribed while it retries. The store may use those retries
+   * to register for changes. It emits once as soon as it is ready to do so, to cover releases that
+   * happened earlier. A {@link WaiterToken} in the subscriber's context lets the store wake one
+   * waiter selectively, and only once until that token's next attempt.
    *
    * <p>Elements can arrive on any thread, which must not be blocked, and may be dropped if there is
    * no demand.

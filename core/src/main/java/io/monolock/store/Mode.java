@@ -2,7 +2,8 @@
 package io.monolock.store;
 
 /**
- * The holder limit and fairness of a request. The limit applies per request and is not stored.
+ * The holder limit and fairness of a request. The limit applies per request and is not stored with
+ * the lock.
  *
  * @param permits the maximum number of holders including the caller: 1 for an exclusive lock,
  *     {@link #UNLIMITED} for a shared lock

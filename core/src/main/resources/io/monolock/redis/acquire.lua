@@ -1,19 +1,19 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Acquires all keys exclusively, or none, regardless of queued waiters.
 -- KEYS     the lock keys, then their fence keys if fenced
--- ARGV[1]  owner token
--- ARGV[2]  metadata
--- ARGV[3]  TTL in ms
--- ARGV[4]  '1' to issue a fencing token (optional)
--- ARGV[5]  '0' for a first attempt (default), '1' for a retry, '2' for a dry run that takes nothing
+-- arg token     owner token
+-- arg metadata  text to store with the token
+-- arg ttl       TTL in ms
+-- arg fenced    '1' to issue a fencing token (optional)
+-- arg style     '1' if tracked, '2' for a tracked dry run that takes nothing (optional)
 -- Returns  a code; see reply.lua
-local FIRST_ATTEMPT, DRY_RUN, GRANTED = '0', '2', 2
-local token, value, ttl, fenced = ARGV[1], ARGV[1] .. ARGV[2], ARGV[3], ARGV[4] == '1'
-local style = ARGV[5] or FIRST_ATTEMPT
+local TRACKED, DRY_RUN, GRANTED = '1', '2', 2
+local token, ttl, fenced = ARGV[ARG.token], ARGV[ARG.ttl], ARGV[ARG.fenced] == '1'
+local value, style = token .. ARGV[ARG.metadata], ARGV[ARG.style]
 local count = fenced and #KEYS / 2 or #KEYS
 
--- A retry usually finds the key held, so it skips this shortcut.
-if #KEYS == 1 and style == FIRST_ATTEMPT and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
+-- A tracked attempt is a retry. It usually finds the key held, so it skips this shortcut.
+if #KEYS == 1 and style ~= TRACKED and style ~= DRY_RUN and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
   return GRANTED
 end
 

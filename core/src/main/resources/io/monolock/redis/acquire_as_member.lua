@@ -3,21 +3,18 @@
 -- modules and body.
 -- KEYS     those of the acquisition, then the member's marker key
 -- ARGV     those of the acquisition
--- Returns  the acquisition's reply as a list; a grant is followed by the reply of incarnation.lua
+-- Returns  the acquisition's reply as a list; a grant is followed by the incarnation (see marker.lua)
+local marker = table.remove(KEYS)
 -- insert modules
 local function acquire()
 -- insert body
 end
 
-local function incarnation(KEYS, ARGV)
--- include incarnation
-end
-
-local marker = table.remove(KEYS)
 local reply = acquire()
 reply = type(reply) == 'table' and reply or {reply}
 if reply.err or reply[1] <= 0 then
   return reply
 end
-local server = incarnation({marker}, {})
-return {reply[1], server[1], server[2]}
+-- include marker
+table.insert(KEYS, marker)
+return {reply[1], Marker.incarnation(#KEYS, false)}

@@ -1,71 +1,62 @@
 -- SPDX-License-Identifier: Apache-2.0
--- Acquires all keys exclusively, or none, in FIFO order.
--- KEYS     the lock keys, then one group each of their :shared, :about, :queue and overflow keys,
---          then the caller's tickets unless ARGV[8] is '0', then the fence keys if fenced
--- ARGV[1]  owner token
--- ARGV[2]  metadata
--- ARGV[3]  TTL in ms
--- ARGV[4]  '1' to issue a fencing token
--- ARGV[5]  '2' for a dry run that queues the caller but takes nothing
--- ARGV[6]  the maximum number of holders: always '1'
--- ARGV[7]  time waited in microseconds
--- ARGV[8]  if refused: '0' do not queue, '1' keep the queue entry, '2' create a new one
+-- Acquires all keys exclusively, or none, in FIFO order. A transfer releases them in either case.
+-- KEYS     see request.lua
+-- ARGV     see request.lua
 -- Returns  a list; see attempt.lua
-do
-  -- Shortcut for a first attempt on one free key without fencing or waiters.
-  local KEYS_OF_ONE_LOCK, QUEUE, GRANTED = 5, 4, 2
-  local value, ttl, isDryRun = ARGV[1] .. ARGV[2], ARGV[3], ARGV[5] == '2'
-  if #KEYS == KEYS_OF_ONE_LOCK and not isDryRun and #redis.call('HGETALL', KEYS[QUEUE]) == 0
-      and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
-    return {GRANTED}
-  end
+-- include request
+local GRANTED = 2
+local token, count, from = Request.token, Request.count, Request.from
+if Request.isUncontended and redis.call('SET', KEYS[1], token .. Request.metadata, 'NX', 'PX', Request.ttl) then
+  return {GRANTED}
 end
 
 -- include lock clock reply share overflow queue attempt
-local attempt, failure = Attempt.parse(ARGV)
-if failure then
-  return failure
-elseif attempt.entry ~= Attempt.KEEP_ENTRY then
-  Lock.requireMemory()
+if from and not Lock.ownsAll(count, from) then
+  return {Reply.NOT_HELD}
 end
-failure = Attempt.openQueues(attempt)
+local attempt, failure = Attempt.open()
 if failure then
   return failure
 end
 
-local token, count = attempt.token, attempt.count
-local owned, ttls, shared = 0, {}, false
+local needed, values, ttls, shared = {}, {}, {}, false
 for lock = 1, count do
-  local value = Lock.read(lock)
-  shared = shared or Lock.isShared(value)
+  local value = not from and Lock.read(lock)
+  values[lock], shared = value, shared or Lock.isShared(value)
   if Lock.isOwnedBy(value, token) then
-    owned = owned + 1
-    ttls[lock] = math.max(redis.call('PTTL', KEYS[lock]), attempt.ttl)
+    ttls[lock] = Clock.format(math.max(redis.call('PTTL', KEYS[lock]), Request.ttl))
   elseif Lock.isShared(value) and Share.expiry(count + lock, token, attempt.now) then
     return redis.error_reply('MODE the token already holds the key in shared mode: ' .. KEYS[lock])
-  elseif Attempt.checkQueue(attempt, lock) and value then
-    Attempt.block(attempt, lock, Lock.ttl(lock))
+  else
+    table.insert(needed, lock)
   end
 end
-if attempt.wait then
-  return Attempt.refuse(attempt, shared)
-elseif attempt.isDryRun then
+
+local refusal = Attempt.decide(attempt, needed, shared, function(lock)
+  return values[lock] and Lock.ttl(lock)
+end)
+if refusal then
+  for lock = 1, from and count or 0 do
+    redis.call('DEL', KEYS[lock])
+  end
+  return refusal
+elseif Request.isDryRun then
   -- Tracks the free keys, which another client may take before the real attempt.
   for lock = 1, count do
     redis.call('PTTL', KEYS[lock])
   end
-  return {Reply.granted()}
+  return Attempt.grant(attempt)
 end
 
 local fencingToken
-if attempt.fenced then
+if Request.fenced then
   -- include fence
-  fencingToken, failure = Fence.issue(count, token, owned == count, attempt.micros)
+  fencingToken, failure = Fence.issue(count, token, #needed == 0, attempt.micros)
   if failure then
     return failure
   end
 end
 for lock = 1, count do
-  redis.call('SET', KEYS[lock], token .. attempt.metadata, 'PX', Clock.format(ttls[lock] or attempt.ttl))
+  redis.call('SET', KEYS[lock], token .. Request.metadata, 'PX', ttls[lock] or Request.ttl)
 end
-return Attempt.grant(attempt, owned > 0, fencingToken)
+return Attempt.grant(attempt, #needed < count, fencingToken)

@@ -1,121 +1,165 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Attempt: one attempt to acquire keys in FIFO order, across the queues of all its keys.
 --
--- A queued waiter has a ticket key that lives as long as its entry. The waiter behind it tracks that
--- key (see watch.lua), so leaving the queue notifies only the successor.
+-- A waiter is admitted when its rank fits the free capacity of every key: no earlier waiter excludes
+-- it, and the holders plus the earlier permit waiters are fewer than its limit.
+--
+-- A queued waiter has a ticket key that lives as long as its entry. A waiter that cannot be admitted
+-- before that entry is gone tracks the ticket (see watch.lua) instead of the holders.
 --
 -- The reply to an attempt is one of these; see reply.lua for the code.
---   {code}                      granted
---   {code, index}               busy because of the holders of the lock key KEYS[index]
---   {code, index, predecessor}  busy because the token predecessor is ahead in that key's queue
--- Requires: lock, clock, reply, overflow, queue
+--   {code}                  granted, or the previous holder of a transfer does not hold all keys
+--   {code, index}           busy because of the holders of the lock key KEYS[index]
+--   {code, index, blocker}  busy because the token blocker is ahead in that key's queue
+--   {code, index, ''}       busy because the free permits of that key belong to earlier waiters
+-- Requires: request, lock, clock, reply, overflow, queue
 local Attempt = {
-  -- The order of the groups in KEYS. Tickets and fence keys are optional.
-  QUEUES = 3, OVERFLOWS = 4, TICKETS = 5,
-  -- What a refusal does to the caller's queue entry.
-  NO_ENTRY = '0', KEEP_ENTRY = '1', NEW_ENTRY = '2',
-  DRY_RUN = '2', UNLIMITED = 0, TICKET = 'monolock:ticket',
+  TICKET = 'monolock:ticket', EARLIER_WAITERS = '', REDIS_7_2 = 0x070200,
   -- An entry keeps its arrival time unless the caller reports one that is this many microseconds later
   -- (the clock was changed) or earlier (the attempt that created the entry was delayed).
   MAX_LATER = 1000000, MAX_EARLIER = 5000,
+  -- After this many microseconds, the first waiter at a full semaphore imposes its limit on later ones.
+  MAX_OVERTAKEN = 1000000,
 }
 
--- Names the arguments. Returns nil and an error reply if they are invalid.
-function Attempt.parse(args)
-  if not Clock.isTtl(args[3]) then
+-- Checks the request and reads the queues, or returns nil and an error reply. The caller gets one
+-- arrival time for all keys; otherwise two waiters could each be first for a different key and block
+-- each other.
+function Attempt.open()
+  if not Clock.isTtl(Request.ttl) then
     return nil, redis.error_reply(Clock.INVALID_TTL)
+  elseif not Request.keepsEntry and not Request.from then
+    Lock.requireMemory()
   end
-  local permits, entry, fenced = tonumber(args[6]), args[8], args[4] == '1'
-  local isWaiter = entry ~= Attempt.NO_ENTRY
   local now, micros = Clock.now()
-  return {
-    token = args[1], metadata = args[2], ttl = tonumber(args[3]), fenced = fenced,
-    isDryRun = args[5] == Attempt.DRY_RUN, permits = permits, arrival = math.max(0, micros - args[7]),
-    entry = entry, isWaiter = isWaiter, from = args[9],
-    kind = permits == 1 and Queue.EXCLUSIVE or permits == Attempt.UNLIMITED and Queue.SHARED or Queue.PERMIT,
-    count = #KEYS / (Attempt.TICKETS + (isWaiter and 1 or 0) + (fenced and 1 or 0)),
+  local count, permits, reported, kept = Request.count, Request.permits, math.max(0, micros - Request.waited), nil
+  local attempt = {
     now = now, micros = micros,
-    -- The queue of each lock key, the caller's entry in each, and the keys that it does not hold yet.
-    queues = {}, own = {}, needed = {}, ahead = 0,
+    kind = permits == 1 and Queue.EXCLUSIVE or permits == math.huge and Queue.SHARED or Queue.PERMIT,
+    -- The queue of each lock key, and the caller's entry in each.
+    queues = {}, own = {},
   }
-end
-
--- Reads the queues, or returns an error reply. The caller gets one arrival time for all keys;
--- otherwise two waiters could each be first for a different key and block each other.
-function Attempt.openQueues(attempt)
-  local count, kept = attempt.count, nil
   for lock = 1, count do
-    local queue, failure = Queue.open(Attempt.QUEUES * count + lock, Attempt.OVERFLOWS * count + lock, attempt.now)
+    local queue, failure = Queue.open(Request.QUEUES * count + lock, Request.OVERFLOWS * count + lock, now)
     if failure then
-      return failure
+      return nil, failure
     end
-    local own = Queue.find(queue, attempt.token)
+    local own = Queue.find(queue, Request.token)
     attempt.queues[lock], attempt.own[lock] = queue, own
-    if own and attempt.entry ~= Attempt.NEW_ENTRY and attempt.arrival < own.arrival + Attempt.MAX_LATER
-        and attempt.arrival > own.arrival - Attempt.MAX_EARLIER then
+    if own and (Request.keepsEntry or not Request.isWaiter)
+        and reported < own.arrival + Attempt.MAX_LATER and reported > own.arrival - Attempt.MAX_EARLIER then
       kept = math.min(kept or math.huge, own.arrival)
     end
   end
-  attempt.arrival = kept or attempt.arrival
+  attempt.arrival = kept or reported
+  return attempt
 end
 
--- Records that a lock key is unavailable for the given ms, unless that is nil.
-function Attempt.block(attempt, lock, wait)
-  if wait then
-    attempt.wait, attempt.blockedAt = math.max(attempt.wait or 0, wait), attempt.blockedAt or lock
+-- Returns the arrival time of an entry that this attempt is to move back, or nil.
+function Attempt.inherited(attempt, lock)
+  local own = attempt.own[lock]
+  return own and Request.isWaiter and not Request.keepsEntry and own.kind == attempt.kind
+      and own.arrival < attempt.arrival and Queue.isLive(own.expiry, attempt.now) and own.arrival or nil
+end
+
+-- Applies the admission rule to one key. Returns nil if the caller is admitted, or else its position
+-- (see Queue.position) with the ms to wait.
+function Attempt.check(attempt, lock, arrival, waitForHolders)
+  local position = Queue.position(attempt.queues[lock],
+    {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits})
+  -- A waiter that is blocked anyway does not read the holders, and so is not notified of their changes.
+  if position.blocker and Request.isWaiter then
+    return position
   end
+  local wait, holders = waitForHolders(lock)
+  position.isReserved = not wait and position.rank + (holders or 0) >= position.permits
+  position.wait = math.max(position.wait, wait or 0)
+  return (wait or position.blocker or position.isReserved) and position or nil
 end
 
--- Records the waiters ahead for a key that the caller needs. Returns whether the holders of the key
--- must be checked too, which is pointless for a waiter that is behind others.
-function Attempt.checkQueue(attempt, lock)
-  local queue = attempt.queues[lock]
-  local ahead, wait, nearest = Queue.position(queue, attempt)
-  table.insert(attempt.needed, lock)
-  attempt.othersQueued = attempt.othersQueued or Queue.hasOthers(queue, attempt.token)
-  if nearest then
-    Attempt.block(attempt, lock, wait)
-    attempt.ahead = math.max(attempt.ahead, ahead)
-    if not attempt.predecessor or Queue.isBefore(attempt.predecessor, nearest) then
-      attempt.blockedAt, attempt.predecessor = lock, nearest
+-- Returns nil if the caller is admitted to the needed keys. Otherwise queues it if it waits, and
+-- returns the busy reply. waitForHolders(lock) returns the ms until the key has room for another
+-- holder, or nil and optionally the number of holders.
+--
+-- An entry that is to move back is checked at its old position first. Otherwise, while waiters keep
+-- timing out, every process would land behind the entries that the others have yet to move.
+function Attempt.decide(attempt, needed, shared, waitForHolders)
+  local positions, isRefused = {}, false
+  for _, lock in ipairs(needed) do
+    positions[lock] = Attempt.check(attempt, lock, Attempt.inherited(attempt, lock) or attempt.arrival, waitForHolders)
+    isRefused = isRefused or positions[lock] ~= nil
+    attempt.othersQueued = attempt.othersQueued or Queue.hasOthers(attempt.queues[lock], Request.token)
+  end
+  if not isRefused then
+    return nil
+  end
+
+  local wait, ahead, blockedAt, obstacle = 0, 0, nil, nil
+  for _, lock in ipairs(needed) do
+    local position = positions[lock]
+    if Request.isWaiter then
+      Attempt.enqueue(attempt, lock)
+    end
+    if Attempt.inherited(attempt, lock) then
+      position = Attempt.check(attempt, lock, attempt.arrival, waitForHolders)
+    end
+    if position then
+      if shared and attempt.kind == Queue.PERMIT and position.ahead == 0
+          and attempt.micros - attempt.arrival > Attempt.MAX_OVERTAKEN then
+        Queue.imposeLimit(attempt.queues[lock], Request.token, Request.permits)
+      end
+      wait, ahead = math.max(wait, position.wait), math.max(ahead, position.ahead)
+      local blocker = position.blocker
+      if not obstacle or blocker and (not obstacle.blocker or Queue.isBefore(obstacle.blocker, blocker)) then
+        blockedAt, obstacle = lock, position
+      end
     end
   end
-  return not nearest or not attempt.isWaiter
+  local cause = obstacle.blocker and obstacle.blocker.token or obstacle.isReserved and Attempt.EARLIER_WAITERS or nil
+  return {Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, cause}
 end
 
--- Queues the caller if it waits, and returns the busy reply.
-function Attempt.refuse(attempt, shared)
+-- Creates, moves or renews the caller's entry for a key.
+function Attempt.enqueue(attempt, lock)
+  local queue, own, ticket = attempt.queues[lock], attempt.own[lock], Request.TICKETS * Request.count + lock
   local entry = {
-    token = attempt.token, kind = attempt.kind, arrival = attempt.arrival, expiry = attempt.now + Queue.ENTRY_TTL,
+    token = Request.token, kind = attempt.kind, arrival = attempt.arrival, expiry = attempt.now + Queue.ENTRY_TTL,
   }
-  for _, lock in ipairs(attempt.isWaiter and attempt.needed or {}) do
-    local own, ticket = attempt.own[lock], Attempt.TICKETS * attempt.count + lock
-    -- A renewal notifies the successor, so it waits until half of the entry's TTL has passed.
-    if not own or own.kind ~= entry.kind or own.arrival ~= entry.arrival
-        or own.expiry < attempt.now + Queue.ENTRY_TTL / 2 then
-      Queue.put(attempt.queues[lock], entry, own)
-      redis.call('SET', KEYS[ticket], Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
-    end
+  -- A renewal notifies the successor, so it waits until half of the entry's TTL has passed.
+  if not own or own.kind ~= entry.kind or own.arrival ~= entry.arrival
+      or own.expiry < attempt.now + Queue.ENTRY_TTL / 2 then
+    Queue.put(queue, entry, own)
+    redis.call('SET', KEYS[ticket], Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
   end
-  local predecessor = attempt.predecessor and attempt.predecessor.token
-  local holdsSome = #attempt.needed < attempt.count
-  return {Reply.busy(attempt.wait, attempt.ahead, shared, holdsSome), attempt.blockedAt, predecessor}
 end
 
--- Removes the caller from the queues, and returns the granted reply.
-function Attempt.grant(attempt, reentered, fencingToken)
-  for lock = 1, attempt.count do
-    local own, ticket = attempt.own[lock], Attempt.TICKETS * attempt.count + lock
-    if own then
-      Queue.remove(attempt.queues[lock], own)
+-- Before 7.2, Redis tracks all declared keys of a script and remembers each until it changes. The
+-- names of missing keys would accumulate, so the last waiter creates and deletes them.
+function Attempt.untrack(attempt, lock)
+  local first, last = attempt.othersQueued and Request.TICKETS or 1, Request.TICKETS
+  if not Request.isWaiter or attempt.own[lock] then
+    last = Request.OVERFLOWS
+  end
+  for group = first, last do
+    local key = group * Request.count + lock
+    if redis.call('SET', KEYS[key], Attempt.TICKET, 'NX', 'PX', Queue.ENTRY_TTL) then
+      redis.call('DEL', KEYS[key])
     end
-    if attempt.isWaiter and own then
-      redis.call('DEL', KEYS[ticket])
-    elseif attempt.isWaiter and not attempt.from then
-      -- Before 7.2, Redis tracks all declared keys of a script and remembers each until it changes.
-      -- Unused ticket names would accumulate. Transfers use a connection without tracking.
-      redis.call('SET', KEYS[ticket], Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
-      redis.call('DEL', KEYS[ticket])
+  end
+end
+
+-- Removes the caller from the queues, except in a dry run, and returns the granted reply.
+function Attempt.grant(attempt, reentered, fencingToken)
+  for lock = 1, Request.count do
+    local own, ticket = attempt.own[lock], Request.TICKETS * Request.count + lock
+    if own and not Request.isDryRun then
+      Queue.remove(attempt.queues[lock], own)
+      if Request.isWaiter then
+        redis.call('DEL', KEYS[ticket])
+      end
+    end
+    if Request.isTracked and (redis.REDIS_VERSION_NUM or 0) < Attempt.REDIS_7_2 then
+      Attempt.untrack(attempt, lock)
     end
   end
   return {Reply.granted(reentered, fencingToken, attempt.othersQueued)}

@@ -1,11 +1,11 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Extends an exclusive lock. Never shortens a TTL.
 -- KEYS     the lock keys
--- ARGV[1]  owner token
--- ARGV[2]  TTL in ms
+-- arg token  owner token
+-- arg ttl    TTL in ms
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
 -- include lock clock
-local token, ttl = ARGV[1], ARGV[2]
+local token, ttl = ARGV[ARG.token], ARGV[ARG.ttl]
 
 if not Clock.isTtl(ttl) then
   return redis.error_reply(Clock.INVALID_TTL)

@@ -2,9 +2,9 @@
 -- Template that runs an extension script for several independent locks. LuaScript inserts that
 -- script's modules and body.
 -- KEYS     the keys of each lock in turn; all locks have the same number
--- ARGV     for each lock: owner token, TTL in ms
+-- ARGV     for each lock, the arguments of the inserted script
 -- Returns  for each lock 1 if it was extended, or 0 if it is not held or its extension failed
-local allKeys, allArgs, count = KEYS, ARGV, #ARGV / 2
+local allKeys, allArgs, count = KEYS, ARGV, #ARGV / #ARG
 local keysPerLock = #allKeys / count
 
 -- The inserted code sees the keys and arguments of one lock at a time.
@@ -19,7 +19,9 @@ for lock = 1, count do
   for key = 1, keysPerLock do
     KEYS[key] = allKeys[(lock - 1) * keysPerLock + key]
   end
-  ARGV[1], ARGV[2] = allArgs[2 * lock - 1], allArgs[2 * lock]
+  for arg = 1, #ARG do
+    ARGV[arg] = allArgs[(lock - 1) * #ARG + arg]
+  end
   local succeeded, reply = pcall(extend)
   replies[lock] = succeeded and reply == 1 and 1 or 0
 end

@@ -1,11 +1,11 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Extends a read lock or a permit. Never shortens a TTL.
 -- KEYS     the lock keys, then their :shared keys, then their :about keys
--- ARGV[1]  owner token
--- ARGV[2]  TTL in ms
+-- arg token  owner token
+-- arg ttl    TTL in ms
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
 -- include lock clock share
-local token, ttl, count = ARGV[1], ARGV[2], #KEYS / 3
+local token, ttl, count = ARGV[ARG.token], ARGV[ARG.ttl], #KEYS / 3
 if not Clock.isTtl(ttl) then
   return redis.error_reply(Clock.INVALID_TTL)
 end

@@ -44,9 +44,10 @@ function Holders.lastExpiry(set)
   return tonumber(last)
 end
 
--- Returns the ms until a permit may be free, or nil if one is free now.
+-- Returns the ms until a permit may be free. If one is free now, returns nil and the number of
+-- holders, unless there is no limit.
 function Holders.waitForPermit(set, permits)
-  if set.isFree then
+  if set.isFree or permits == math.huge then
     return nil
   end
   local future = '(' .. Clock.format(set.now)
@@ -56,7 +57,7 @@ function Holders.waitForPermit(set, permits)
   end
   -- Unknown holders may have all permits.
   local unknownUntil = live == 0 and Holders.lastExpiry(set) or Holders.expiry(set, Share.UNKNOWN) or 0
-  return unknownUntil > set.now and unknownUntil - set.now or nil
+  return unknownUntil > set.now and unknownUntil - set.now or nil, live
 end
 
 -- Prepares a free key for its first holder by deleting what earlier holders left behind. Returns an

@@ -1,12 +1,12 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Lists the holders of a key in shared mode, the longest remaining TTL first.
 -- KEYS     the lock key, its :shared key and its :about key
--- ARGV[1]  the maximum number of holders
--- ARGV[2]  the maximum number of bytes of each holder's metadata
+-- arg maxHolders  the maximum number of holders
+-- arg maxBytes    the maximum number of bytes of each holder's metadata
 -- Returns  {ms remaining, metadata, ...}; the metadata is 0 for the entry of unknown holders
 -- include lock clock share
 local LOCK, HOLDERS, ABOUT, NO_METADATA = 1, 2, 3, 0
-local maxHolders, maxBytes, now = ARGV[1], tonumber(ARGV[2]), Clock.now()
+local maxHolders, maxBytes, now = ARGV[ARG.maxHolders], tonumber(ARGV[ARG.maxBytes]), Clock.now()
 
 if not Lock.isShared(Lock.read(LOCK)) then
   return {}

@@ -1,24 +1,6 @@
 -- SPDX-License-Identifier: Apache-2.0
--- Reports for how long a quorum member has not lost data.
--- KEYS[1]  the marker key, which holds '<start in microseconds> <replication ID>'
--- ARGV[1]  '1' to declare that the server has never lost data (optional)
+-- Declares that a quorum member has never lost data.
+-- KEYS[1]  the marker key
 -- Returns  {replication ID, ms since the server may last have lost data}
---
--- The ID changes on a restart or promotion, which can lose recent writes. It also changes when the
--- replication backlog is created, for example by a backup. That erases the evidence of a promotion
--- (second_repl_offset), so every change must count as data loss.
-local MARKER, MARKER_TTL = 1, 365 * 24 * 60 * 60 * 1000
-local declareNew = ARGV[1] == '1'
-local id = string.match(redis.call('INFO', 'replication'), 'master_replid:(%w+)')
-local time = redis.call('TIME')
-local micros = time[1] * 1000000 + time[2]
-
-local start, storedId = string.match(redis.call('GETEX', KEYS[MARKER]) or '', '^(%d+) (%w+)$')
--- A start in the future means that the clock was set back.
-if declareNew or storedId ~= id or tonumber(start) > micros then
-  start = declareNew and '0' or string.format('%.0f', micros)
-  redis.call('SET', KEYS[MARKER], start .. ' ' .. id, 'PX', MARKER_TTL)
-elseif redis.call('PTTL', KEYS[MARKER]) < MARKER_TTL / 2 then
-  redis.call('PEXPIRE', KEYS[MARKER], MARKER_TTL)
-end
-return {id, math.max(0, math.floor((micros - start) / 1000))}
+-- include marker
+return {Marker.incarnation(1, true)}

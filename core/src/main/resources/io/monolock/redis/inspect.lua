@@ -1,10 +1,10 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Reads a key of any type.
 -- KEYS[1]  the lock key
--- ARGV[1]  the maximum number of bytes to return
+-- arg maxBytes  the maximum number of bytes to return
 -- Returns  {PTTL, value} for a string, {PTTL, ''} for another library's hash, otherwise {PTTL}
 -- include lock
-local LOCK, maxBytes = 1, tonumber(ARGV[1])
+local LOCK, maxBytes = 1, tonumber(ARGV[ARG.maxBytes])
 
 local value = redis.pcall('GETEX', KEYS[LOCK])
 if Lock.isWrongType(value) then

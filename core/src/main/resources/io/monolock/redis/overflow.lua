@@ -54,9 +54,14 @@ function Overflow.first(key, kind)
     redis.call('ZRANGE', KEYS[key], min, max, 'BYSCORE', 'LIMIT', '0', '1', 'WITHSCORES'))
 end
 
--- Returns the last entry of a kind that arrived before the given time, without its expiry, or nil.
-function Overflow.lastBefore(key, kind, arrival)
+-- Returns the nth entry of a kind before an arrival time, counting back, without its expiry; or nil.
+function Overflow.before(key, kind, arrival, nth)
   local min, max = Overflow.score(kind, 0), Overflow.score(kind, arrival - 1)
   return Overflow.toEntry(kind,
-    redis.call('ZRANGE', KEYS[key], max, min, 'BYSCORE', 'REV', 'LIMIT', '0', '1', 'WITHSCORES'))
+    redis.call('ZRANGE', KEYS[key], max, min, 'BYSCORE', 'REV', 'LIMIT', nth - 1, '1', 'WITHSCORES'))
+end
+
+-- Returns 0 for an ACL user without ZCOUNT, which only semaphores require.
+function Overflow.countBefore(key, kind, arrival)
+  return tonumber(redis.pcall('ZCOUNT', KEYS[key], Overflow.score(kind, 0), Overflow.score(kind, arrival - 1))) or 0
 end

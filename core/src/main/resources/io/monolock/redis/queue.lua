@@ -8,10 +8,13 @@
 -- While a kind overflows, the hash has a marker field for it, '<LAST> <boundary> <kind>'. No entry of
 -- that kind in the overflow set arrived before the boundary. Versions that know only the hash take
 -- the marker for a waiter at the very end of the queue.
+--
+-- A permit waiter that later ones must not starve has a second field, 'limit:<token>', with the value
+-- '<its limit> 0 p'. Other versions take it for an expired entry.
 -- Requires: lock, clock, overflow
 local Queue = {
   EXCLUSIVE = 'x', PERMIT = 'p', SHARED = 's',
-  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LAST = '9999999999999999',
+  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', LAST = '9999999999999999',
   ENTRY_TTL = 3000, KEY_TTL = 6000,
   -- An entry that expires later than this many ms from now predates a change of the server's clock.
   MAX_ENTRY_TTL = 10000,
@@ -83,7 +86,7 @@ end
 -- Reads a queue and drops expired entries. If the hash contains application data, changes nothing
 -- and returns nil and an error reply.
 function Queue.open(key, overflow, now)
-  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}}
+  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}, limits = {}}
   local fields, expired = redis.call('HGETALL', KEYS[key]), {}
   for i = 1, #fields, 2 do
     local token, arrival, time, kind = fields[i], string.match(fields[i + 1], Queue.FORMAT)
@@ -95,8 +98,15 @@ function Queue.open(key, overflow, now)
       queue.boundaries[kind] = time
     elseif Queue.isLive(time, now) then
       queue.entries[token] = {token = token, kind = kind, arrival = tonumber(arrival), expiry = time}
+    elseif time == 0 and string.sub(token, 1, #Queue.LIMIT) == Queue.LIMIT then
+      queue.limits[string.sub(token, #Queue.LIMIT + 1)] = tonumber(arrival)
     else
       table.insert(expired, token)
+    end
+  end
+  for token in pairs(queue.limits) do
+    if not queue.entries[token] then
+      table.insert(expired, Queue.LIMIT .. token)
     end
   end
   for _, token in ipairs(expired) do
@@ -130,31 +140,68 @@ function Queue.hasOthers(queue, token)
   return first ~= nil and (first ~= token or next(queue.entries, first) ~= nil)
 end
 
--- Returns how many entries in the hash must be served before a waiter, the ms until they have all
--- expired, and the nearest entry of the whole queue that must be served before it.
+-- Returns what is ahead of a waiter:
+--   ahead    the number of entries that come first
+--   wait     the ms until those in the hash have all expired
+--   rank     for a permit waiter, the number of earlier ones in the whole queue; otherwise 0
+--   permits  the limit that applies to it
+--   blocker  the last entry that must leave before it can be admitted, even if the key is free
 function Queue.position(queue, waiter)
-  local ahead, wait, nearest = 0, 0, nil
-  for token, entry in pairs(queue.entries) do
-    if token ~= waiter.token and Queue.waitsFor(waiter.kind, entry.kind) and Queue.isBefore(entry, waiter) then
-      ahead, wait = ahead + 1, math.max(wait, entry.expiry - queue.now)
-      nearest = nearest and Queue.isBefore(entry, nearest) and nearest or entry
+  local position, earlier = {ahead = 0, wait = 0, rank = 0, permits = waiter.permits}, {}
+  local function blockBy(entry)
+    if entry and entry.token ~= waiter.token and (not position.blocker or Queue.isBefore(position.blocker, entry)) then
+      position.blocker = entry
     end
   end
-  for kind, boundary in pairs(queue.boundaries) do
-    if nearest and boundary < waiter.arrival and Queue.waitsFor(waiter.kind, kind) then
-      local entry = Overflow.lastBefore(queue.overflow, kind, waiter.arrival)
-      if entry and entry.token ~= waiter.token and Queue.isBefore(nearest, entry) then
-        nearest = entry
+
+  for token, entry in pairs(queue.entries) do
+    if token ~= waiter.token and Queue.waitsFor(waiter.kind, entry.kind) and Queue.isBefore(entry, waiter) then
+      position.ahead, position.wait = position.ahead + 1, math.max(position.wait, entry.expiry - queue.now)
+      if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then
+        table.insert(earlier, entry)
+        position.permits = math.min(position.permits, queue.limits[token] or math.huge)
+      else
+        blockBy(entry)
       end
     end
   end
-  return ahead, wait, nearest
+
+  local overflowed = 0
+  for kind, boundary in pairs(queue.boundaries) do
+    if position.ahead > 0 and boundary < waiter.arrival and Queue.waitsFor(waiter.kind, kind) then
+      local count = Overflow.countBefore(queue.overflow, kind, waiter.arrival)
+      position.ahead = position.ahead + count
+      if waiter.kind == Queue.PERMIT and kind == Queue.PERMIT then
+        overflowed = count
+      else
+        blockBy(Overflow.before(queue.overflow, kind, waiter.arrival, 1))
+      end
+    end
+  end
+
+  position.rank = #earlier + overflowed
+  if position.rank > 0 and position.rank >= position.permits then
+    if overflowed >= position.permits then
+      blockBy(Overflow.before(queue.overflow, Queue.PERMIT, waiter.arrival, position.permits))
+    else
+      table.sort(earlier, function(entry, other) return Queue.isBefore(entry, other) end)
+      blockBy(earlier[position.rank - position.permits + 1])
+    end
+  end
+  return position
+end
+
+-- Makes later permit waiters observe the limit of a waiter in the hash.
+function Queue.imposeLimit(queue, token, permits)
+  if queue.entries[token] and queue.limits[token] ~= permits then
+    redis.call('HSET', KEYS[queue.key], Queue.LIMIT .. token, string.format('%d 0 %s', permits, Queue.PERMIT))
+  end
 end
 
 function Queue.remove(queue, entry)
   if queue.entries[entry.token] then
-    queue.entries[entry.token] = nil
-    redis.call('HDEL', KEYS[queue.key], entry.token)
+    queue.entries[entry.token], queue.limits[entry.token] = nil, nil
+    redis.call('HDEL', KEYS[queue.key], entry.token, Queue.LIMIT .. entry.token)
   else
     Overflow.remove(queue.overflow, entry)
   end
@@ -171,7 +218,8 @@ end
 -- Stores an entry in place of the token's previous one, if any.
 function Queue.put(queue, entry, previous)
   local overflows, overflowed = Queue.belongsInOverflow(queue, entry), not queue.entries[entry.token]
-  if previous and (overflows ~= overflowed or previous.kind ~= entry.kind) then
+  if previous and (overflows ~= overflowed or previous.kind ~= entry.kind
+      or queue.limits[entry.token] and previous.arrival ~= entry.arrival) then
     Queue.remove(queue, previous)
   end
   if not overflows then

@@ -1,11 +1,12 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Raises the stored fencing token of each key to a minimum.
 -- KEYS     the lock keys, then their fence keys
--- ARGV[1]  owner token
--- ARGV[2]  the minimum
+-- arg token    owner token
+-- arg minimum  the minimum
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
 -- include lock clock fence
-local token, minimum, count = ARGV[1], string.find(ARGV[2], '^%d+$') and tonumber(ARGV[2]), #KEYS / 2
+local token, count = ARGV[ARG.token], #KEYS / 2
+local minimum = string.find(ARGV[ARG.minimum], '^%d+$') and tonumber(ARGV[ARG.minimum])
 
 if not minimum or minimum >= Fence.LIMIT then
   return redis.error_reply('FENCE a fencing token must be an integer from 0 to 2^52 - 1')

@@ -1,11 +1,11 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Releases an exclusive lock.
 -- KEYS     the lock keys
--- ARGV[1]  owner token
--- ARGV[2]  ms for which the keys stay locked; '0' (default) frees them now
+-- arg token    owner token
+-- arg keepFor  ms for which the keys stay locked; '0' (default) frees them now
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
 local TOKEN_LENGTH = 22
-local token, keepFor = ARGV[1], ARGV[2] ~= '0' and ARGV[2]
+local token, keepFor = ARGV[ARG.token], ARGV[ARG.keepFor] ~= '0' and ARGV[ARG.keepFor]
 
 -- Shortcut for the holder of one key. Loading the modules costs as much as the release itself.
 if #KEYS == 1 and not keepFor then

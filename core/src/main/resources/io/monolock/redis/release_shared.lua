@@ -1,7 +1,9 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Releases the read locks or permits of one or more holders of the same keys.
 -- KEYS     the lock keys, then their :shared keys, then their :about keys
--- ARGV     for each holder: owner token, ms for which it stays a holder ('0' to leave now)
+-- ARGV     for each holder:
+-- arg token    owner token
+-- arg keepFor  ms for which it stays a holder; '0' to leave now
 -- Returns  for each holder 1, or 0 with nothing changed if it does not hold all keys
 -- include lock clock share holders
 local count, now = #KEYS / 3, Clock.now()
@@ -22,8 +24,9 @@ local function holdsAll(token)
 end
 
 local replies, leaving = {}, {}
-for holder = 1, #ARGV / 2 do
-  local token, keepFor = ARGV[2 * holder - 1], ARGV[2 * holder]
+for holder = 1, #ARGV / #ARG do
+  local offset = (holder - 1) * #ARG
+  local token, keepFor = ARGV[offset + ARG.token], ARGV[offset + ARG.keepFor]
   if keepFor ~= '0' and not Clock.isTtl(keepFor) then
     return redis.error_reply(Clock.INVALID_TTL)
   end

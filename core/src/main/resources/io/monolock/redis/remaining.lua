@@ -1,10 +1,10 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Reads the remaining TTL of an exclusive lock.
 -- KEYS     the lock keys
--- ARGV[1]  owner token
+-- arg token  owner token
 -- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys or a key has no TTL
 -- include lock
-local token, shortest = ARGV[1], math.huge
+local token, shortest = ARGV[ARG.token], math.huge
 
 if not Lock.ownsAll(#KEYS, token) then
   return 0

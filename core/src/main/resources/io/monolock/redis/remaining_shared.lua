@@ -1,10 +1,10 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Reads the remaining TTL of a read lock or a permit.
 -- KEYS     the lock keys, then their :shared keys
--- ARGV[1]  owner token
+-- arg token  owner token
 -- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys
 -- include lock clock share
-local token, count, shortest, now = ARGV[1], #KEYS / 2, math.huge, Clock.now()
+local token, count, shortest, now = ARGV[ARG.token], #KEYS / 2, math.huge, Clock.now()
 
 for lock = 1, count do
   local expiry = Share.heldUntil(lock, count + lock, token, now)

@@ -1,14 +1,15 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Transfers all keys from their exclusive holder to the next one.
 -- KEYS     the lock keys, then their fence keys if fenced
--- ARGV[1]  owner token of the current holder
--- ARGV[2]  owner token of the next holder
--- ARGV[3]  metadata
--- ARGV[4]  TTL in ms
--- ARGV[5]  '1' to issue a fencing token
+-- arg from      owner token of the current holder
+-- arg token     owner token of the next holder
+-- arg metadata  text to store with the token
+-- arg ttl       TTL in ms
+-- arg fenced    '1' to issue a fencing token
 -- Returns  a code; see reply.lua
 -- include lock clock reply
-local from, to, metadata, ttl, fenced = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5] == '1'
+local from, to, metadata = ARGV[ARG.from], ARGV[ARG.token], ARGV[ARG.metadata]
+local ttl, fenced = ARGV[ARG.ttl], ARGV[ARG.fenced] == '1'
 local count = fenced and #KEYS / 2 or #KEYS
 
 if not Clock.isTtl(ttl) then

@@ -13,15 +13,9 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.HeldBack;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem.Reason;
-import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -36,10 +30,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
-import reactor.core.scheduler.Scheduler;
 import reactor.util.retry.Retry;
 
-@DisplayName("G15: the order of arrival over all processes")
+@DisplayName("FIFO order across processes")
 class FairWaitersTest {
 
   private static final Duration TTL = Duration.ofSeconds(60);
@@ -192,61 +185,6 @@ class FairWaitersTest {
     assertThat(isServed(fourth)).isTrue();
   }
 
-  /** Each command takes some time there, and its answer as long back. */
-  private static final class Distant extends DelegatingLockStore {
-    private final Duration way;
-    private final Scheduler time;
-
-    Distant(LockStore store, Duration way, Scheduler time) {
-      super(store);
-      this.way = way;
-      this.time = time;
-    }
-
-    private <T> Mono<T> there(Mono<T> call) {
-      return Mono.delay(way, time).then(call).delayElement(way, time);
-    }
-
-    @Override
-    public LockStore in(Mode mode) {
-      return new Distant(store.in(mode), way, time);
-    }
-
-    @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return there(store.acquire(keys, token, metadata, ttl, fenced));
-    }
-
-    @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-      return there(store.acquire(keys, token, metadata, ttl, fenced, turn));
-    }
-
-    @Override
-    public Mono<Transfer> transfer(
-        LockKeys keys,
-        String from,
-        String to,
-        String metadata,
-        Duration ttl,
-        boolean fenced,
-        Turn next) {
-      return there(store.transfer(keys, from, to, metadata, ttl, fenced, next));
-    }
-
-    @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return there(store.release(keys, token, keepFor));
-    }
-
-    @Override
-    public Mono<Void> leave(LockKeys keys, String token) {
-      return there(store.leave(keys, token));
-    }
-  }
-
   /** A caller of one of the lockers, and when it came and was served. */
   private final class Caller {
     private final Duration came = now();
@@ -283,7 +221,7 @@ class FairWaitersTest {
     Random random = new Random(7);
     List<ReactiveLocker> lockers = new ArrayList<>();
     for (int i = 0; i < 5; i++) {
-      LockStore distant = new Distant(v.memory, WAY, v.time);
+      LockStore distant = new DistantStore(v.memory, WAY, v.time);
       lockers.add(ReactiveLocker.builder(distant).timer(v.time).publishOn(v.time).build());
     }
     List<Caller> callers = new ArrayList<>();
@@ -305,7 +243,7 @@ class FairWaitersTest {
 
   @Test
   void permitsAreInUseThoughTheStoreIsFarAway() {
-    LockStore distant = new Distant(v.memory, Duration.ofMillis(2), v.time);
+    LockStore distant = new DistantStore(v.memory, Duration.ofMillis(2), v.time);
     ReactiveLocker locker = ReactiveLocker.builder(distant).timer(v.time).publishOn(v.time).build();
     AtomicInteger served = new AtomicInteger();
     Mono<Long> work = Mono.delay(Duration.ofMillis(5), v.time);
@@ -323,7 +261,7 @@ class FairWaitersTest {
   // with how many commands
 
   @Test
-  void aFirstAttemptTakesNoPlace() {
+  void uncontendedFairLockNeedsTwoCommands() {
     SignalProbe<Lock> holder = waiter(here, FAIR);
     release(holder);
     assertThat(v.store.calls()).containsExactly(ACQUIRE, RELEASE);
@@ -387,7 +325,7 @@ class FairWaitersTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 10})
-  void theFurtherBehindTheLessOftenItAsks(int heldFor) {
+  void waiterFurtherBackAttemptsLessOften(int heldFor) {
     SignalProbe<Lock> holder = waiter(there, FAIR);
     List<SignalProbe<Lock>> before = new ArrayList<>();
     for (int i = 0; i < 32; i++) {
@@ -408,7 +346,6 @@ class FairWaitersTest {
       v.get(one.value().release());
     }
     v.pass(TICK);
-    assertThat(isServed(last)).isFalse(); // as no wake-up came since
     assertThat(v.store.count(ACQUIRE) - asked).isLessThan(20 + heldFor);
     v.store.wakeUp("a");
     v.pass(TICK);

@@ -113,13 +113,14 @@ class IdleWaiterTest {
 
   /** Virtual time runs what is due at once, in the thread that schedules it. */
   @Test
-  void waitersInTheOrderOfArrivalGetTheKeysAfterALongTurn() {
+  void fairWaitersAreServedAfterALongTimeSlice() {
     Lock holder = v.get(v.locker.acquire("a", OPTIONS));
     v.pass(Duration.ofMillis(200));
     SignalProbe<Lock> first = v.run(v.locker.acquire("a", OPTIONS.fair(true)));
     SignalProbe<Lock> second = v.run(v.locker.acquire("a", OPTIONS.fair(true)));
 
     v.get(holder.release());
+    v.pass(SOON); // the locker yields to other processes first
     v.get(first.value().release());
     v.pass(SOON);
 

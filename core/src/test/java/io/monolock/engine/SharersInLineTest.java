@@ -2,7 +2,6 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
-import static io.monolock.engine.ScriptedStore.StoreOperation.LEAVE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.TRANSFER;
 import static io.monolock.store.StoreProblem.Reason.SERVER_STATE;
@@ -31,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-@DisplayName("G9: waiters that share keys, in the line of one locker")
+@DisplayName("Readers and permit waiters in one locker")
 class SharersInLineTest {
 
   private static final Duration TTL = Duration.ofSeconds(60);
@@ -97,7 +96,7 @@ class SharersInLineTest {
   class Sharing {
 
     @Test
-    void atAFreeKeyTheFirstOneAsksAndThenAllOthersTogether() {
+    void readersFollowTheFirstGrantTogether() {
       eachCommandTakesARoundTrip();
       List<SignalProbe<Lock>> readers = waiters(10, SHARED);
       assertThat(v.store.count(ACQUIRE)).isEqualTo(1);
@@ -110,7 +109,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void whileTheyOnlyAskTryAcquireIsNotRefused() {
+    void tryAcquireIsNotRefusedWhileReadersAreInFlight() {
       eachCommandTakesARoundTrip();
       List<SignalProbe<Lock>> readers = waiters(2, SHARED);
       SignalProbe<Lock> trying = v.run(v.locker.tryAcquire("a", SHARED));
@@ -123,7 +122,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void atABusyKeyOneOfThemAsksAndAllAreReportedToWait() {
+    void oneReaderAttemptsAndAllAreReportedAsWaiting() {
       heldElsewhere(ALONE.ttl(Duration.ofSeconds(20)));
       eachCommandTakesARoundTrip();
       waiters(100, SHARED);
@@ -136,7 +135,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void allAtTheFrontAreServedTogether() {
+    void readersAtTheFrontAreServedTogether() {
       Lock writer = heldElsewhere(ALONE);
       List<SignalProbe<Lock>> readers = waiters(40, SHARED);
       assertThat(v.store.count(ACQUIRE)).isLessThan(40);
@@ -149,7 +148,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void aThousandAreServedInBundlesOfThirtyTwo() {
+    void thousandReadersAreServedInBatches() {
       eachCommandTakesARoundTrip();
       SignalProbe<Lock> writer = waiter(ALONE);
       v.pass(ROUND_TRIP);
@@ -164,7 +163,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void noMoreThanThirtyTwoAskAtATime() {
+    void atMostThirtyTwoAttemptsAreInFlight() {
       Lock writer = heldElsewhere(ALONE);
       List<SignalProbe<Lock>> readers = waiters(100, SHARED);
       v.pass(Duration.ofSeconds(1));
@@ -182,7 +181,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void anExclusiveWaiterIsNotOvertakenByThoseThatShare() {
+    void readersDoNotOvertakeAWriter() {
       List<SignalProbe<Lock>> before = waiters(3, SHARED);
       SignalProbe<Lock> writer = waiter(ALONE);
       List<SignalProbe<Lock>> after = waiters(3, SHARED);
@@ -202,7 +201,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void thoseBehindTheNextExclusiveWaiterStayThere() {
+    void readersBehindAWriterKeepWaiting() {
       SignalProbe<Lock> holder = waiter(ALONE);
       List<SignalProbe<Lock>> front = waiters(5, SHARED);
       SignalProbe<Lock> writer = waiter(ALONE);
@@ -217,7 +216,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void aLeaseThatIsHeldExclusivelyIsNotPassedOnToOneThatShares() {
+    void exclusiveLeaseIsNotHandedOffToAReader() {
       SignalProbe<Lock> holder = waiter(ALONE);
       SignalProbe<Lock> reader = waiter(SHARED);
 
@@ -231,7 +230,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void aLeaseThatIsSharedIsNotPassedOnToAnExclusiveWaiter() {
+    void readLeaseIsNotHandedOffToAWriter() {
       SignalProbe<Lock> reader = waiter(SHARED);
       Lock other = heldElsewhere(SHARED);
       SignalProbe<Lock> writer = waiter(ALONE);
@@ -247,7 +246,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void whenAnExclusiveWaiterGivesUpThoseBehindShareAtOnce() {
+    void readersEnterWhenTheWriterAheadLeaves() {
       Lock other = heldElsewhere(SHARED);
       SignalProbe<Lock> writer = waiter(ALONE);
       List<SignalProbe<Lock>> readers = waiters(4, SHARED);
@@ -262,7 +261,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void oneThatIsRefusedKeepsItsPlace() {
+    void failedReaderKeepsItsPosition() {
       v.store.next(
           ACQUIRE,
           ScriptedStore.answersAfter(ROUND_TRIP, v.time),
@@ -311,7 +310,7 @@ class SharersInLineTest {
   class GivingUp {
 
     @Test
-    void anAttemptBesideOthersThatIsCancelledUnderWayIsGivenBack() {
+    void grantForACancelledReaderIsReleased() {
       HeldBack beside = HeldBack.answer();
       v.store.next(
           ACQUIRE,
@@ -332,7 +331,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void anAttemptBesideOthersWhoseAnswerIsLostIsCleanedUpAndMadeAgain() {
+    void readerWithALostResponseIsCleanedUpAndRetried() {
       v.store.next(
           ACQUIRE,
           ScriptedStore.answersAfter(ROUND_TRIP, v.time),
@@ -358,7 +357,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void whatTheLineMayHaveTakenIsGivenBackWhenTheLastOneIsServedBesideIt() {
+    void attemptInDoubtIsReleasedWhenTheLastReaderIsServed() {
       HeldBack beside = HeldBack.answer();
       v.store.next(
           ACQUIRE,
@@ -380,7 +379,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void anAttemptBesideOthersThatIsNeverAnsweredHoldsUpNone() {
+    void unansweredAttemptIsRepeatedAfterItsTimeout() {
       v.store.next(
           ACQUIRE,
           ScriptedStore.answersAfter(ROUND_TRIP, v.time),
@@ -395,7 +394,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void theFirstOneThatLeavesLeavesItsAttemptToTheNextThatShares() {
+    void nextReaderTakesOverTheAttemptOfACancelledHead() {
       HeldBack held = HeldBack.answer();
       v.store.next(ACQUIRE, held);
       SignalProbe<Lock> first = waiter(SHARED);
@@ -409,7 +408,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void closingEndsThoseThatShare() {
+    void closeFailsWaitingReaders() {
       heldElsewhere(ALONE.ttl(Duration.ofSeconds(20)));
       List<SignalProbe<Lock>> readers = waiters(3, SHARED);
 
@@ -427,7 +426,7 @@ class SharersInLineTest {
     private final LockOptions three = ALONE.permits(3);
 
     @Test
-    void noMoreHoldThemThanThereAre() {
+    void holderCountDoesNotExceedPermits() {
       List<SignalProbe<Lock>> callers = waiters(8, three);
 
       assertThat(served(callers)).isEqualTo(3);
@@ -437,7 +436,7 @@ class SharersInLineTest {
 
     /** To one that waited already when the permit was asked for, so that it overtakes no other. */
     @Test
-    void aPermitIsPassedOnWithoutACommand() {
+    void localHandoffOfAPermitNeedsNoCommand() {
       List<SignalProbe<Lock>> callers = waiters(5, three);
       v.pass(Duration.ofMillis(1));
       release(callers.get(0));
@@ -449,12 +448,12 @@ class SharersInLineTest {
       v.pass(Duration.ZERO);
 
       assertThat(callers.get(4).value().isValid()).isTrue();
-      assertThat(v.store.calls().subList(sent, v.store.calls().size())).containsOnly(LEAVE);
+      assertThat(v.store.calls().subList(sent, v.store.calls().size())).isEmpty();
       assertThat(v.memory.holders("a").count().block()).isEqualTo(3);
     }
 
     @Test
-    void aPermitThatWasGrantedLongAgoIsHandedOverInOneCommand() {
+    void oldPermitIsTransferredInOneCommand() {
       VirtualLocker slow = new VirtualLocker(builder -> builder.turn(Duration.ofHours(1)));
       SignalProbe<Lock> holder = slow.run(slow.locker.acquire("a", ALONE.permits(2)));
       slow.run(slow.locker.acquire("a", ALONE.permits(2)));
@@ -471,7 +470,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void aPermitIsNotPassedOnToOneThatCountsToAnotherNumber() {
+    void permitIsNotHandedOffToAWaiterWithAnotherLimit() {
       List<SignalProbe<Lock>> callers = waiters(3, three);
       SignalProbe<Lock> two = waiter(ALONE.permits(2));
 
@@ -486,7 +485,7 @@ class SharersInLineTest {
     }
 
     @Test
-    void allAreServedInTheirOrder() {
+    void permitWaitersAreServedInFifoOrder() {
       List<SignalProbe<Lock>> callers = waiters(30, three);
       for (int i = 0; i < 30; i++) {
         v.pass(Duration.ofMillis(50));
@@ -552,7 +551,6 @@ class SharersInLineTest {
     }
 
     @Test
-    @DisplayName("G14: what cannot be is refused when the lock is assembled")
     void whatCannotBeIsRefusedAtAssembly() {
       assertThatIllegalArgumentException()
           .isThrownBy(() -> v.locker.acquire("a", ALONE.permits(2).fenced(true)))

@@ -130,8 +130,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B127: Redis is asked as often as the spec says, and the last error is ours")
-  void asManyAttemptsAsTheSpecSays() {
+  void retrySpecDeterminesTheNumberOfAttempts() {
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     AtomicInteger retries = new AtomicInteger();
     LockOptions four =
@@ -144,7 +143,9 @@ class ReactorSemanticsTest extends LockerBehindProxy {
           .isInstanceOfSatisfying(
               LockNotAcquiredException.class, e -> assertThat(e.attempts()).isEqualTo(4));
       // one more makes the server say when to try again
-      assertThat(recorder.commands("evalsha")).hasSizeBetween(4, 5);
+      assertThat(recorder.commands("evalsha"))
+          .filteredOn(command -> command.words().contains("key"))
+          .hasSizeBetween(4, 5);
       assertThat(retries).hasValue(3);
     }
   }

@@ -170,17 +170,40 @@ class InMemoryLockStoreTest
   }
 
   @Test
-  void aTokenThatWaitsForAYoungerCallerWakesThoseItStoodBefore() {
+  void movingAnEntryBackWakesTheWaiterThatItHeldUp() {
     LockStore fair = virtual.in(new Mode(1, true));
-    virtual.acquire(A, CAROL, "", LONG, false).block();
-    fair.acquire(A, ALICE, "", LONG, false, new Turn(LONGER, false)).block();
+    virtual.acquire(B, CAROL, "", LONG, false).block();
+    fair.acquire(AB, ALICE, "", LONG, false, new Turn(LONGER, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
 
     fair.acquire(A, BOB, "", LONG, false, new Turn(LONG, false)).block();
     assertThat(wakeUps).isEmpty();
-    fair.acquire(A, ALICE, "", LONG, false, new Turn(Duration.ZERO, false)).block();
+    fair.acquire(AB, ALICE, "", LONG, false, new Turn(Duration.ZERO, false)).block();
 
     assertThat(wakeUps).containsExactly(A);
+  }
+
+  @Test
+  void releaseWakesExactlyThePermitWaitersThatFit() {
+    LockStore permits = virtual.in(new Mode(3, false));
+    virtual.acquire(A, CAROL, "", LONG, false).block();
+    List<Integer> woken = new ArrayList<>();
+    for (int i = 0; i < 6; i++) {
+      int number = i;
+      String token = "%022d".formatted(i);
+      virtual
+          .wakeUps(A)
+          .contextWrite(WaiterToken.context(token))
+          .subscribe(keys -> woken.add(number));
+      permits.acquire(A, token, "", LONG, false, new Turn(LONG.minusSeconds(i), false)).block();
+    }
+    woken.clear();
+
+    virtual.release(A, CAROL, Duration.ZERO).block();
+    assertThat(woken).containsExactly(0, 1, 2);
+    woken.clear();
+    permits.leave(A, "%022d".formatted(1)).block();
+    assertThat(woken).contains(3).doesNotContain(0, 2, 4, 5);
   }
 
   @Test

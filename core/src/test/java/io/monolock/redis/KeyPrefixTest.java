@@ -90,7 +90,11 @@ class KeyPrefixTest {
         .until(() -> server.commandAsString("INFO", "clients").contains("tracking_clients:1"));
     await()
         .atMost(LIMIT)
-        .until(() -> server.commandAsString("INFO", "stats").contains("tracking_total_keys:1"));
+        .until(
+            () ->
+                server
+                    .commandAsString("INFO", "stats")
+                    .matches("(?s).*tracking_total_keys:[1-9].*"));
 
     server.command("DEL", "lock:order:1");
 

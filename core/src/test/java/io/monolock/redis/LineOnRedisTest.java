@@ -91,7 +91,7 @@ class LineOnRedisTest {
   }
 
   private void awaitTracked() {
-    await().until(() -> info("stats", "tracking_total_keys") == 1);
+    await().until(() -> info("stats", "tracking_total_keys") >= 1);
   }
 
   static Stream<Arguments> waysToLoseAKey() {
@@ -115,7 +115,7 @@ class LineOnRedisTest {
 
   @ParameterizedTest
   @MethodSource("waysToLoseAKey")
-  void theFirstOneIsWokenBy(Consumer<LineOnRedisTest> way) {
+  void firstWaiterIsNotifiedBy(Consumer<LineOnRedisTest> way) {
     held = one.acquire(KEY, OPTIONS).block();
     AtomicReference<Lock> got = waiting(other);
     awaitTracked();
@@ -223,8 +223,7 @@ class LineOnRedisTest {
   }
 
   @Test
-  @DisplayName("B116: a waiter is woken again after a restart")
-  void aWaiterIsWokenAgainAfterALostConnection() {
+  void waiterIsNotifiedAfterAReconnect() {
     held = one.acquire(KEY, OPTIONS).block();
     AtomicReference<Lock> got = waiting(other);
     awaitTracked();

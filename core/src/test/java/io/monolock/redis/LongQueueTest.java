@@ -109,7 +109,7 @@ class LongQueueTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
-  void randomAttemptsAreGrantedExactlyInFifoOrder(int seed) {
+  void randomAttemptsAreGrantedExactlyWhenTheirRankFits(int seed) {
     withinEntryTtl(
         () -> {
           Random random = new Random(seed);
@@ -140,11 +140,9 @@ class LongQueueTest extends StoreOnRedis {
       return;
     }
     boolean isNext =
-        queued.values().stream()
-            .limit(index)
-            .noneMatch(
-                earlier ->
-                    type == FAIR || earlier == FAIR || (type == PERMIT && earlier == PERMIT));
+        queued.values().stream().limit(index).noneMatch(earlier -> type == FAIR || earlier == FAIR);
+    long earlierPermits = queued.values().stream().limit(index).filter(PERMIT::equals).count();
+    isNext &= type != PERMIT || earlierPermits < PERMIT.permits;
     assertThat(type.enqueue(store, A, number) instanceof Granted)
         .as("%d in %s", number, queued)
         .isEqualTo(isNext);
@@ -186,7 +184,7 @@ class LongQueueTest extends StoreOnRedis {
 
   @ParameterizedTest
   @EnumSource(names = {"FAIR", "PERMIT"})
-  void releaseWakesOnlyTheFirstWaiterAndADepartureOnlyThoseThatMoveUp(LockType type) {
+  void releaseWakesOnlyWaitersThatFitAndADepartureOnlyThoseThatItBlocked(LockType type) {
     withinEntryTtl(
         () -> {
           RedisLockStore waiting = storeOn(server);
@@ -209,12 +207,13 @@ class LongQueueTest extends StoreOnRedis {
 
           PLAIN.release(store, A, ALICE);
           receivePushes(waiting);
-          assertThat(woken).containsExactly(0);
+          assertThat(woken).isEqualTo(type == FAIR ? Set.of(0) : Set.of(0, 1));
 
           assertThat(type.enqueue(waiting, A, 0)).isInstanceOf(Granted.class);
           result(type.of(store).leave(A, token(5)));
           receivePushes(waiting);
-          assertThat(woken).containsExactlyInAnyOrder(0, 1, 6, QueueGate.MAX_AHEAD);
+          assertThat(woken)
+              .isEqualTo(type == FAIR ? Set.of(0, 1, 6, QueueGate.MAX_AHEAD) : Set.of(0, 1, 2, 7));
           waiters.dispose();
         });
   }

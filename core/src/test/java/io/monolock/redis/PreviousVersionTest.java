@@ -4,7 +4,9 @@ package io.monolock.redis;
 import static io.monolock.redis.LockType.FAIR;
 import static io.monolock.redis.LockType.PERMIT;
 import static io.monolock.redis.LockType.PLAIN;
+import static io.monolock.redis.LockType.READER;
 import static io.monolock.redis.LockType.token;
+import static io.monolock.store.TurnsContract.CAROL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -155,11 +157,14 @@ class PreviousVersionTest extends StoreOnRedis {
       // Renews the entry that is about to matter, however long the test has taken.
       assertThat(attempt(type, i)).isFalse();
       PLAIN.release(store, A, ALICE);
+      // Leaves one permit free.
+      boolean padded = type == PERMIT && READER.acquire(store, A, CAROL) instanceof Granted;
       assertThat(attempt(type, i + 1)).as("overtaking %d", i).isFalse();
       assertThat(old().acquire(type, BOB)).isFalse();
       assertThat(type.acquire(store, A, BOB)).isInstanceOf(Busy.class);
       assertThat(attempt(type, i)).as("waiter %d", i).isTrue();
       type.release(store, A, token(i));
+      assertThat(READER.release(store, A, CAROL)).isEqualTo(padded);
       acquire(store, A, ALICE);
     }
   }

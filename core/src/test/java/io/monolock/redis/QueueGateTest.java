@@ -19,7 +19,7 @@ class QueueGateTest {
   private static final int LIMIT = QueueGate.MAX_AHEAD;
 
   private final AtomicLong now = new AtomicLong();
-  private final QueueGate gate = new QueueGate(now::get);
+  private final QueueGate gate = QueueGate.forWriters(now::get);
   private final List<Integer> woken = new ArrayList<>();
 
   private static LockKeys keys(int waiter) {

@@ -14,7 +14,6 @@ import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
@@ -401,14 +400,14 @@ class ReplicasTest extends OnPair {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aLineThatIsServedAgainAndAgainIsStillWoken(boolean fair) {
+  void waiterIsStillNotifiedAfterManyGrants(boolean fair) {
     RedisLockStore store = store(1, LATE);
     LockStore view = store.in(new Mode(1, fair));
     AtomicInteger wakeUps = new AtomicInteger();
     Disposable waiter = view.wakeUps(key(0)).subscribe(any -> wakeUps.incrementAndGet());
     assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
     await().until(() -> result(store.health()).wakeUps().orElse(false));
-    for (int i = 0; i < WakeUps.CREDIT + 10; i++) {
+    for (int i = 0; i < 80; i++) {
       pair.primary().command("DEL", "key:0");
       int before = wakeUps.get();
       // which reads the key over the tracked connection before another one writes it
@@ -431,7 +430,7 @@ class ReplicasTest extends OnPair {
     AtomicInteger wakeUps = new AtomicInteger();
     Disposable waiter = store.wakeUps(key(0)).subscribe(any -> wakeUps.incrementAndGet());
     await().until(() -> result(store.health()).wakeUps().orElse(false));
-    for (int i = 0; i < WakeUps.CREDIT + 10; i++) {
+    for (int i = 0; i < 80; i++) {
       result(other.acquire(key(0), next, "", LONG, false, new Turn(LONG, false)));
       assertThat(result(store.in(fair).acquire(key(0), BOB, "", LONG, false)))
           .isInstanceOfSatisfying(Busy.class, busy -> assertThat(busy.ahead()).isOne());

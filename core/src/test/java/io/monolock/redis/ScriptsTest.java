@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.lettuce.core.RedisCommandExecutionException;
+import io.monolock.redis.support.LuaScript;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
@@ -19,7 +20,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,22 +36,15 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   private static String text(String script) {
+    return new String(LuaScript.load(script).text(), UTF_8);
+  }
+
+  private static String source(String script) {
     try (InputStream resource = ScriptsTest.class.getResourceAsStream(script + ".lua")) {
-      return included(new String(resource.readAllBytes(), UTF_8));
+      return new String(resource.readAllBytes(), UTF_8);
     } catch (IOException e) {
       throw new AssertionError(e);
     }
-  }
-
-  private static String included(String text) {
-    return Pattern.compile("(?m)^ *-- include (.+)$")
-        .matcher(text)
-        .replaceAll(
-            line ->
-                Stream.of(line.group(1).split(" "))
-                    .map(ScriptsTest::text)
-                    .map(Matcher::quoteReplacement)
-                    .collect(Collectors.joining()));
   }
 
   private Object eval(String script, List<String> keys, String... args) {
@@ -67,10 +60,9 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   @ParameterizedTest
-  @DisplayName("B50 B51: a ttl that is none is an error of the script, and deletes nothing")
   @ValueSource(
       strings = {"0", "-1", "abc", "", "1.5", "1e3", "inf", "nan", " 1", "99999999999999999999"})
-  void aTimeToLiveThatIsNoneIsRefusedAndNothingIsTouched(String ttl) {
+  void invalidTtlIsRejectedAndChangesNothing(String ttl) {
     server.command("SET", "lock:a", ALICE, "PX", "60000");
     assertError("extend", List.of("lock:a"), ALICE, ttl);
     assertError("acquire", List.of("lock:a"), ALICE, "", ttl, "0", "0");
@@ -83,9 +75,9 @@ class ScriptsTest extends StoreOnRedis {
         List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue", "lock:a:queue:overflow");
     assertError("acquire_shared", queued, ALICE, "", ttl, "0", "0", "0", "0", "0");
     assertError("extend_shared", shared, ALICE, ttl);
-    assertError("transfer_shared", queued, BOB, "", ttl, "0", "0", "2", "0", "0", ALICE);
+    assertError("acquire_shared", queued, BOB, "", ttl, "0", "0", "2", "0", "0", ALICE);
     assertError("acquire_fair", queued, ALICE, "", ttl, "0", "0", "1", "0", "0");
-    assertError("transfer_fair", queued, BOB, "", ttl, "0", "0", "1", "0", "0", ALICE);
+    assertError("acquire_fair", queued, BOB, "", ttl, "0", "0", "1", "0", "0", ALICE);
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(ALICE);
     assertThat(server.commandAsLong("PTTL", "lock:a")).isBetween(40_000L, 60_000L);
     assertThat(server.commandAsLong("EXISTS", "lock:b")).isZero();
@@ -148,25 +140,42 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   @Test
-  void theFirstLineOfEachTellsKeysAndArguments() {
+  void eachScriptDocumentsItsKeysAndResult() {
     for (String script : all()) {
       String header =
-          text(script)
+          source(script)
               .lines()
               .skip(1)
               .takeWhile(line -> line.startsWith("--") && !line.contains("SPDX"))
               .collect(Collectors.joining("\n"));
       assertThat(header).as(script).matches("(?s)-- Module .*|.*\n-- KEYS.*\n-- Returns .*");
       // Lua's stack is small. Only the holders module unpacks, and its lists are bounded.
-      assertThat(text(script).replace(text("holders"), "")).doesNotContain("unpack");
+      assertThat(script.equals("holders") ? "" : source(script)).doesNotContain("unpack");
     }
+  }
+
+  @Test
+  void noScriptReadsAnArgumentByPosition() {
+    assertThat(all())
+        .allSatisfy(script -> assertThat(source(script)).doesNotContainPattern("ARGV\\[\\d"));
+  }
+
+  @Test
+  void argumentsAreSetByName() {
+    LuaScript acquire = LuaScript.load("acquire");
+
+    assertThat(acquire.args().with("ttl", "5").with("token", ALICE).with("fenced", null).toArray())
+        .containsExactly(ALICE, "", "5");
+    assertThatExceptionOfType(IllegalArgumentException.class)
+        .isThrownBy(() -> acquire.args().with("permits", "2"))
+        .withMessageContainingAll("acquire.lua", "permits", "ttl");
   }
 
   @Test
   void aModuleDeclaresOnlyItsOwnTable() {
     assertThat(
             all().stream()
-                .map(ScriptsTest::text)
+                .map(ScriptsTest::source)
                 .filter(text -> text.matches("(?s)[^\n]*\n-- Module .*")))
         .isNotEmpty()
         .allSatisfy(
@@ -218,7 +227,7 @@ class ScriptsTest extends StoreOnRedis {
   @Test
   void eachCallNamesItsCommandAndItsKey() {
     for (String script : all()) {
-      String code = text(script).replaceAll("--.*", "");
+      String code = source(script).replaceAll("--.*", "");
       assertThat(code).as(script).doesNotContain("redis[", "redis.call,", "redis.pcall,");
       assertThat(CALL.matcher(code).results().map(call -> call.group(1)))
           .as(script)

@@ -461,9 +461,9 @@ class WakeUpsTest extends StoreOnRedis {
         Disposable::dispose);
   }
 
-  /** As where a proxy ends each tracked connection soon. */
+  /** The engine bounds the attempts that these cause; see {@code WaitingUnderLoadTest}. */
   @Test
-  void connectionsThatAreReplacedAllTheTimeCostFewAttempts() {
+  void everyReplacedConnectionWakesTheWaiters() {
     WakeUps wakeUps = new WakeUps();
     AtomicInteger notified = new AtomicInteger();
     Disposable waiter =
@@ -472,12 +472,12 @@ class WakeUpsTest extends StoreOnRedis {
             .subscribe(any -> notified.incrementAndGet());
     ClientTracking tracking = new ClientTracking(wakeUps, () -> {});
 
-    for (int i = 0; i < 10 * WakeUps.CREDIT; i++) {
+    for (int i = 0; i < 200; i++) {
+      int before = notified.get();
       tracking.usable();
       tracking.lost();
+      assertThat(notified).hasValueGreaterThan(before);
     }
-
-    assertThat(notified).hasValueBetween(1, WakeUps.CREDIT);
     waiter.dispose();
   }
 

@@ -278,6 +278,53 @@ public interface TurnsContract {
   }
 
   @Test
+  default void permitWaiterIsAdmittedWhenItsRankFitsTheFreePermits() {
+    ask(fair(), A, ALICE);
+    for (int i = 0; i < 40; i++) {
+      ask(permits(30), A, numbered(i), 100 - i);
+    }
+    release(fair(), A, ALICE);
+
+    assertThat(ask(permits(30), A, numbered(30), 70)).isInstanceOf(Busy.class);
+    assertGranted(ask(permits(30), A, numbered(29), 71));
+    assertThat(ask(permits(30), A, numbered(30), 70)).isInstanceOf(Busy.class);
+    leave(A, numbered(3));
+    assertGranted(ask(permits(30), A, numbered(30), 70));
+    assertThat(ask(permits(30), A, BOB)).isInstanceOf(Busy.class);
+    assertGranted(ask(permits(41), A, BOB));
+  }
+
+  private static String numbered(int number) {
+    return "%022d".formatted(number);
+  }
+
+  @Test
+  default void waiterWithASmallerLimitIsNotOvertakenIndefinitely() {
+    ask(permits(4), A, ALICE);
+    ask(permits(4), A, ALICE_TOO);
+    assertAhead(0, ask(permits(2), A, BOB, 10));
+
+    assertAhead(1, ask(permits(4), A, CAROL, 5));
+    release(permits(4), A, ALICE);
+    assertAhead(1, ask(permits(4), A, CAROL, 5));
+    assertGranted(ask(permits(2), A, BOB, 10));
+    assertGranted(ask(permits(4), A, CAROL, 5));
+  }
+
+  @Test
+  default void entryIsCheckedAtItsOldPositionBeforeItMovesBack() {
+    Turn successor = new Turn(Duration.ofSeconds(1), false);
+    ask(fair(), A, ALICE);
+    ask(fair(), A, BOB, 30);
+    ask(fair(), A, CAROL, 20);
+    ask(fair(), A, ALICE_TOO, 10);
+
+    assertAhead(2, result(fair().acquire(A, BOB, "", LONG, false, successor)));
+    release(fair(), A, ALICE);
+    assertGranted(result(fair().acquire(A, CAROL, "", LONG, false, successor)));
+  }
+
+  @Test
   default void misuseLeavesNoPlace() {
     ask(shared(), B, ALICE);
     assertThatExceptionOfType(StoreFailure.class)

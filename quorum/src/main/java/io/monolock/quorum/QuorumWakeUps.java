@@ -88,6 +88,7 @@ final class QuorumWakeUps {
             .arbitration
             .register(() -> sink.next(keys));
     Sleeper waiter = new Sleeper(keys, sink);
+    // Without the waiter's token, or a member that an attempt skips would stop waking it.
     Disposable all =
         Flux.fromIterable(quorum.members)
             .flatMap(member -> wakeUps(member, keys))

@@ -117,6 +117,10 @@ public final class Lease {
     return grantTimes.sliceStartedAt();
   }
 
+  public boolean wasQueued() {
+    return grantTimes.wasQueued();
+  }
+
   /** Returns whether a waiter can use the grant without overtaking a waiter of another process. */
   public boolean isFairFor(long waitingSince) {
     return waitingSince < grantTimes.fairCutoff();
@@ -263,7 +267,7 @@ public final class Lease {
 
   /** Starts a hold on keys that the store has confirmed as already owned by the token. */
   public Hold attach(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
-    grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST);
+    grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST, false);
     recordExpiry(requestedAt, acquisition.options().ttl());
     registry.add(this);
     return newHold(acquisition, fencingToken, requestedAt);

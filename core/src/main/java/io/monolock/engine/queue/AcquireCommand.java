@@ -18,7 +18,6 @@ import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,67 +25,72 @@ import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
 /**
- * One attempt of a {@link WaitQueue} to get its keys: an acquisition, or a transfer from a local
- * holder. It keeps the lease informed and passes the outcome to the queue.
+ * One attempt of a {@link Place} to get its keys: an acquisition, or a transfer from a local
+ * holder. It keeps the lease informed and passes the outcome to the wait queue.
  */
 final class AcquireCommand extends LeaseCommand<Grant> {
-
-  /** Receives the outcome of an attempt. */
-  interface Handler {
-
-    /** Called before each of the other methods, and if the attempt is withdrawn unsent. */
-    default void onAnyOutcome(boolean reachedStore) {}
-
-    /** Returns whether the queue took the grant. */
-    boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken);
-
-    void onRefused(AcquireCommand attempt, Grant.Busy busy);
-
-    void onFailure(AcquireCommand attempt, StoreFailure failure);
-
-    /** Handles a grant that a pending release of the same token is about to undo. */
-    void onGrantRevoked(AcquireCommand attempt);
-  }
 
   private static final Logger LOG = LoggerFactory.getLogger(AcquireCommand.class);
 
   private final EngineContext engine;
-  private final WaitQueue queue;
-  private final Handler handler;
+  private final Place place;
   private final AcquireRequest request;
+  private final QueueingPolicy.Choice queueing;
   private final LockStore store;
   private final @Nullable Turn turn;
   private final @Nullable LeaseCommand<Boolean> source;
+  private final AttemptThrottle throttle;
+  private final long throttleNumber;
+  private final boolean wasFirst;
+  private final long sliceStartedAt;
+  private final long sequence;
   private final long requestedAt;
 
-  private boolean othersQueued;
-  private boolean leftStoreQueue;
+  private @Nullable LeaveCommand leave;
 
   /**
-   * Creates an attempt.
+   * Creates an attempt with the options of the place's waiter. The grant may go to another waiter.
    *
-   * @param request supplies the options, although the grant may go to another waiter
-   * @param turn non-null to take or keep an entry in the store's queue if the keys are busy
    * @param source the release to transfer the keys from, or null for a plain acquisition
+   * @param wasFirst whether the place is the first of its queue
+   * @param sliceStartedAt the start of the time slice that a granted acquisition belongs to
    */
   AcquireCommand(
-      EngineContext engine,
-      WaitQueue queue,
-      Handler handler,
-      Lease lease,
-      AcquireRequest request,
-      LockStore store,
-      @Nullable Turn turn,
-      @Nullable LeaseCommand<Boolean> source) {
-    super(lease, Kind.ACQUIRE, request.keys(), request.acquisition().context());
-    this.engine = engine;
-    this.queue = queue;
-    this.handler = handler;
-    this.request = request;
-    this.store = store;
-    this.turn = turn;
+      WaitQueues queues,
+      Place place,
+      QueueingPolicy.Choice queueing,
+      @Nullable LeaseCommand<Boolean> source,
+      AttemptThrottle throttle,
+      boolean wasFirst,
+      long sliceStartedAt) {
+    super(
+        place.nextLease(),
+        Kind.ACQUIRE,
+        place.waiter().keys(),
+        place.waiter().acquisition().context());
+    this.engine = queues.engine();
+    this.place = place;
+    this.request = place.waiter();
+    this.queueing = queueing;
+    this.store = queueing.promoted() ? queues.fairView().store() : request.store();
     this.source = source;
+    this.throttle = throttle;
+    this.throttleNumber = throttle.onAttemptStarted();
+    this.wasFirst = wasFirst;
+    this.sliceStartedAt = sliceStartedAt;
+    this.sequence = queues.nextSequence();
     this.requestedAt = engine.now();
+    long since = queueing.waitingSince();
+    this.turn =
+        queueing.joins()
+            ? new Turn(
+                Duration.ofNanos(requestedAt - since),
+                place.isEntryConfirmed() && place.hasEntrySince(since))
+            : null;
+  }
+
+  Place place() {
+    return place;
   }
 
   AcquireRequest request() {
@@ -97,6 +101,10 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     return request.options();
   }
 
+  QueueingPolicy.Choice queueing() {
+    return queueing;
+  }
+
   long requestedAt() {
     return requestedAt;
   }
@@ -105,22 +113,8 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     return source != null;
   }
 
-  boolean joinsStoreQueue() {
-    return turn != null;
-  }
-
-  boolean hasLeftStoreQueue() {
-    return leftStoreQueue;
-  }
-
-  /** Returns whether this is a fair attempt on behalf of a writer that did not ask for fairness. */
-  boolean isPromoted() {
-    return store != request.store();
-  }
-
-  /** Returns whether the store's queue may have had other waiters at the time of the grant. */
-  boolean othersQueued() {
-    return othersQueued;
+  boolean wasFirst() {
+    return wasFirst;
   }
 
   /** Returns whether a grant that arrives now would already be past its deadline. */
@@ -128,19 +122,42 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     return engine.now() >= Hold.deadline(requestedAt, options().ttl());
   }
 
+  /** Returns whether the waiter would have been refused too. */
+  boolean appliesTo(AcquireRequest waiter) {
+    return waiter.wasQueuedBefore(sequence)
+        && HandOffPolicy.isSameMode(options(), waiter.options());
+  }
+
+  /**
+   * Returns whether a waiter may have the grant. It may inherit the turn of a waiter that has just
+   * left, but not a repeated grant, which can be much older than its own arrival.
+   */
+  boolean canServe(AcquireRequest waiter, Grant.Granted grant) {
+    return waiter == request
+        || (HandOffPolicy.isInterchangeable(options(), waiter.options())
+            && (grant.fresh()
+                || !QueueingPolicy.isOrdered(options())
+                || waiter.arrival() < request.arrival()));
+  }
+
   void start(Duration timeout) {
     startTimeout(timeout);
     lease().submitAttempt(this, request.acquisition(), requestedAt);
   }
 
-  /** Gives up the attempt and its lease. The lease releases whatever the attempt has acquired. */
-  void abandon() {
+  /**
+   * Gives up the attempt.
+   *
+   * @param withLease whether to give up the lease too, which releases whatever it has acquired
+   */
+  void abandon(boolean withLease) {
     boolean withdrawn = withdraw();
     if (withdrawn) {
-      handler.onAnyOutcome(false);
+      throttle.acknowledge(throttleNumber, false);
     }
-    leaveStoreQueue();
-    lease().removeRequester(queue);
+    if (withLease) {
+      lease().removeRequester(place.queue());
+    }
     if (withdrawn && source != null) {
       // This makes the release fall back to a plain release command.
       source.fail(
@@ -154,11 +171,10 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   /** Removes the entry that this attempt has, or may still create, in the store's queue. */
   void leaveStoreQueue() {
-    if (joinsStoreQueue()) {
-      leftStoreQueue = true;
-      LeaveCommand command = new LeaveCommand(lease(), keys(), currentContext());
-      command.startTimeout();
-      lease().submit(command);
+    if (turn != null && leave == null) {
+      leave = new LeaveCommand(lease(), keys(), currentContext());
+      leave.startTimeout();
+      lease().submit(leave);
     }
   }
 
@@ -218,14 +234,20 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
-    handler.onAnyOutcome(true);
+    throttle.acknowledge(throttleNumber, true);
+    WaitQueue queue = place.queue();
     if (response instanceof Grant.Busy busy) {
-      handler.onRefused(this, busy);
+      if (!place.hasLease(lease())) {
+        leaveStoreQueue(); // This late refusal has created an entry that no waiter needs.
+      }
+      queue.onRefused(this, busy);
     } else if (response instanceof Grant.Granted grant) {
-      othersQueued = grant.awaited() || !grant.fresh(); // A repeated grant does not report waiters.
-      if (!lease().onGranted(keys(), grant.fresh(), grantTimes())) {
-        handler.onGrantRevoked(this);
-      } else if (!handler.onGranted(this, grant.fencingToken())) {
+      if (leave != null) {
+        boolean unused = leave.withdraw(); // The grant has removed the entry.
+      }
+      if (!lease().onGranted(keys(), grant.fresh(), grantTimes(grant))) {
+        queue.repeat(this, true); // A pending release of the same token is about to undo the grant.
+      } else if (!queue.onGranted(this, grant)) {
         lease().onGrantUnused(queue, request.acquisition(), request.isDelivered());
       }
     }
@@ -233,15 +255,19 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onFailure(StoreFailure failure) {
-    handler.onAnyOutcome(Failures.isErrorReply(failure));
-    handler.onFailure(this, failure);
+    throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
+    place.queue().onFailure(this, failure);
   }
 
   /** A transfer continues the time slice, except for permits, which the store keeps fair. */
-  private GrantTimes grantTimes() {
-    long sliceStartedAt =
-        source != null && lease().isExclusive() ? source.lease().sliceStartedAt() : engine.now();
-    return new GrantTimes(requestedAt, sliceStartedAt, othersQueued ? Nanos.PAST : requestedAt);
+  private GrantTimes grantTimes(Grant.Granted grant) {
+    Lease previous = source != null && lease().isExclusive() ? source.lease() : null;
+    boolean othersQueued = grant.awaited() || !grant.fresh(); // A repeated grant does not tell.
+    return new GrantTimes(
+        requestedAt,
+        previous != null ? previous.sliceStartedAt() : Math.min(sliceStartedAt, engine.now()),
+        othersQueued ? Nanos.PAST : requestedAt,
+        previous != null ? previous.wasQueued() : queueing.promoted() && queueing.joins());
   }
 
   /** Not retried, because an entry in the store's queue expires after a few seconds anyway. */

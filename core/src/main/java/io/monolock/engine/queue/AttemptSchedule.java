@@ -8,20 +8,39 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.monolock.engine.runtime.Nanos;
 
 /**
- * Decides when a wait queue sends the next attempt for its head.
+ * Decides when a place sends its next attempt.
  *
  * <p>At most one attempt is in flight, not counting those that have timed out. Any event can bring
- * the next attempt forward, except while the queue yields to other processes. Each refusal doubles
- * the minimum gap before a wake-up causes another attempt, so that a lock that circulates among
- * other processes does not keep this process busy.
+ * the next attempt forward, except while the queue yields to other processes.
+ *
+ * <p>A wake-up is never dropped, but it causes an attempt only after a minimum gap since the last
+ * refusal. The gap follows the position in the store's queue, and doubles with each refusal that
+ * shows no progress, so that a lock that circulates among other processes does not keep this one
+ * busy. Its limit is a few milliseconds, and higher after many useless wake-ups in a row.
  */
 final class AttemptSchedule {
 
   /** The polling interval of a queue that must not depend on its head's retry spec alone. */
   static final long POLL_INTERVAL = SECONDS.toNanos(1);
 
-  static final long MIN_WAKE_UP_GAP = MICROSECONDS.toNanos(250);
-  static final long MAX_WAKE_UP_GAP = MILLISECONDS.toNanos(5);
+  private static final long MIN_WAKE_UP_GAP = MICROSECONDS.toNanos(250);
+  private static final long MAX_WAKE_UP_GAP = MILLISECONDS.toNanos(5);
+
+  /** The position of a place that has no entry in the store's queue. */
+  static final int NOT_QUEUED = -1;
+
+  /** Enough for a waiter that loses the race for a key to this many other processes in a row. */
+  private static final int MAX_FUTILE_WAKE_UPS = 64;
+
+  /** Covers holds of up to four round trips; for longer ones, a notification costs little more. */
+  private static final int SHORT_SPIN = 3;
+
+  private static final int LONG_SPIN = 32;
+  private static final int MAX_OVERTAKES = 3;
+  private static final long MAX_OVERTAKEN = MILLISECONDS.toNanos(150);
+
+  private static final long MAX_FUTILE_GAP = MILLISECONDS.toNanos(64);
+  private static final long MAX_POSITION_GAP = MILLISECONDS.toNanos(100);
   private static final long MIN_RETRY_GAP = MILLISECONDS.toNanos(1);
 
   private boolean inFlight;
@@ -31,7 +50,17 @@ final class AttemptSchedule {
   private long headLeftAt = Nanos.PAST;
   private long wakeUpGap;
   private boolean woken;
-  private boolean subscriptionRepeat;
+  private boolean attemptWasWoken;
+  private int futileWakeUps;
+  private int spinsLeft;
+  private boolean spunLong;
+  private int waitersAhead = NOT_QUEUED;
+  private long positionChangedAt;
+
+  /** The smoothed time that it takes to move up by one position in the store's queue. */
+  private long timePerPosition = MIN_WAKE_UP_GAP;
+
+  private boolean uncounted;
 
   boolean isInFlight() {
     return inFlight;
@@ -47,11 +76,11 @@ final class AttemptSchedule {
   }
 
   /**
-   * Returns whether the next attempt only repeats the previous one because the wake-up subscription
-   * has become active. Such an attempt is not counted for the caller.
+   * Returns whether the next attempt only repeats the previous one, for example because the wake-up
+   * subscription has become active. Such an attempt is not counted for the caller.
    */
-  boolean isSubscriptionRepeat() {
-    return subscriptionRepeat;
+  boolean isUncounted() {
+    return uncounted;
   }
 
   /** Makes an attempt due at the given time at the latest. */
@@ -63,7 +92,7 @@ final class AttemptSchedule {
     long earliest = Math.max(time, yieldingUntil);
     if (earliest < dueAt) {
       dueAt = earliest;
-      subscriptionRepeat = repeat;
+      uncounted = repeat;
     }
   }
 
@@ -75,15 +104,7 @@ final class AttemptSchedule {
   void yieldUntil(long time) {
     yieldingUntil = time;
     dueAt = time;
-    subscriptionRepeat = false;
-  }
-
-  /** Waits for a local holder to hand off the keys, and attempts at this time otherwise. */
-  void awaitHandOffUntil(long time) {
-    yieldingUntil = Nanos.PAST;
-    dueAt = time;
-    wakeUpGap = 0;
-    subscriptionRepeat = false;
+    uncounted = false;
   }
 
   void onRetryDue(long now) {
@@ -91,9 +112,9 @@ final class AttemptSchedule {
   }
 
   /** Attempts at once for the new head, unless many waiters are leaving in quick succession. */
-  void onHeadLeft(long now) {
+  void onNewHead(long now) {
     attemptBy(now >= headLeftAt + MIN_RETRY_GAP ? now : afterRefusal(MIN_RETRY_GAP, now));
-    headLeftAt = now;
+    headLeftAt = refusedAt == Nanos.PAST ? Nanos.PAST : now;
   }
 
   /**
@@ -104,7 +125,7 @@ final class AttemptSchedule {
   void onWakeUp(long now, boolean initial) {
     woken = true;
     if (inFlight) {
-      subscriptionRepeat = initial;
+      uncounted = initial;
     } else {
       attemptBy(afterRefusal(wakeUpGap, now), initial);
     }
@@ -113,36 +134,73 @@ final class AttemptSchedule {
   void onAttemptStarted() {
     inFlight = true;
     dueAt = Nanos.NEVER;
+    attemptWasWoken = woken || spinsLeft > 0;
     woken = false;
-    subscriptionRepeat = false;
+    uncounted = false;
   }
 
   /**
    * Handles an attempt that was refused or failed.
    *
    * @param maxDelay the delay until the next attempt if nothing else happens
-   * @param queueGap the gap that suits the position in the store's queue, or 0 if there is none
+   * @param ahead the number of earlier waiters in the store's queue, or {@link #NOT_QUEUED}
    */
-  void onRefused(long now, long maxDelay, long queueGap) {
+  void onRefused(long now, long maxDelay, int ahead) {
     inFlight = false;
     refusedAt = now;
-    long doubled = Math.max(MIN_WAKE_UP_GAP, Math.min(2 * wakeUpGap, MAX_WAKE_UP_GAP));
-    wakeUpGap = queueGap == 0 ? doubled : queueGap;
-    attemptBy(Nanos.sum(now, woken ? wakeUpGap : maxDelay), woken && subscriptionRepeat);
+    boolean movedUp = ahead != NOT_QUEUED && ahead < waitersAhead;
+    futileWakeUps =
+        movedUp
+            ? 0
+            : attemptWasWoken
+                ? Math.min(futileWakeUps + 1, 2 * MAX_FUTILE_WAKE_UPS)
+                : futileWakeUps / 2;
+    long limit = futileWakeUps > MAX_FUTILE_WAKE_UPS ? MAX_FUTILE_GAP : MAX_WAKE_UP_GAP;
+    long doubled = movedUp ? 0 : Math.min(2 * wakeUpGap, limit);
+    wakeUpGap = Math.max(doubled, ahead == NOT_QUEUED ? MIN_WAKE_UP_GAP : gapAt(ahead, now));
+    spinsLeft = ahead == 0 ? nextSpins(movedUp, now) : 0;
+    if (spinsLeft > 0) {
+      wakeUpGap = 0;
+      attemptBy(now);
+    }
+    attemptBy(Nanos.sum(now, woken ? Math.min(wakeUpGap, maxDelay) : maxDelay), woken && uncounted);
   }
 
-  void onGranted() {
-    clear();
-    wakeUpGap = 0;
-    refusedAt = Nanos.PAST;
+  /**
+   * Returns how many attempts the first waiter sends back to back. One that is already on its way
+   * when the holder releases arrives before any attempt that a notification causes. That shortens
+   * the switch in a fast queue, and beats clients that keep overtaking because they ignore it.
+   */
+  private int nextSpins(boolean movedUp, long now) {
+    if (movedUp) {
+      spunLong = false;
+      return timePerPosition < MAX_WAKE_UP_GAP ? SHORT_SPIN : 0;
+    }
+    if (!spunLong && futileWakeUps >= MAX_OVERTAKES && now - positionChangedAt > MAX_OVERTAKEN) {
+      spunLong = true;
+      return LONG_SPIN;
+    }
+    return Math.max(0, spinsLeft - 1);
   }
 
-  /** Forgets the attempt in flight and the next due time. */
-  void clear() {
+  /** Records a position, and returns half the expected time until the waiter is next. */
+  private long gapAt(int ahead, long now) {
+    if (ahead < waitersAhead) {
+      timePerPosition = (timePerPosition + (now - positionChangedAt) / (waitersAhead - ahead)) / 2;
+    }
+    if (ahead != waitersAhead) {
+      waitersAhead = ahead;
+      positionChangedAt = now;
+    }
+    long gap = (ahead - 1) * Math.min(MAX_WAKE_UP_GAP, timePerPosition / 2);
+    return Math.max(MIN_WAKE_UP_GAP, Math.min(gap, MAX_POSITION_GAP));
+  }
+
+  /** Forgets the attempt in flight, and makes the next one due. */
+  void restart(long now, boolean counted) {
     inFlight = false;
-    dueAt = Nanos.NEVER;
     yieldingUntil = Nanos.PAST;
-    woken = false;
+    attemptBy(now, !counted);
   }
 
   private long afterRefusal(long gap, long now) {

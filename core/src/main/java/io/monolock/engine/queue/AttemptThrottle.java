@@ -91,7 +91,7 @@ final class AttemptThrottle {
       WaitQueue queue = parked.iterator().next();
       parked.remove(queue);
       resuming = queue;
-      queue.sendDueAttempts();
+      queue.advance();
       resuming = null;
     }
     scheduleResume();

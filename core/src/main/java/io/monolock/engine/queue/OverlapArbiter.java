@@ -147,6 +147,13 @@ final class OverlapArbiter {
         : keys.asList().stream().map(keyStates::get).filter(Objects::nonNull).toList();
   }
 
+  /** Returns the oldest queue for the key of a single-key queue, or null if that is this queue. */
+  @Nullable WaitQueue oldestRival(WaitQueue queue) {
+    Contender contender = contenderOf(queue);
+    Contender oldest = contender == null ? null : contender.keys.get(0).candidateAfter(0);
+    return oldest == null || oldest == contender ? null : oldest.queue;
+  }
+
   // Starvation
 
   boolean hasStarvingWaiter(LockKeys keys) {

@@ -4,43 +4,35 @@ package io.monolock.engine.queue;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
-import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
-import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
-import io.monolock.store.Turn;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The local waiters for one key set, in FIFO order.
  *
- * <p>The queue talks to the store on behalf of its waiters, so the load on the store does not
- * depend on their number. It makes two kinds of attempt:
+ * <p>Only the waiters at the front have a {@link Place} and talk to the store, so its load does not
+ * depend on the number of waiters. A grant to any place serves the head, and a refusal applies to
+ * all waiters of the same mode that were queued when it was sent.
  *
- * <ul>
- *   <li><b>Head attempts</b> are sent one at a time, when the {@link AttemptSchedule} says so, and
- *       reuse one lease. A grant goes to whichever waiter is the head when it arrives. A refusal
- *       applies to all waiters of the same mode that were queued when it was sent, so a waiter that
- *       leaves causes no extra command.
- *   <li><b>Concurrent attempts</b> serve the readers or permit waiters at the front in parallel, as
- *       far as the {@link SharedWindow} allows. Each has its own lease.
- * </ul>
+ * <p>Events only record what has happened and then call {@link #advance}, which derives from the
+ * queue's state what must be in flight or scheduled.
  *
  * <p>When a local holder releases the keys, the head gets them by {@linkplain #handOff local
  * handoff} or by {@linkplain #tryTransfer transfer}, until the {@link TimeSlice} is used up.
@@ -50,72 +42,63 @@ import org.jspecify.annotations.Nullable;
  */
 final class WaitQueue {
 
-  /** How long the head waits for a local holder before it checks with the store anyway. */
-  private static final long HAND_OFF_WAIT = MILLISECONDS.toNanos(10);
-
-  /** How soon a refused head joins the store's queue, unless a wake-up makes it attempt earlier. */
-  private static final long STORE_QUEUE_JOIN_DELAY = MILLISECONDS.toNanos(10);
-
-  /** How long after the holder's TTL to try again. */
-  private static final long EXPIRY_MARGIN = MILLISECONDS.toNanos(1);
+  /**
+   * How long an attempt that is unlikely to succeed can wait: one that only creates or moves an
+   * entry in the store's queue, or that a local holder's release will probably make unnecessary.
+   */
+  private static final long SHORT_DELAY = MILLISECONDS.toNanos(10);
 
   private static final int MAX_WAITERS_PER_TRANSITION = 64;
 
   private final EngineContext engine;
   private final WaitQueues queues;
   private final OverlapArbiter arbiter;
-  private final LeaseRegistry leases;
-  private final WaitLimits limits;
   private final LockKeys keys;
   private final @Nullable String token;
   private final boolean singleAttempt;
 
-  private final AttemptSchedule schedule = new AttemptSchedule();
-  private final SharedWindow window = new SharedWindow();
-  private final FairQueuePosition position;
-  private final TimeSlice timeSlice;
-
   /** The waiters by arrival. */
   private final NavigableMap<Long, AcquireRequest> waiters = new TreeMap<>();
 
-  /** The concurrent attempts in flight, by the waiter that each is currently meant for. */
-  private final Map<AcquireRequest, ConcurrentAttempt> concurrentAttempts = new HashMap<>();
-
-  /** The latest head attempt, whether or not it is still in flight. The next reuses its lease. */
-  private @Nullable AcquireCommand headAttempt;
+  private final Places places;
+  private final QueueingPolicy queueing;
+  private final TimeSlice timeSlice;
 
   /** The exclusive lease that a former waiter holds. The head expects to take over from it. */
   private @Nullable Lease localHolder;
 
+  /** Whether the head expects a permit from a local holder, as the previous head got one. */
+  private boolean expectsPermit;
+
+  /** The latest head that has had an attempt or a refusal. */
+  private @Nullable AcquireRequest attendedHead;
+
+  /** The latest attempt for a head, if it was unsuccessful. */
+  private @Nullable AcquireCommand refusal;
+
   private LastResponse lastResponse = LastResponse.NONE;
-
-  /** The sequence number at which the latest refused head attempt was sent. */
-  private long refusedSequence;
-
-  /** The arrival up to which {@link #markWaiting} has visited the waiters. */
-  private long markedUpTo;
-
-  /** Whether the head has had to wait, in which case a single attempt must not overtake it. */
-  private boolean contended;
 
   /** The failure after which a single attempt was sent again. */
   private @Nullable StoreFailure retriedFailure;
 
+  /** The arrival up to which {@link #markWaiting} has visited the waiters. */
+  private long markedUpTo;
+
+  /** The waiters that could not be served at once, and so count toward the {@link WaitLimits}. */
   private int admittedWaiters;
+
   private boolean retired;
   private TimerWheel.@Nullable Timeout attemptTimer;
-  private @Nullable WakeUpSubscription wakeUps;
 
   WaitQueue(WaitQueues queues, AcquireRequest first) {
     this.engine = queues.engine();
     this.queues = queues;
     this.arbiter = queues.arbiter();
-    this.leases = queues.leases();
-    this.limits = queues.limits();
     this.keys = first.keys();
     this.token = first.token();
     this.singleAttempt = first.isSingleAttempt();
-    this.position = new FairQueuePosition(queues.fairStore() != null);
+    this.places = new Places(queues, this);
+    this.queueing = new QueueingPolicy(queues.fairView(), keys.size(), singleAttempt);
     this.timeSlice = new TimeSlice(queues.turn());
   }
 
@@ -132,13 +115,29 @@ final class WaitQueue {
     return singleAttempt || token != null;
   }
 
+  /** Returns whether a caller has had to wait, in which case a single attempt must not overtake. */
   boolean isContended() {
-    return contended && !waiters.isEmpty();
+    return admittedWaiters > 0;
   }
 
-  /** Returns whether the head attempt is in flight, or delayed by other attempts in flight. */
+  /** Returns whether an attempt is in flight, or delayed by other attempts in flight. */
   boolean isAwaitingStore() {
-    return schedule.isInFlight() || throttle().isParked(this);
+    return (!places.isEmpty() && places.first().isInFlight()) || throttle().isParked(this);
+  }
+
+  boolean isInStoreQueue() {
+    return !places.isEmpty() && places.first().hasEntry();
+  }
+
+  /** Returns whether the store's queue decides the order between this head and an older head. */
+  boolean isOrderedByStoreWith(WaitQueue older) {
+    AcquireRequest head = head();
+    AcquireRequest other = older.head();
+    if (head == null || other == null || !joinsStoreQueue(head) || !older.joinsStoreQueue(other)) {
+      return false;
+    }
+    // In the store, readers wait only for writers, and so could starve a permit waiter.
+    return !head.isReader() || other.isReader() || other.permits() == 1;
   }
 
   LastResponse lastResponse() {
@@ -150,70 +149,238 @@ final class WaitQueue {
     return waiters.isEmpty() ? Long.MAX_VALUE : waiters.firstKey();
   }
 
+  boolean contains(AcquireRequest request) {
+    return waiters.containsKey(request.arrival());
+  }
+
   private @Nullable AcquireRequest head() {
     return waiters.isEmpty() ? null : waiters.firstEntry().getValue();
+  }
+
+  private AttemptThrottle throttle() {
+    return queues.throttle(lastResponse.isNone());
+  }
+
+  private boolean joinsStoreQueue(AcquireRequest waiter) {
+    return queueing.joins(waiter.options(), localHolder != null, rival() != null, engine.now());
+  }
+
+  /** Callers with their own tokens share the turns of this locker, in the arbiter's order. */
+  private @Nullable WaitQueue rival() {
+    WaitQueue oldest = token == null || keys.size() > 1 ? null : arbiter.oldestRival(this);
+    AcquireRequest other = oldest == null ? null : oldest.head();
+    return other != null && other.keys().equals(keys) && !QueueingPolicy.isOrdered(other.options())
+        ? oldest
+        : null;
+  }
+
+  // The one routine that schedules and sends attempts
+
+  /** Brings places, attempts and the timer in line with the state. Safe to call at any time. */
+  void advance() {
+    for (List<Place> surplus = places.assign(waiters.values());
+        !surplus.isEmpty();
+        surplus = places.assign(waiters.values())) {
+      surplus.forEach(Place::close); // Can release keys, and so reenter this queue.
+    }
+    AcquireRequest head = head();
+    if (head == null) {
+      engine.timers().cancel(attemptTimer);
+      if (!retired && localHolder == null) {
+        retired = true;
+        queues.remove(this);
+      }
+    } else if (!engine.isClosed()) {
+      long now = engine.now();
+      scheduleAttempts(head, now);
+      if (sendDueAttempts(head, now)) {
+        if (isContended()) {
+          places.all().forEach(Place::watch);
+        }
+        setAttemptTimer();
+      }
+    }
+  }
+
+  private void scheduleAttempts(AcquireRequest head, long now) {
+    Place first = places.first();
+    if (head != attendedHead && !first.isInFlight()) {
+      attendedHead = head;
+      if (refusalApplies(head) || (localHolder != null && first.hasAttempted())) {
+        head.inheritRefusal();
+      } else if (localHolder != null || expectsPermit || isWokenInTurn(first)) {
+        first.schedule().attemptBy(mustJoinBeforeYield(localHolder, now) ? now : now + SHORT_DELAY);
+      } else {
+        first.schedule().onNewHead(now);
+      }
+      expectsPermit = false;
+    }
+    if (waiters.size() > 1) {
+      // Polling protects later waiters from the head's retry spec.
+      first.schedule().attemptBy(now + AttemptSchedule.POLL_INTERVAL);
+    }
+    boolean mayHaveRoom = localHolder == null && (!isContended() || places.mayHaveRoom());
+    for (Place place : places.all()) {
+      if (mayHaveRoom && !place.hasAttempted()) {
+        place.schedule().attemptBy(now);
+      } else if (joinsStoreQueue(place.waiter()) && !hasCurrentEntry(place)) {
+        place.schedule().attemptBy(now + SHORT_DELAY);
+      }
+    }
+  }
+
+  /** Returns false if the throttle holds the queue back, and will advance it later. */
+  private boolean sendDueAttempts(AcquireRequest head, long now) {
+    long deferredUntil = deferToOverlappingQueues(head, now);
+    if (deferredUntil > now) {
+      places.all().forEach(place -> place.schedule().postponeUntil(deferredUntil));
+      return true;
+    }
+    for (Place place = places.firstDue(now); place != null; place = places.firstDue(now)) {
+      if (!singleAttempt && !throttle().admitOrPark(this)) {
+        if (throttle().isStoreUnreachable()) {
+          head.startWaiting();
+        }
+        return false;
+      }
+      if (!place.schedule().isUncounted()) {
+        place.waiter().countAttempt();
+      }
+      startAttempt(place, null);
+    }
+    return true;
+  }
+
+  private void startAttempt(Place place, @Nullable LeaseCommand<Boolean> source) {
+    AcquireRequest waiter = place.waiter();
+    long now = engine.now();
+    boolean heldLocally = source != null || localHolder != null;
+    long resumed =
+        heldLocally || waiter.permits() > 1
+            ? RecentSlices.NEW
+            : queues.recentSlices().resume(keys, timeSlice, now);
+    boolean sliceIsOver = resumed == RecentSlices.OVER;
+    WaitQueue rival = rival();
+    boolean isOutOfTurn = sliceIsOver || (rival != null && rival.isInStoreQueue());
+    // A key can have any number of other queues, which the store limits once they have subscribed.
+    boolean joins =
+        (isContended() || source != null || (token == null && keys.size() == 1))
+            && queueing.joins(waiter.options(), heldLocally, rival != null, now);
+    QueueingPolicy.Choice choice =
+        queueing.choose(waiter.options(), waiter.startedAt(), joins, isOutOfTurn, now);
+    boolean isFirst = place == places.first();
+    AcquireCommand attempt =
+        new AcquireCommand(
+            queues,
+            place,
+            choice,
+            source,
+            throttle(),
+            isFirst,
+            sliceIsOver ? RecentSlices.NEW : resumed);
+    // Subscribing first saves repeating the attempt once the subscription is active.
+    boolean watches = source == null && queueing.isNotified() && (isFirst || !waiter.isReader());
+    // The store replaces a silent connection only after a full command timeout.
+    Duration timeout = canRetryConnection() ? engine.commandTimeout() : waiter.options().ttl();
+    places.start(attempt, timeout, watches);
+  }
+
+  private void setAttemptTimer() {
+    long time = places.nextAttemptAt();
+    if (time != Nanos.NEVER && (attemptTimer == null || !attemptTimer.isDueBy(time))) {
+      engine.timers().cancel(attemptTimer);
+      attemptTimer = engine.timers().at(time, this::advance);
+    }
+  }
+
+  /**
+   * Returns until when to leave the keys to other local queues. Unless an older waiter is starving,
+   * this never delays a first attempt or one that keeps an entry in the store's queue alive.
+   */
+  private long deferToOverlappingQueues(AcquireRequest head, long now) {
+    if (yieldToStarvingWaiter()) {
+      return now + AttemptSchedule.POLL_INTERVAL;
+    }
+    boolean retryIsDue = places.first().schedule().isDue(now) && refusalApplies(head);
+    return retryIsDue && !joinsStoreQueue(head)
+        ? arbiter.requestAttempt(this, head.isBackingOff(), now)
+        : Nanos.PAST;
+  }
+
+  /** A token may always reenter, because the starving waiter is waiting for that very token. */
+  private boolean yieldToStarvingWaiter() {
+    if (!arbiter.isBehindStarvingWaiter(this) || queues.leases().holdsAny(token, keys)) {
+      return false;
+    }
+    requireNonNull(head()).startWaiting();
+    arbiter.standBy(this);
+    return true;
+  }
+
+  /** Returns whether a place that has moved up through a grant can rely on its wake-ups. */
+  private boolean isWokenInTurn(Place place) {
+    return refusal == null
+        && queueing.isNotified()
+        && place.isEntryConfirmed()
+        && hasCurrentEntry(place);
+  }
+
+  private boolean refusalApplies(AcquireRequest waiter) {
+    return refusal != null && refusal.appliesTo(waiter);
+  }
+
+  private boolean hasCurrentEntry(Place place) {
+    return place.hasEntrySince(
+        queueing.waitingSince(place.waiter().options(), place.waiter().startedAt()));
+  }
+
+  /** A fair head must have its entry in the store's queue before the locker yields. */
+  private boolean mustJoinBeforeYield(@Nullable Lease holder, long now) {
+    Place first = places.first();
+    return holder != null
+        && timeSlice.isUsedUp(holder.sliceStartedAt(), now)
+        && first.waiter().options().fair()
+        && !hasCurrentEntry(first);
+  }
+
+  /** A single attempt is sent once more without a response, as an idle connection may be dead. */
+  private boolean canRetryConnection() {
+    return singleAttempt && retriedFailure == null;
   }
 
   // Joining and leaving
 
   void add(AcquireRequest request) {
     AcquireRequest head = head();
-    boolean unobstructed = head == null || (!contended && request.isReader() && head.isReader());
+    boolean mayShare =
+        head != null
+            && request.permits() > 1
+            && request.permits() == head.permits()
+            && (!isContended() || places.mayHaveRoom());
     waiters.put(request.arrival(), request);
-    if (localHolder != null || !unobstructed) {
-      contended = true;
+    if (localHolder != null || (head != null && !mayShare)) {
       request.startWaiting();
-    }
-    if (head != null) {
-      schedule.attemptBy(engine.now() + AttemptSchedule.POLL_INTERVAL);
-    } else {
-      schedule.attemptBy(localHolder == null ? engine.now() : handOffDeadline(localHolder));
     }
     if (!singleAttempt) {
       arbiter.onWaiterAdded(this);
     }
-    sendDueAttempts();
+    advance();
   }
 
   /** Removes a waiter that has failed or was cancelled. */
   void remove(AcquireRequest request) {
     boolean wasHead = request == head();
     waiters.remove(request.arrival());
-    ConcurrentAttempt own = concurrentAttempts.remove(request);
     if (wasHead) {
+      attendedHead = null;
       arbiter.onHeadChanged(this);
-      promoteNextHead(request);
     }
-    stopAttemptsIfEmpty();
-    if (own != null) {
-      own.abandon();
-    }
-    retireIfUnused();
-    sendDueAttempts();
-  }
-
-  private void promoteNextHead(AcquireRequest previous) {
-    AcquireRequest head = head();
-    if (head == null
-        || engine.isClosed()
-        || schedule.isInFlight()
-        || concurrentAttempts.containsKey(head)) {
-      return;
-    }
-    if (localHolder == null) {
-      if (!refusalApplies(previous, head)) {
-        schedule.onHeadLeft(engine.now());
-        return;
-      }
-      // The entry in the store's queue still has the previous head's age, and could block others.
-      joinStoreQueueSoon(head);
-    }
-    head.inheritRefusal();
+    advance();
   }
 
   /** Counts a waiter toward the locker's limits, or returns the error if there is no room. */
   @Nullable LockStoreException tryAdmitWaiter() {
-    LockStoreException error = limits.tryAdd(keys, admittedWaiters == 0);
+    LockStoreException error = queues.limits().tryAdd(keys, admittedWaiters == 0);
     if (error == null) {
       admittedWaiters++;
     }
@@ -222,16 +389,10 @@ final class WaitQueue {
 
   void onAdmittedWaiterLeft() {
     admittedWaiters--;
-    limits.remove(admittedWaiters == 0);
+    queues.limits().remove(admittedWaiters == 0);
   }
 
-  /** Readers that arrived together count as waiting only once an attempt has been unsuccessful. */
-  private void markWaitingAfterRefusal() {
-    if (waiters.size() > 1) {
-      markWaiting(waiters.lastKey());
-    }
-  }
-
+  /** Readers and permit waiters count as waiting only once an attempt has been unsuccessful. */
   private void markWaiting(long lastArrival) {
     for (int i = 0; i < MAX_WAITERS_PER_TRANSITION; i++) {
       Map.Entry<Long, AcquireRequest> next = waiters.higherEntry(markedUpTo);
@@ -244,265 +405,46 @@ final class WaitQueue {
     engine.timers().after(Duration.ZERO, () -> markWaiting(lastArrival));
   }
 
-  private void stopAttemptsIfEmpty() {
-    if (waiters.isEmpty()) {
-      contended = false;
-      window.close();
-      schedule.clear();
-      engine.timers().cancel(attemptTimer);
-      abandon(takeHeadAttempt());
-    }
-  }
-
-  private void retireIfUnused() {
-    if (!retired && waiters.isEmpty() && localHolder == null) {
-      retired = true;
-      stopAttemptsIfEmpty();
-      if (wakeUps != null) {
-        wakeUps.cancel();
-      }
-      queues.remove(this);
-    }
-  }
-
   // Reasons to attempt
 
   void onRetryDue(AcquireRequest request) {
     if (request == head()) {
-      schedule.onRetryDue(engine.now());
-      sendDueAttempts();
+      places.first().schedule().onRetryDue(engine.now());
+      advance();
     }
   }
 
   /** Handles a hint from the store; see {@link AttemptSchedule#onWakeUp}. */
-  void onWakeUp(boolean initial) {
-    if (waiters.isEmpty()) {
-      return;
-    }
+  void onWakeUp(Place place, boolean initial) {
+    queueing.onNotified(initial);
     if (localHolder != null) {
       // Most likely caused by this locker's own commands.
-      schedule.attemptBy(engine.now() + HAND_OFF_WAIT);
+      place.schedule().attemptBy(engine.now() + SHORT_DELAY);
     } else {
-      schedule.onWakeUp(engine.now(), initial);
+      place.schedule().onWakeUp(engine.now(), initial);
     }
-    sendDueAttempts();
+    advance();
   }
 
   /** Handles the end of a lease on exactly this queue's keys. */
   void onKeysFreed(@Nullable Lease owner) {
     if (owner == localHolder) {
       localHolder = null;
-      retireIfUnused();
     }
     if (owner == null || owner.isExclusive()) {
       attemptNow();
-    } else if (!waiters.isEmpty()) {
-      schedule.onWakeUp(engine.now(), false); // Only a hint, because other holders may remain.
-      sendDueAttempts();
+    } else if (!places.isEmpty() && !places.first().isTransferring()) {
+      // Only a hint, because other holders may remain.
+      places.first().schedule().onWakeUp(engine.now(), false);
+      advance();
     }
   }
 
   void attemptNow() {
-    if (!waiters.isEmpty()) {
-      schedule.attemptBy(engine.now());
-      sendDueAttempts();
+    if (!places.isEmpty()) {
+      places.first().schedule().attemptBy(engine.now());
     }
-  }
-
-  // Sending attempts
-
-  /** Sends the attempts that are due, and sets the timer for the next. Safe to call at any time. */
-  void sendDueAttempts() {
-    AcquireRequest head = head();
-    if (head == null || engine.isClosed()) {
-      return;
-    }
-    long now = engine.now();
-    long deferredUntil = deferToOverlappingQueues(head, now);
-    if (deferredUntil > now) {
-      schedule.postponeUntil(deferredUntil);
-      setAttemptTimer();
-      return;
-    }
-    if (concurrentAttempts.isEmpty() && schedule.isDue(now)) {
-      if (!singleAttempt && !throttle().admitOrPark(this)) {
-        if (throttle().isStoreUnreachable()) {
-          head.startWaiting();
-        }
-        return;
-      }
-      if (!schedule.isSubscriptionRepeat()) {
-        head.countAttempt();
-      }
-      startHeadAttempt(head, null);
-    }
-    fillWindow();
-    if (concurrentAttempts.isEmpty()) {
-      setAttemptTimer();
-    }
-  }
-
-  private AttemptThrottle throttle() {
-    return queues.throttle(lastResponse.isNone());
-  }
-
-  private void fillWindow() {
-    while (localHolder == null && window.hasRoom(concurrentAttempts.size())) {
-      AcquireRequest next = firstWithoutAttempt(window.permits());
-      if (next == null) {
-        return;
-      }
-      next.countAttempt();
-      new ConcurrentAttempt(next, null).start();
-    }
-  }
-
-  private void setAttemptTimer() {
-    long time = schedule.nextAttemptAt();
-    if (time != Nanos.NEVER && (attemptTimer == null || !attemptTimer.isDueBy(time))) {
-      engine.timers().cancel(attemptTimer);
-      attemptTimer = engine.timers().at(time, this::sendDueAttempts);
-    }
-  }
-
-  /**
-   * Returns until when to leave the keys to other local queues. Unless an older waiter is starving,
-   * this never delays a first attempt or one that keeps an entry in the store's queue alive.
-   */
-  private long deferToOverlappingQueues(AcquireRequest head, long now) {
-    if (yieldToStarvingWaiter()) {
-      return now + AttemptSchedule.POLL_INTERVAL;
-    }
-    boolean retryIsDue = schedule.isDue(now) && head.wasQueuedBefore(refusedSequence);
-    return retryIsDue && !usesStoreQueue(head)
-        ? arbiter.requestAttempt(this, head.isBackingOff(), now)
-        : Nanos.PAST;
-  }
-
-  /** A token may always reenter, because the starving waiter is waiting for that very token. */
-  private boolean yieldToStarvingWaiter() {
-    if (!arbiter.isBehindStarvingWaiter(this) || leases.holdsAny(token, keys)) {
-      return false;
-    }
-    contended = true;
-    requireNonNull(head()).startWaiting();
-    arbiter.standBy(this);
-    return true;
-  }
-
-  private void startHeadAttempt(AcquireRequest head, @Nullable LeaseCommand<Boolean> source) {
-    boolean modeChanged =
-        headAttempt != null && !HandOffPolicy.isSameMode(headAttempt.options(), head.options());
-    AcquireCommand obsolete = modeChanged ? takeHeadAttempt() : null;
-    Lease lease = headAttempt != null ? headAttempt.lease() : openLease(head);
-    AcquireCommand attempt =
-        newCommand(new HeadAttemptHandler(), lease, head, hasStoreQueueEntry(head), source);
-    headAttempt = attempt;
-    schedule.onAttemptStarted();
-    abandon(obsolete);
-    // The store replaces a silent connection only after a full command timeout.
-    attempt.start(canRetryConnection() ? engine.commandTimeout() : head.options().ttl());
-  }
-
-  /**
-   * A single attempt is sent once more if it gets no response, as an idle connection may be dead.
-   */
-  private boolean canRetryConnection() {
-    return singleAttempt && retriedFailure == null;
-  }
-
-  private Lease openLease(AcquireRequest request) {
-    Lease lease = leases.open(request.acquisition(), request.store());
-    lease.addRequester(this);
-    return lease;
-  }
-
-  private AcquireCommand newCommand(
-      AcquireCommand.Handler handler,
-      Lease lease,
-      AcquireRequest request,
-      boolean hasEntry,
-      @Nullable LeaseCommand<Boolean> source) {
-    LockStore store =
-        position.isPromoted(request.options())
-            ? requireNonNull(queues.fairStore())
-            : request.store();
-    // An uncontended first attempt usually succeeds, and skips the cost of the store's queue.
-    boolean joins = usesStoreQueue(request) && !singleAttempt && (source != null || contended);
-    Turn turn = joins ? new Turn(request.waited(), hasEntry) : null;
-    return new AcquireCommand(engine, this, handler, lease, request, store, turn, source);
-  }
-
-  /** Returns the first waiter with no attempt in flight, unless another mode comes before it. */
-  private @Nullable AcquireRequest firstWithoutAttempt(int permits) {
-    AcquireCommand inFlight = headAttemptInFlight();
-    for (AcquireRequest waiter : waiters.values()) {
-      if (waiter.permits() != permits) {
-        return null;
-      }
-      if (!concurrentAttempts.containsKey(waiter)
-          && (inFlight == null || inFlight.request() != waiter)) {
-        return waiter;
-      }
-    }
-    return null;
-  }
-
-  private @Nullable AcquireCommand headAttemptInFlight() {
-    return schedule.isInFlight() ? headAttempt : null;
-  }
-
-  private @Nullable AcquireCommand takeHeadAttempt() {
-    AcquireCommand attempt = headAttempt;
-    headAttempt = null;
-    return attempt;
-  }
-
-  /** Can release keys and so reenter this queue, whose state must be consistent at that point. */
-  private static void abandon(@Nullable AcquireCommand attempt) {
-    if (attempt != null) {
-      attempt.abandon();
-    }
-  }
-
-  private boolean refusalApplies(AcquireRequest refused, AcquireRequest waiter) {
-    return waiter.wasQueuedBefore(refusedSequence)
-        && HandOffPolicy.isSameMode(refused.options(), waiter.options());
-  }
-
-  // The store's queue
-
-  /** Returns whether the store's queue decides the order between this head and an older head. */
-  boolean isOrderedByStoreWith(WaitQueue older) {
-    AcquireRequest head = head();
-    AcquireRequest other = older.head();
-    if (head == null || other == null || !usesStoreQueue(head) || !older.usesStoreQueue(other)) {
-      return false;
-    }
-    // In the store, readers wait only for writers, and so could starve a permit waiter.
-    return !head.isReader() || other.isReader() || other.permits() == 1;
-  }
-
-  boolean isInStoreQueue() {
-    return headAttempt != null && headAttempt.joinsStoreQueue();
-  }
-
-  private boolean usesStoreQueue(AcquireRequest request) {
-    return position.usesStoreQueue(request.options());
-  }
-
-  private boolean hasStoreQueueEntry(AcquireRequest request) {
-    return headAttempt != null && headAttempt.joinsStoreQueue() && headAttempt.request() == request;
-  }
-
-  private boolean needsStoreQueueEntry(AcquireRequest request) {
-    return usesStoreQueue(request) && !hasStoreQueueEntry(request);
-  }
-
-  private void joinStoreQueueSoon(AcquireRequest head) {
-    if (needsStoreQueueEntry(head)) {
-      schedule.attemptBy(engine.now() + STORE_QUEUE_JOIN_DELAY);
-    }
+    advance();
   }
 
   // Taking over from a local holder
@@ -516,17 +458,23 @@ final class WaitQueue {
         && HandOffPolicy.allowsLocalHandOff(
             released.options(), now - lease.grantRequestedAt(), lease.latestExpiry() - now)
         && !yieldToStarvingWaiter()
-        && canUseGrant(head, lease, released.options())
+        && HandOffPolicy.isInterchangeable(released.options(), head.options())
+        && (!QueueingPolicy.isOrdered(head.options()) || lease.isFairFor(head.startedAt()))
         && !timeSlice.isUsedUp(lease.sliceStartedAt(), now);
   }
 
   /** Gives the lease of a released hold to the head, without a store command. */
   void handOff(Hold released) {
     AcquireRequest head = requireNonNull(head());
-    dequeue(head, released.lease());
+    Place unneeded = places.first();
+    places.remove(unneeded);
+    queueing.reset();
+    dequeue(head, released.lease(), true);
     Hold hold = released.handOffTo(head.acquisition());
     arbiter.onGranted(this, head.arrival(), hold);
-    deliver(head, hold);
+    head.onGranted(hold);
+    advance();
+    unneeded.close();
   }
 
   /** See {@link io.monolock.engine.lease.LeaseListener#tryTransfer}. */
@@ -540,57 +488,73 @@ final class WaitQueue {
       return false;
     }
     long now = engine.now();
-    // A fair head must join the store's queue before the locker yields, which the transfer does.
     if (from.isExclusive()
         && timeSlice.isUsedUp(from.sliceStartedAt(), now)
-        && !needsStoreQueueEntry(head)) {
-      schedule.yieldUntil(timeSlice.startYielding(from.sliceStartedAt(), now));
+        && !mustJoinBeforeYield(from, now)) {
+      localHolder = null;
+      queueing.reset();
+      if (!head.options().fair()) {
+        places.first().leaveStoreQueue();
+      }
+      places.first().schedule().yieldUntil(timeSlice.startYielding(from.sliceStartedAt(), now));
+      advance();
       return false;
     }
-    AcquireRequest recipient = from.isExclusive() ? null : concurrentRecipient(from.permits());
-    if (recipient != null) {
-      new ConcurrentAttempt(recipient, release).start();
-    } else {
-      startHeadAttempt(head, release);
-    }
+    startAttempt(places.transferRecipient(), release);
+    advance();
     return true;
   }
 
-  /** Returns the waiter that can get a released permit while earlier waiters are being served. */
-  private @Nullable AcquireRequest concurrentRecipient(int permits) {
-    AcquireCommand inFlight = headAttemptInFlight();
-    boolean beingServed =
-        !concurrentAttempts.isEmpty() || (inFlight != null && inFlight.isTransfer());
-    return window.allowsConcurrentTransfer(beingServed) ? firstWithoutAttempt(permits) : null;
+  // Outcomes of attempts
+
+  /** Returns whether the queue took the grant. */
+  boolean onGranted(AcquireCommand attempt, Grant.Granted grant) {
+    Place place = attempt.place();
+    if (!place.hasLease(attempt.lease())) {
+      return false;
+    }
+    if (attempt.isExpired()) {
+      reportFailure(attempt, Failures.timeout(engine.commandTimeout()));
+      return false;
+    }
+    AcquireRequest head = requireNonNull(head());
+    AcquireRequest recipient = head.isReader() ? place.waiter() : head;
+    places.onGranted(attempt);
+    queueing.onGranted(attempt.queueing());
+    refusal = null;
+    attendedHead = null;
+    if (!attempt.isTransfer()) {
+      timeSlice.onGranted();
+    }
+    if (attempt.canServe(recipient, grant)) {
+      dequeue(recipient, attempt.lease(), attempt.isTransfer() && !grant.awaited());
+      serve(recipient, attempt, grant.fencingToken());
+      place.keepLease();
+    } else if (attempt.lease().isExclusive()) {
+      localHolder = attempt.lease();
+    }
+    advance();
+    // A lease that no waiter took now transfers the keys to the head, with the head's options.
+    place.close();
+    return true;
   }
 
-  /** A fair head does not wait once the slice is used up, as it needs its entry in the store. */
-  private long handOffDeadline(Lease holder) {
-    AcquireRequest head = head();
-    long now = engine.now();
-    boolean urgent =
-        head != null
-            && needsStoreQueueEntry(head)
-            && timeSlice.isUsedUp(holder.sliceStartedAt(), now);
-    return urgent ? now : now + HAND_OFF_WAIT;
-  }
-
-  // Serving waiters
-
-  /** Returns whether a waiter may have a grant that was requested for another caller. */
-  private boolean canUseGrant(AcquireRequest waiter, Lease lease, LockOptions requested) {
-    return HandOffPolicy.isInterchangeable(requested, waiter.options())
-        && (!usesStoreQueue(waiter) || lease.isFairFor(waiter.startedAt()));
+  /** Removes a waiter that gets the keys. A contended queue remembers it as the local holder. */
+  private void dequeue(AcquireRequest waiter, Lease lease, boolean passedOn) {
+    waiters.remove(waiter.arrival());
+    AcquireRequest next = head();
+    refusal = null;
+    expectsPermit = passedOn && next != null && next.permits() == lease.permits();
+    if (lease.isExclusive()
+        && !isPrivate()
+        && (isContended() || localHolder != null || next != null)) {
+      localHolder = lease;
+      lastResponse = LastResponse.busy(engine.now(), waiter.options().ttl());
+    }
   }
 
   private void serve(AcquireRequest waiter, AcquireCommand attempt, OptionalLong fencingToken) {
     Lease lease = attempt.lease();
-    dequeue(waiter, lease);
-    if (waiter.permits() > 1 && !waiters.isEmpty()) {
-      // Either there is room for the next waiter too, or it needs an entry in the store's queue.
-      schedule.attemptBy(engine.now());
-      window.onGranted(waiter.permits(), attempt.isTransfer(), attempt.othersQueued());
-    }
     boolean reentered = token != null && lease.holdsAny(keys);
     Hold hold = lease.startHold(this, waiter.acquisition(), fencingToken, attempt.requestedAt());
     if (reentered) {
@@ -598,295 +562,91 @@ final class WaitQueue {
     } else {
       arbiter.onGranted(this, waiter.arrival(), hold);
     }
-    deliver(waiter, hold);
-    sendDueAttempts();
-  }
-
-  /** Removes a waiter that gets the keys. A contended queue remembers it as the local holder. */
-  private void dequeue(AcquireRequest waiter, Lease lease) {
-    boolean wasAlone = !contended && localHolder == null && waiters.size() == 1;
-    waiters.remove(waiter.arrival());
-    if (wasAlone || isPrivate() || !lease.isExclusive()) {
-      return;
-    }
-    localHolder = lease;
-    contended = true;
-    lastResponse = LastResponse.busy(engine.now(), waiter.options().ttl());
-    window.close();
-    if (!waiters.isEmpty()) {
-      schedule.awaitHandOffUntil(handOffDeadline(lease));
-      setAttemptTimer();
-    }
-  }
-
-  private void deliver(AcquireRequest waiter, Hold hold) {
-    ConcurrentAttempt redundant = concurrentAttempts.remove(waiter);
-    if (redundant != null) {
-      redundant.reassignOrAbandon();
-    }
-    stopAttemptsIfEmpty();
-    retireIfUnused();
     waiter.onGranted(hold);
   }
 
-  // Outcomes of attempts
-
-  /** Handles the outcome of one head attempt. */
-  private final class HeadAttemptHandler implements AcquireCommand.Handler {
-
-    private final long sequence = queues.nextSequence();
-    private final AttemptThrottle throttle = throttle();
-    private final long throttleNumber = throttle.onAttemptStarted();
-
-    @Override
-    public void onAnyOutcome(boolean reachedStore) {
-      throttle.acknowledge(throttleNumber, reachedStore);
+  void onRefused(AcquireCommand attempt, Grant.Busy busy) {
+    long now = engine.now();
+    Place place = attempt.place();
+    Duration holderTtl = busy.remaining().orElse(null);
+    lastResponse = LastResponse.busy(now, holderTtl);
+    if (place.awaits(attempt)) {
+      place.onRefused(busy, now);
+      place
+          .schedule()
+          .attemptBy(queueing.onRefused(attempt.queueing(), busy.ahead(), busy.shared(), now));
+      if (localHolder == null && !QueueingPolicy.isOrdered(attempt.options())) {
+        timeSlice.onRefused(attempt.requestedAt(), now);
+      }
+      onUnsuccessful(attempt, head -> head.onRefused(holderTtl));
     }
+    advance();
+  }
 
-    @Override
-    public boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken) {
-      AcquireRequest head = head();
-      if (head == null || !hasCurrentLease(attempt)) {
-        return false;
+  void onFailure(AcquireCommand attempt, StoreFailure failure) {
+    boolean unreachable = failure.isTransient() && !Failures.isErrorReply(failure);
+    if (!unreachable
+        && queueing.onRejected(attempt.queueing(), failure.isTransient(), engine.now())) {
+      if (!failure.isTransient()) {
+        attempt.place().leaveStoreQueue();
       }
-      if (attempt.isExpired()) {
-        reportFailure(attempt, Failures.timeout(engine.commandTimeout()));
-        return false;
-      }
-      AcquireCommand latest = takeHeadAttempt();
-      schedule.onGranted();
-      if (!attempt.isTransfer()) {
-        timeSlice.onGranted();
-      }
-      Lease lease = attempt.lease();
-      if (head == attempt.request() || canUseGrant(head, lease, attempt.options())) {
-        serve(head, attempt, fencingToken);
-      } else {
-        // The lease now releases the keys, which transfers them to the head with its own options.
-        localHolder = lease;
-        lease.removeRequester(WaitQueue.this);
-      }
-      if (latest != attempt) {
-        abandon(latest);
-      }
-      return true;
-    }
-
-    @Override
-    public void onRefused(AcquireCommand attempt, Grant.Busy busy) {
-      long now = engine.now();
-      Duration holderTtl = busy.remaining().orElse(null);
-      lastResponse = LastResponse.busy(now, holderTtl);
-      if (busy.shared()) {
-        position.onBlockedByReaders();
-      }
-      if (!hasCurrentLease(attempt) && !attempt.hasLeftStoreQueue()) {
-        attempt.leaveStoreQueue(); // This late refusal has created an entry that no waiter needs.
-      }
-      long untilExpiry =
-          holderTtl == null
-              ? Nanos.NEVER
-              : Nanos.sum(Math.max(0, Nanos.of(holderTtl)), EXPIRY_MARGIN);
-      long queueGap = attempt.joinsStoreQueue() ? position.onPosition(busy.ahead(), now) : 0;
-      AcquireRequest refused = recordRefusal(attempt, untilExpiry, queueGap);
-      if (refused != null) {
-        if (localHolder == null && !attempt.joinsStoreQueue()) {
-          timeSlice.onRefused(attempt.requestedAt(), now);
-        }
-        refused.onRefused(holderTtl);
-        subscribeToWakeUps();
-      }
-      sendDueAttempts();
-    }
-
-    @Override
-    public void onFailure(AcquireCommand attempt, StoreFailure failure) {
-      boolean unreachable = failure.isTransient() && !Failures.isErrorReply(failure);
-      if (!failure.isTransient() && attempt.isPromoted()) {
-        position.disablePromotion();
-        attempt.leaveStoreQueue();
-        repeat(attempt);
-      } else if (unreachable && canRetryConnection()) {
-        retriedFailure = failure;
-        repeat(attempt);
-      } else if (unreachable && retriedFailure != null && retriedFailure.isInDoubt()) {
-        reportFailure(
-            attempt, retriedFailure); // The caller must not conclude that nothing was sent.
-
-      } else {
-        reportFailure(attempt, failure);
-      }
-    }
-
-    @Override
-    public void onGrantRevoked(AcquireCommand attempt) {
-      repeat(attempt);
-    }
-
-    private void repeat(AcquireCommand attempt) {
-      if (attempt == headAttemptInFlight()) {
-        schedule.clear();
-        attemptNow();
-      }
-    }
-
-    private void reportFailure(AcquireCommand attempt, StoreFailure failure) {
-      lastResponse = lastResponse.withFailure(engine.now(), failure);
-      AcquireRequest affected =
-          failure.isTransient()
-              ? recordRefusal(attempt, Nanos.NEVER, 0)
-              : recordPermanentFailure(attempt);
-      if (affected != null) {
-        affected.onStoreFailure(failure);
-      }
-      sendDueAttempts();
-    }
-
-    /** Schedules the next attempt, and returns the head if the refusal applies to it. */
-    private @Nullable AcquireRequest recordRefusal(
-        AcquireCommand attempt, long maxDelay, long queueGap) {
-      onUnsuccessful(attempt);
-      AcquireRequest head = head();
-      if (head == null || attempt != headAttemptInFlight()) {
-        return null;
-      }
-      contended = true;
-      refusedSequence = sequence;
-      // Polling protects later waiters from the head's retry spec, and keeps a queue entry alive.
-      boolean polls = waiters.size() > 1 || usesStoreQueue(head);
-      schedule.onRefused(
-          engine.now(),
-          polls ? Math.min(maxDelay, AttemptSchedule.POLL_INTERVAL) : maxDelay,
-          queueGap);
-      if (!refusalApplies(attempt.request(), head)) {
-        schedule.attemptBy(engine.now());
-        return null;
-      }
-      joinStoreQueueSoon(head);
-      return head;
-    }
-
-    /** Returns the attempt's own request, the only one to fail: its options may be the cause. */
-    private AcquireRequest recordPermanentFailure(AcquireCommand attempt) {
-      onUnsuccessful(attempt);
-      if (attempt == headAttemptInFlight()) {
-        schedule.clear();
-        refusedSequence = 0;
-        if (attempt.request() != head()) {
-          schedule.attemptBy(engine.now());
-        }
-      }
-      return attempt.request();
-    }
-
-    private void onUnsuccessful(AcquireCommand attempt) {
-      window.close();
-      markWaitingAfterRefusal();
-      // With a single key, it is clear which key is busy, and all overlapping queues need it.
-      boolean conclusive = lastResponse.isBusy() && keys.size() == 1;
-      arbiter.onRefused(WaitQueue.this, attempt.requestedAt(), conclusive);
-    }
-
-    private boolean hasCurrentLease(AcquireCommand attempt) {
-      return headAttempt != null && headAttempt.lease() == attempt.lease();
-    }
-
-    private void subscribeToWakeUps() {
-      if (admittedWaiters > 0) {
-        if (wakeUps == null) {
-          wakeUps = new WakeUpSubscription(engine, WaitQueue.this);
-        }
-        wakeUps.ensureSubscribed();
-      }
+      repeat(attempt, false);
+    } else if (unreachable && canRetryConnection()) {
+      retriedFailure = failure;
+      repeat(attempt, true);
+    } else if (unreachable && retriedFailure != null && retriedFailure.isInDoubt()) {
+      // The caller must not conclude that nothing was sent.
+      reportFailure(attempt, retriedFailure);
+    } else {
+      reportFailure(attempt, failure);
     }
   }
 
-  /** An attempt within the shared window. If it fails, the queue returns to head attempts. */
-  private final class ConcurrentAttempt implements AcquireCommand.Handler {
-
-    private final AcquireCommand command;
-    private AcquireRequest waiter;
-
-    ConcurrentAttempt(AcquireRequest waiter, @Nullable LeaseCommand<Boolean> source) {
-      this.waiter = waiter;
-      this.command = newCommand(this, openLease(waiter), waiter, false, source);
+  /**
+   * Sends an attempt again without telling a waiter about its outcome.
+   *
+   * @param counted whether the repetition counts as another attempt of the waiter
+   */
+  void repeat(AcquireCommand attempt, boolean counted) {
+    if (attempt.place().awaits(attempt)) {
+      attempt.place().schedule().restart(engine.now(), counted);
+      advance();
     }
+  }
 
-    void start() {
-      concurrentAttempts.put(waiter, this);
-      command.start(waiter.options().ttl());
+  private void reportFailure(AcquireCommand attempt, StoreFailure failure) {
+    Place place = attempt.place();
+    lastResponse = lastResponse.withFailure(engine.now(), failure);
+    if (place.awaits(attempt)) {
+      place.onFailed(engine.now());
+      onUnsuccessful(attempt, failure.isTransient() ? head -> head.onStoreFailure(failure) : null);
     }
-
-    void abandon() {
-      command.abandon();
+    if (!failure.isTransient()) {
+      attempt.request().onStoreFailure(failure); // Only this one, as its options may be the cause.
     }
+    advance();
+  }
 
-    /** Continues for the next permit waiter, after its own waiter was served in another way. */
-    void reassignOrAbandon() {
-      AcquireRequest next = waiter.isReader() ? null : firstWithoutAttempt(waiter.permits());
-      if (next == null) {
-        abandon();
-      } else {
-        waiter = next;
-        concurrentAttempts.put(next, this);
+  /**
+   * Records the end of an attempt that its place was waiting for.
+   *
+   * @param report tells the head, if the outcome applies to it; null if it applies to no other
+   *     waiter
+   */
+  private void onUnsuccessful(AcquireCommand attempt, @Nullable Consumer<AcquireRequest> report) {
+    AcquireRequest head = requireNonNull(head());
+    places.onUnsuccessful();
+    if (waiters.size() > 1) {
+      markWaiting(waiters.lastKey());
+    }
+    // With a single key, it is clear which key is busy, and all overlapping queues need it.
+    arbiter.onRefused(this, attempt.requestedAt(), lastResponse.isBusy() && keys.size() == 1);
+    if (attempt.wasFirst()) {
+      refusal = report == null ? null : attempt;
+      attendedHead = refusalApplies(head) ? head : null;
+      if (report != null && attendedHead != null) {
+        report.accept(head);
       }
-    }
-
-    @Override
-    public boolean onGranted(AcquireCommand attempt, OptionalLong fencingToken) {
-      if (attempt.isExpired()) {
-        onFailure(attempt, Failures.timeout(engine.commandTimeout()));
-        return false;
-      }
-      if (!concurrentAttempts.remove(waiter, this)) {
-        return false;
-      }
-      // Permits are served in FIFO order, whichever attempt obtained them.
-      AcquireRequest recipient = waiter.isReader() ? waiter : requireNonNull(head());
-      if (HandOffPolicy.isInterchangeable(attempt.options(), recipient.options())) {
-        serve(recipient, attempt, fencingToken);
-      } else {
-        attempt.lease().removeRequester(WaitQueue.this); // Transfers the permit to the head.
-      }
-      return true;
-    }
-
-    @Override
-    public void onRefused(AcquireCommand attempt, Grant.Busy busy) {
-      lastResponse = LastResponse.busy(engine.now(), busy.remaining().orElse(null));
-      if (attempt.isTransfer()) {
-        window.onTransferRefused();
-      }
-      closeWindow();
-      sendDueAttempts();
-    }
-
-    @Override
-    public void onFailure(AcquireCommand attempt, StoreFailure failure) {
-      lastResponse = lastResponse.withFailure(engine.now(), failure);
-      closeWindow();
-      if (!failure.isTransient()) {
-        attempt.request().onStoreFailure(failure);
-      }
-      sendDueAttempts();
-    }
-
-    @Override
-    public void onGrantRevoked(AcquireCommand attempt) {
-      closeWindow();
-      sendDueAttempts();
-    }
-
-    private void closeWindow() {
-      window.close();
-      markWaitingAfterRefusal();
-      if (concurrentAttempts.remove(waiter, this)) {
-        contended = true;
-        if (!schedule.isInFlight() && !requireNonNull(head()).wasQueuedBefore(refusedSequence)) {
-          schedule.attemptBy(engine.now());
-        }
-      }
-      abandon();
     }
   }
 }

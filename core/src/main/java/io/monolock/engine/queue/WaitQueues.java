@@ -11,8 +11,6 @@ import io.monolock.engine.lease.LeaseListener;
 import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.store.LockKeys;
-import io.monolock.store.LockStore;
-import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -28,7 +26,8 @@ public final class WaitQueues implements LeaseListener {
   private final EngineContext engine;
   private final Duration turn;
   private final WaitLimits limits;
-  private final @Nullable LockStore fairStore;
+  private final FairView fairView;
+  private final RecentSlices recentSlices = new RecentSlices();
   private final LeaseRegistry leases;
   private final OverlapArbiter arbiter;
 
@@ -49,19 +48,11 @@ public final class WaitQueues implements LeaseListener {
     this.engine = engine;
     this.turn = turn;
     this.limits = limits;
-    this.fairStore = fairViewOf(engine.store());
+    this.fairView = new FairView(engine.store());
     this.leases = new LeaseRegistry(engine, this);
     this.arbiter = new OverlapArbiter(engine.timers(), this::singleKeyQueue);
     this.firstAttempts = new AttemptThrottle(engine.timers());
     this.retries = new AttemptThrottle(engine.timers());
-  }
-
-  private static @Nullable LockStore fairViewOf(LockStore store) {
-    try {
-      return store.in(new Mode(1, true));
-    } catch (IllegalArgumentException unsupported) {
-      return null;
-    }
   }
 
   public LeaseRegistry leases() {
@@ -92,9 +83,12 @@ public final class WaitQueues implements LeaseListener {
     return firstAttempt ? firstAttempts : retries;
   }
 
-  /** Returns the view of the store for fair exclusive locks, or null if it has none. */
-  @Nullable LockStore fairStore() {
-    return fairStore;
+  FairView fairView() {
+    return fairView;
+  }
+
+  RecentSlices recentSlices() {
+    return recentSlices;
   }
 
   /** Returns an increasing number that orders requests and attempts more finely than the clock. */
@@ -150,6 +144,7 @@ public final class WaitQueues implements LeaseListener {
 
   @Override
   public boolean tryTransfer(LeaseCommand<Boolean> release) {
+    recordSlice(release.keys(), release.lease());
     WaitQueue queue = queues.get(release.keys());
     return queue != null && !engine.isClosed() && queue.tryTransfer(release);
   }
@@ -158,6 +153,7 @@ public final class WaitQueues implements LeaseListener {
   public void onKeysFreed(LockKeys keys, @Nullable Lease owner) {
     List<WaitQueue> chosen = arbiter.onKeysFreed(keys);
     WaitQueue sameKeys = queues.get(keys);
+    recordSlice(keys, owner);
     if (sameKeys != null) {
       sameKeys.onKeysFreed(owner);
     }
@@ -169,6 +165,15 @@ public final class WaitQueues implements LeaseListener {
           queue.attemptNow();
         }
       }
+    }
+  }
+
+  /** Called when a release is sent and when it ends, as a caller may ask again after either. */
+  private void recordSlice(LockKeys keys, @Nullable Lease owner) {
+    if (owner != null && owner.isExclusive()) {
+      // A locker that had to queue has no claim to overtake the waiters behind it.
+      long startedAt = owner.wasQueued() ? RecentSlices.OVER : owner.sliceStartedAt();
+      recentSlices.onReleased(keys, startedAt, engine.now());
     }
   }
 

@@ -9,49 +9,66 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
-import reactor.util.context.Context;
 
-/** A wait queue's subscription to the store's hints that its keys may be free. */
+/** A place's subscription to the store's hints that its keys may be free. */
 final class WakeUpSubscription {
 
   private static final Logger LOG = LoggerFactory.getLogger(WakeUpSubscription.class);
 
   private final EngineContext engine;
-  private final WaitQueue queue;
+  private final Place place;
+  private final String token;
   private final Disposable.Swap subscription = Disposables.swap();
 
   private boolean subscribed;
+  private boolean terminated;
+  private boolean cancelled;
   private boolean awaitingFirstSignal;
   private boolean terminationLogged;
 
-  WakeUpSubscription(EngineContext engine, WaitQueue queue) {
+  /** Whether an attempt is sent once the store has the subscription, and so covers its signals. */
+  private volatile boolean attemptFollows;
+
+  WakeUpSubscription(EngineContext engine, Place place, String token) {
     this.engine = engine;
-    this.queue = queue;
+    this.place = place;
+    this.token = token;
   }
 
-  /** Subscribes, or subscribes again if the store has terminated the stream. */
-  void ensureSubscribed() {
+  /**
+   * Subscribes, unless that has been done.
+   *
+   * @param beforeAttempt whether this transition goes on to send an attempt
+   */
+  void subscribe(boolean beforeAttempt) {
     if (!subscribed) {
       subscribed = true;
+      terminated = false;
       awaitingFirstSignal = true;
-      engine.lock().afterUnlock(this::subscribe);
+      attemptFollows = beforeAttempt;
+      engine.lock().afterUnlock(this::subscribeToStore);
     }
   }
 
+  /** Allows a new subscription if the store has terminated the stream, once per attempt. */
+  void onAttemptStarted() {
+    subscribed &= !terminated;
+  }
+
   void cancel() {
+    cancelled = true;
     engine.lock().afterUnlock(subscription::dispose);
   }
 
   /** Runs without the engine lock. */
-  private void subscribe() {
+  private void subscribeToStore() {
     EngineLock lock = engine.lock();
-    String token = queue.token();
     try {
       subscription.replace(
           engine
               .store()
-              .wakeUps(queue.keys())
-              .contextWrite(token == null ? Context.empty() : WaiterToken.context(token))
+              .wakeUps(place.queue().keys())
+              .contextWrite(WaiterToken.context(token))
               .subscribe(
                   keys -> lock.run(this::onSignal),
                   error -> lock.run(() -> onTerminated(error)),
@@ -59,16 +76,19 @@ final class WakeUpSubscription {
     } catch (Throwable e) {
       lock.run(() -> onTerminated(e));
     }
+    attemptFollows = false;
   }
 
   private void onSignal() {
     boolean initial = awaitingFirstSignal;
     awaitingFirstSignal = false;
-    queue.onWakeUp(initial);
+    if (!cancelled && !attemptFollows) {
+      place.queue().onWakeUp(place, initial);
+    }
   }
 
   private void onTerminated(@Nullable Throwable error) {
-    subscribed = false;
+    terminated = true;
     if (!terminationLogged) {
       terminationLogged = true;
       engine
@@ -77,7 +97,7 @@ final class WakeUpSubscription {
               () ->
                   LOG.warn(
                       "Wake-ups for {} have stopped; resubscribing after the next attempt",
-                      queue.keys(),
+                      place.queue().keys(),
                       error));
     }
   }

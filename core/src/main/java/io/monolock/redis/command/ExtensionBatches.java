@@ -91,8 +91,12 @@ public final class ExtensionBatches {
     return sender.keyNames().of(extension.keys, suffixes);
   }
 
+  private String[] args(Extension extension) {
+    return scripts.one.args().with("token", extension.token).with("ttl", extension.ttl).toArray();
+  }
+
   private Mono<Boolean> sendOne(Extension extension) {
-    return sender.isDone(scripts.one, names(extension), extension.token, extension.ttl);
+    return sender.isDone(scripts.one, names(extension), args(extension));
   }
 
   private Mono<List<Mono<Boolean>>> sendAll(List<Extension> batch) {
@@ -100,7 +104,7 @@ public final class ExtensionBatches {
     List<String> args = new ArrayList<>();
     for (Extension extension : batch) {
       Collections.addAll(names, names(extension));
-      Collections.addAll(args, extension.token, extension.ttl);
+      Collections.addAll(args, args(extension));
     }
     return sender
         .integers(

@@ -61,7 +61,14 @@ public final class Inspection {
     Flux<Holder> ofLockKey = Mono.justOrEmpty(holder(key, state)).flux();
     return value(state).startsWith(SHARED_VALUE)
         ? scripts
-            .list(HOLDERS_OF, all(keys), Integer.toString(most), MOST_SHOWN)
+            .list(
+                HOLDERS_OF,
+                all(keys),
+                HOLDERS_OF
+                    .args()
+                    .with("maxHolders", Integer.toString(most))
+                    .with("maxBytes", MOST_SHOWN)
+                    .toArray())
             .flatMapIterable(holders -> sharing(key, holders))
             // If the holders were evicted, the lock key alone keeps the lock.
             .switchIfEmpty(ofLockKey)
@@ -115,7 +122,10 @@ public final class Inspection {
   /** Emits the reply of inspect.lua. */
   private Mono<List<?>> read(String key) {
     LockKeys keys = LockKeys.of(key);
-    return scripts.list(INSPECT, scripts.keyNames().of(keys), MOST_SHOWN);
+    return scripts.list(
+        INSPECT,
+        scripts.keyNames().of(keys),
+        INSPECT.args().with("maxBytes", MOST_SHOWN).toArray());
   }
 
   private static String value(List<?> state) {

@@ -29,11 +29,12 @@ public final class ScriptReplies {
    *
    * @param code the result
    * @param blockedAt the index of the lock key that caused the refusal of a FIFO attempt
-   * @param predecessor the token of the nearest waiter ahead in that key's queue
+   * @param blocker the token of a waiter that must leave that key's queue first, or an empty string
+   *     if earlier waiters get the free permits
    * @param incarnation present if a quorum member granted the keys
    */
   public record Reply(
-      long code, int blockedAt, @Nullable String predecessor, Optional<Incarnation> incarnation) {
+      long code, int blockedAt, @Nullable String blocker, Optional<Incarnation> incarnation) {
 
     public static Reply of(long code) {
       return new Reply(code, 0, null, Optional.empty());
@@ -52,8 +53,8 @@ public final class ScriptReplies {
         var server = new Incarnation((String) list.get(1), Duration.ofMillis((Long) list.get(2)));
         return new Reply(code, 0, null, Optional.of(server));
       }
-      String predecessor = list.size() > 2 ? (String) list.get(2) : null;
-      return new Reply(code, ((Long) list.get(1)).intValue() - 1, predecessor, Optional.empty());
+      String blocker = list.size() > 2 ? (String) list.get(2) : null;
+      return new Reply(code, ((Long) list.get(1)).intValue() - 1, blocker, Optional.empty());
     }
 
     public boolean isGranted() {
@@ -87,7 +88,7 @@ public final class ScriptReplies {
           (busy & SHARED) != 0);
     }
 
-    /** Omits the predecessor's token. */
+    /** Omits the blocker's token. */
     @Override
     public String toString() {
       return "Reply[" + code + "]";
@@ -110,8 +111,4 @@ public final class ScriptReplies {
   }
 
   private record Millis(Duration duration, String text) {}
-
-  public static String flag(boolean on) {
-    return on ? "1" : "0";
-  }
 }

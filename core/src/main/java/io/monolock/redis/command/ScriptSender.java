@@ -6,6 +6,7 @@ import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Grant;
@@ -27,9 +28,8 @@ public final class ScriptSender {
 
   private static final LuaScript WATCH = LuaScript.load("watch");
 
-  /** The argument of every acquisition script that selects a dry run, and its value. */
-  private static final int DRY_RUN_INDEX = 4;
-
+  // The values of the argument "style" of every acquisition script.
+  private static final String TRACKED = "1";
   private static final String DRY_RUN = "2";
 
   /** The scripts that grant locks in one mode, and the type of their replies. */
@@ -37,10 +37,11 @@ public final class ScriptSender {
       LuaScript acquire, LuaScript acquireAsMember, LuaScript transfer, ReplyType type) {
 
     public static GrantScripts load(String acquire, String transfer, ReplyType type) {
+      LuaScript script = LuaScript.load(acquire);
       return new GrantScripts(
-          LuaScript.load(acquire),
+          script,
           LuaScript.wrapped("acquire_as_member", acquire),
-          LuaScript.load(transfer),
+          transfer.equals(acquire) ? script : LuaScript.load(transfer),
           type);
     }
   }
@@ -131,22 +132,23 @@ public final class ScriptSender {
    * @param waiter null unless the attempt is to be tracked
    */
   public Mono<Reply> acquire(
-      @Nullable Listener waiter, GrantScripts scripts, String[] names, String... args) {
+      @Nullable Listener waiter, GrantScripts scripts, String[] names, ScriptArgs args) {
+    boolean tracked = waiter != null && !transport.requiresReplicas();
+    String[] values = args.with("style", tracked ? TRACKED : null).toArray();
     ScriptRequest request =
         isMember
-            ? new ScriptRequest(scripts.acquireAsMember, LIST, withMarker(names), args)
-            : new ScriptRequest(scripts.acquire, scripts.type, names, args);
+            ? new ScriptRequest(scripts.acquireAsMember, LIST, withMarker(names), values)
+            : new ScriptRequest(scripts.acquire, scripts.type, names, values);
     if (!transport.requiresReplicas()) {
       Function<Object, Reply> decoder =
           waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
-      return transport.run(request, waiter != null, decoder);
+      return transport.run(request, tracked, decoder);
     }
     Mono<Reply> acquisition = replicated(request).map(reply -> report(reply, waiter, false));
     if (waiter == null) {
       return acquisition;
     }
-    String[] dryRun = args.clone();
-    dryRun[DRY_RUN_INDEX] = DRY_RUN;
+    String[] dryRun = args.with("style", DRY_RUN).toArray();
     return transport
         .run(new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode)
         .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
@@ -172,8 +174,8 @@ public final class ScriptSender {
       String[] names,
       boolean fenced,
       Supplier<Mono<Grant>> acquisition,
-      String... args) {
-    return replicated(new ScriptRequest(scripts.transfer, scripts.type, names, args))
+      ScriptArgs args) {
+    return replicated(new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray()))
         .flatMap(
             reply ->
                 reply.isNotHeld()

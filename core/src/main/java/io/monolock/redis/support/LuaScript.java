@@ -9,6 +9,7 @@ import java.io.UncheckedIOException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,6 +22,10 @@ import java.util.stream.Stream;
  * <p>It is called by its hash. To a server that does not know it, because it is new or was
  * restarted or its scripts were flushed, the whole text is sent over the same connection; from then
  * on it knows the hash.
+ *
+ * <p>A script declares its arguments in order, with one line {@code -- arg NAME description} each.
+ * Its code reads them as {@code ARGV[ARG.NAME]}, and {@code #ARG} is their number. Callers set them
+ * by name through {@link #args}.
  */
 public final class LuaScript {
 
@@ -29,13 +34,19 @@ public final class LuaScript {
   private static final Pattern MODULE_FUNCTION =
       Pattern.compile("(?ms)^function (\\w+\\.\\w+\\().*?^end$");
 
+  private static final Pattern DECLARATION = Pattern.compile("(?m)^-- arg (\\w+)");
+  private static final Pattern ARGUMENT = Pattern.compile("\\bARG\\.(\\w+)");
+
   private final String name;
+  private final List<String> parameters;
   private final byte[] text;
   private final String hash;
 
   private LuaScript(String name, String source) {
     this.name = name;
-    String text = withoutUnusedFunctions(withIncludes(source));
+    String whole = withIncludes(source);
+    this.parameters = DECLARATION.matcher(whole).results().map(line -> line.group(1)).toList();
+    String text = withPositions(withoutUnusedFunctions(whole));
     this.text = text.getBytes(UTF_8);
     this.hash = sha1(text);
   }
@@ -69,6 +80,12 @@ public final class LuaScript {
                     .map(LuaScript::resource)
                     .map(Matcher::quoteReplacement)
                     .collect(Collectors.joining()));
+  }
+
+  private String withPositions(String source) {
+    return ARGUMENT
+        .matcher(source.replaceAll("#ARG\\b", Integer.toString(parameters.size())))
+        .replaceAll(argument -> Integer.toString(indexOf(argument.group(1)) + 1));
   }
 
   /** Redis allocates every function of a script on each call, whether or not it is used. */
@@ -107,6 +124,25 @@ public final class LuaScript {
   /** Returns the name of the resource; for a wrapped script, that of the inner one. */
   public String name() {
     return name;
+  }
+
+  /** Returns the names of the arguments in order; for a batch, those of one call. */
+  public List<String> parameters() {
+    return parameters;
+  }
+
+  /** Starts the arguments of one call. */
+  public ScriptArgs args() {
+    return new ScriptArgs(this);
+  }
+
+  int indexOf(String parameter) {
+    int index = parameters.indexOf(parameter);
+    if (index < 0) {
+      throw new IllegalArgumentException(
+          name + ".lua has no argument " + parameter + "; it declares " + parameters);
+    }
+    return index;
   }
 
   /** Returns the source in UTF-8. The array must not be changed. */

@@ -6,8 +6,6 @@ import static io.monolock.redis.command.KeyNames.FENCE;
 import static io.monolock.redis.command.KeyNames.HOLDERS;
 import static io.monolock.redis.command.KeyNames.OVERFLOW;
 import static io.monolock.redis.command.KeyNames.QUEUE;
-import static io.monolock.redis.command.ScriptReplies.flag;
-import static io.monolock.redis.command.ScriptReplies.millis;
 import static io.monolock.redis.command.ScriptReplies.waited;
 import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 
@@ -16,6 +14,7 @@ import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptArgs;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -34,14 +33,14 @@ import reactor.core.publisher.Mono;
  * extended and released like any exclusive lock; {@link SharedLocks} replaces those parts.
  *
  * <p>A free key is not reserved for the first waiter. Instead, every script that respects the queue
- * refuses a caller that has a conflicting waiter ahead of it; see attempt.lua and queue.lua.
+ * applies the admission rule in attempt.lua.
  */
 class FairLocks extends DelegatingLockStore {
 
-  private static final GrantScripts FAIR = GrantScripts.load("acquire_fair", "transfer_fair", LIST);
+  private static final GrantScripts FAIR = GrantScripts.load("acquire_fair", "acquire_fair", LIST);
   private static final LuaScript LEAVE = LuaScript.load("leave");
 
-  // Argument values, named as in attempt.lua.
+  // Argument values, as request.lua describes them.
   private static final String UNLIMITED = "0";
   private static final String NO_ENTRY = "0";
   private static final String KEEP_ENTRY = "1";
@@ -99,7 +98,7 @@ class FairLocks extends DelegatingLockStore {
             return Mono.just(QueueGate.REFUSAL);
           }
           return scripts
-              .acquire(watch(request, attempt), grants, names(request), args(request, ""))
+              .acquire(watch(request, attempt), grants, names(request), args(request))
               .map(reply -> onReply(request, reply));
         });
   }
@@ -137,7 +136,7 @@ class FairLocks extends DelegatingLockStore {
                   names(next),
                   next.fenced,
                   () -> acquire(next),
-                  args(next, from))
+                  args(next).with("from", from))
               .doOnNext(transfer -> onAnswer(next, transfer.grant()));
         });
   }
@@ -155,6 +154,8 @@ class FairLocks extends DelegatingLockStore {
     WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys, request.token);
     if (attempt != null && request.turn != null) {
       attempt.joinsQueue();
+    } else if (attempt != null) {
+      attempt.bypassesQueue();
     }
     return attempt;
   }
@@ -197,29 +198,20 @@ class FairLocks extends DelegatingLockStore {
     return scripts.keyNames().of(request.keys, suffixes.toArray(String[]::new));
   }
 
-  private String[] args(Request request, String from) {
+  private ScriptArgs args(Request request) {
     Turn turn = request.turn;
-    String limit = permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits);
-    String entry = turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY;
-    String dryRun = flag(false);
-    return new String[] {
-      request.token,
-      request.metadata,
-      millis(request.ttl),
-      flag(request.fenced),
-      dryRun,
-      limit,
-      waited(turn),
-      entry,
-      from
-    };
+    return ScriptStore.grantArgs(
+            grants.acquire(), request.token, request.metadata, request.ttl, request.fenced)
+        .with("permits", permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits))
+        .with("waited", waited(turn))
+        .with("entry", turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY);
   }
 
   @Override
   public final Mono<Void> leave(LockKeys keys, String token) {
     String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
-        .isDone(LEAVE, names, token)
+        .isDone(LEAVE, names, ScriptStore.tokenArg(LEAVE, token))
         .doFirst(
             () -> {
               queues.fairGate.leave(keys, token);

@@ -28,7 +28,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QueueGate {
 
+  /** How many waiters for an exclusive lock are admitted. */
   public static final int MAX_AHEAD = 8;
+
+  /** How many permit waiters are admitted: as many as a locker queues for one key set. */
+  private static final int MAX_PERMIT_WAITERS = 32;
 
   /** As in Redis, a waiter that makes no attempt for this long is forgotten. */
   private static final Duration ENTRY_TTL = Duration.ofSeconds(3);
@@ -53,6 +57,7 @@ public final class QueueGate {
   }
 
   private final LongSupplier nanoTime;
+  private final int capacity;
 
   // Guarded by this. Both linked maps are in the order of expiry.
   private final Map<Id, Entry> entries = new LinkedHashMap<>();
@@ -60,8 +65,17 @@ public final class QueueGate {
   private final Map<String, NavigableSet<Entry>> byKey = new HashMap<>();
   private long sequence;
 
-  public QueueGate(LongSupplier nanoTime) {
+  private QueueGate(LongSupplier nanoTime, int capacity) {
     this.nanoTime = nanoTime;
+    this.capacity = capacity;
+  }
+
+  public static QueueGate forWriters(LongSupplier nanoTime) {
+    return new QueueGate(nanoTime, MAX_AHEAD);
+  }
+
+  static QueueGate forPermits(LongSupplier nanoTime) {
+    return new QueueGate(nanoTime, MAX_PERMIT_WAITERS);
   }
 
   /**
@@ -100,7 +114,7 @@ public final class QueueGate {
 
   public void granted(LockKeys keys, String token) {
     synchronized (this) {
-      if (entries.size() > MAX_AHEAD) {
+      if (entries.size() > capacity) {
         grantedAt.remove(token);
         grantedAt.put(token, nanoTime.getAsLong());
       }
@@ -133,9 +147,9 @@ public final class QueueGate {
 
   private @Nullable Entry lastAdmissible(String key) {
     NavigableSet<Entry> queue = byKey.get(key);
-    return queue == null || queue.size() < MAX_AHEAD
+    return queue == null || queue.size() < capacity
         ? null
-        : queue.stream().skip(MAX_AHEAD - 1).findFirst().orElse(null);
+        : queue.stream().skip(capacity - 1).findFirst().orElse(null);
   }
 
   private void add(Entry entry) {
@@ -160,11 +174,13 @@ public final class QueueGate {
 
   /** Wakes nobody: the waiters that move up find out with their next periodic attempt. */
   private void forgetBefore(long time) {
-    entries.values().stream()
-        .takeWhile(entry -> entry.seenAt - time < 0)
-        .map(Entry::id)
-        .toList()
-        .forEach(this::remove);
+    while (!entries.isEmpty()) {
+      Entry oldest = entries.values().iterator().next();
+      if (oldest.seenAt - time >= 0) {
+        break;
+      }
+      remove(oldest.id);
+    }
     Iterator<Long> grants = grantedAt.values().iterator();
     while (grants.hasNext() && grants.next() - time < 0) {
       grants.remove();

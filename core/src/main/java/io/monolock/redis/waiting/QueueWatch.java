@@ -9,9 +9,8 @@ import reactor.core.Disposable;
 
 /**
  * Arranges the wake-up of a waiter after a FIFO attempt. A waiter needs all its keys, so it is
- * enough to watch one obstacle: the holders of a key if it is first in the queue, otherwise the
- * ticket of its predecessor. A release therefore wakes only the head of the queue, and a grant only
- * the next waiter.
+ * enough to watch one obstacle: the ticket of a waiter that must leave the queue first, or else the
+ * holders of a key. A release therefore wakes only waiters whose rank is below their limit.
  *
  * @param queues whether a refusal queues the waiter
  * @param needsPermit whether the departure of a single holder can admit the waiter
@@ -26,23 +25,23 @@ record QueueWatch(
 
   @Override
   public void onReply(Reply reply, boolean wasTracked) {
-    attempt.answered(reply.grant(false));
     if (reply.isGranted()) {
       return;
     }
     KeyNames names = scripts.keyNames();
     String lock = names.name(keys.asList().get(reply.blockedAt()));
-    String predecessor = reply.predecessor();
-    if (predecessor == null) {
+    Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
+    String blocker = reply.blocker();
+    if (blocker == null || blocker.isEmpty()) {
       listen(lock, wasTracked);
       if (needsPermit && wasTracked) {
         attempt.listen(names.auxiliary(lock, KeyNames.HOLDERS));
       }
-      return;
-    }
-    Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
-    if (queues) {
-      watch(names.auxiliary(lock, KeyNames.ticket(predecessor)), watchQueue);
+      if (blocker != null) {
+        watchQueue.run(); // An earlier waiter may leave without taking its permit.
+      }
+    } else if (queues) {
+      watch(names.auxiliary(lock, KeyNames.ticket(blocker)), watchQueue);
     } else {
       watchQueue.run();
     }

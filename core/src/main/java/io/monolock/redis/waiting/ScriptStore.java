@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.waiting;
 
-import static io.monolock.redis.command.ScriptReplies.flag;
 import static io.monolock.redis.command.ScriptReplies.millis;
 import static io.monolock.redis.command.ScriptSender.MARKER;
 
@@ -13,6 +12,7 @@ import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
@@ -64,7 +64,9 @@ public final class ScriptStore implements LockStore {
     this.keyNames = keyNames;
     this.scripts = new ScriptSender(transport, keyNames);
     this.wakeUps = wakeUps;
-    this.queues = new FairLocks.Queues(wakeUps, new QueueGate(nanoTime), new QueueGate(nanoTime));
+    this.queues =
+        new FairLocks.Queues(
+            wakeUps, QueueGate.forWriters(nanoTime), QueueGate.forPermits(nanoTime));
     this.inspection = new Inspection(scripts);
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND);
     this.sharedBatches = new SharedBatches(scripts, scheduler);
@@ -109,22 +111,12 @@ public final class ScriptStore implements LockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    ScriptSender.Listener waiter = waiter(keys, token);
-    boolean waiting = waiter != null;
     return scripts
         .acquire(
-            waiter,
+            waiter(keys, token),
             GRANTS,
             names(keys, fenced),
-            waiting || fenced
-                ? new String[] {
-                  token,
-                  metadata,
-                  millis(ttl),
-                  flag(fenced),
-                  flag(waiting && !scripts.requiresReplicas())
-                }
-                : new String[] {token, metadata, millis(ttl)})
+            grantArgs(GRANTS.acquire(), token, metadata, ttl, fenced))
         .map(reply -> reply.grant(fenced))
         .flatMap(
             grant ->
@@ -133,13 +125,29 @@ public final class ScriptStore implements LockStore {
                     : Mono.just(grant));
   }
 
+  /** Starts the arguments of a script that grants a lock. */
+  static ScriptArgs grantArgs(
+      LuaScript script, String token, String metadata, Duration ttl, boolean fenced) {
+    return script
+        .args()
+        .with("token", token)
+        .with("metadata", metadata)
+        .with("ttl", millis(ttl))
+        .with("fenced", fenced ? "1" : null);
+  }
+
+  /** Returns the arguments of a script that takes only an owner token. */
+  static String[] tokenArg(LuaScript script, String token) {
+    return script.args().with("token", token).toArray();
+  }
+
   private ScriptSender.@Nullable Listener waiter(LockKeys keys, String token) {
     WakeUps.Attempt attempt = wakeUps.attempt(keys, token);
     if (attempt == null || !scripts.openTracked(keys)) {
       return null;
     }
     attempt.bypassesQueue();
-    return (reply, wasTracked) -> attempt.answered(reply.grant(false));
+    return (reply, wasTracked) -> {}; // It already listens to the lock keys.
   }
 
   /**
@@ -147,7 +155,7 @@ public final class ScriptStore implements LockStore {
    */
   private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
     return scripts
-        .isDone(SHARES, keyNames.of(keys, KeyNames.HOLDERS), token)
+        .isDone(SHARES, keyNames.of(keys, KeyNames.HOLDERS), tokenArg(SHARES, token))
         .onErrorReturn(
             e -> e instanceof StoreFailure failure && failure.reason() == Reason.PERMISSION, false)
         .flatMap(shares -> shares ? Mono.error(ErrorMapping.otherMode()) : Mono.just(busy));
@@ -160,13 +168,19 @@ public final class ScriptStore implements LockStore {
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    String[] args = keepFor.isZero() ? new String[] {token} : new String[] {token, millis(keepFor)};
-    return scripts.isDone(RELEASE, keyNames.of(keys), args);
+    ScriptArgs args =
+        RELEASE
+            .args()
+            .with("token", token)
+            .with("keepFor", keepFor.isZero() ? null : millis(keepFor));
+    return scripts.isDone(RELEASE, keyNames.of(keys), args.toArray());
   }
 
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
-    return scripts.integer(REMAINING, keyNames.of(keys), token).map(Duration::ofMillis);
+    return scripts
+        .integer(REMAINING, keyNames.of(keys), tokenArg(REMAINING, token))
+        .map(Duration::ofMillis);
   }
 
   @Override
@@ -178,16 +192,14 @@ public final class ScriptStore implements LockStore {
         names(keys, fenced),
         fenced,
         () -> acquire(keys, to, metadata, ttl, fenced),
-        from,
-        to,
-        metadata,
-        millis(ttl),
-        flag(fenced));
+        grantArgs(GRANTS.transfer(), to, metadata, ttl, fenced).with("from", from));
   }
 
   @Override
   public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return scripts.isDone(RAISE_FENCE, names(keys, true), token, Long.toString(number));
+    ScriptArgs args =
+        RAISE_FENCE.args().with("token", token).with("minimum", Long.toString(number));
+    return scripts.isDone(RAISE_FENCE, names(keys, true), args.toArray());
   }
 
   @Override
@@ -216,7 +228,7 @@ public final class ScriptStore implements LockStore {
 
   @Override
   public Mono<Void> declareNew() {
-    return scripts.list(INCARNATION, keyNames.of(LockKeys.of(MARKER)), flag(true)).then();
+    return scripts.list(INCARNATION, keyNames.of(LockKeys.of(MARKER))).then();
   }
 
   @Override

@@ -5,7 +5,6 @@ import static io.monolock.redis.command.KeyNames.ABOUT;
 import static io.monolock.redis.command.KeyNames.HOLDERS;
 import static io.monolock.redis.command.KeyNames.OVERFLOW;
 import static io.monolock.redis.command.KeyNames.QUEUE;
-import static io.monolock.redis.command.ScriptReplies.millis;
 import static io.monolock.redis.command.ScriptReplies.waited;
 
 import io.monolock.redis.command.Batcher;
@@ -78,9 +77,12 @@ final class SharedBatches {
     String[] args =
         batch.stream()
             .map(Reader::request)
-            .flatMap(
+            .map(
                 one ->
-                    Stream.of(one.token(), one.metadata(), millis(one.ttl()), waited(one.turn())))
+                    ScriptStore.grantArgs(
+                            ACQUIRE_READERS, one.token(), one.metadata(), one.ttl(), false)
+                        .with("waited", waited(one.turn())))
+            .flatMap(one -> Stream.of(one.toArray()))
             .toArray(String[]::new);
     return scripts
         .integers(batch.size(), ACQUIRE_READERS, names, args)
@@ -112,7 +114,10 @@ final class SharedBatches {
   private Mono<List<Mono<Boolean>>> releaseAll(List<Release> batch) {
     String[] names = scripts.keyNames().of(batch.get(0).keys, HOLDERS, ABOUT);
     String[] args =
-        batch.stream().flatMap(one -> Stream.of(one.token, one.keepFor)).toArray(String[]::new);
+        batch.stream()
+            .map(one -> RELEASE.args().with("token", one.token).with("keepFor", one.keepFor))
+            .flatMap(one -> Stream.of(one.toArray()))
+            .toArray(String[]::new);
     return scripts
         .integers(batch.size(), RELEASE, names, args)
         .map(replies -> replies.stream().map(reply -> Mono.just(reply == 1)).toList());

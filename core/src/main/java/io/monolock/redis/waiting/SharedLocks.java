@@ -25,7 +25,7 @@ import reactor.core.publisher.Mono;
 final class SharedLocks extends FairLocks {
 
   private static final GrantScripts SHARED =
-      GrantScripts.load("acquire_shared", "transfer_shared", LIST);
+      GrantScripts.load("acquire_shared", "acquire_shared", LIST);
   private static final LuaScript REMAINING = LuaScript.load("remaining_shared");
 
   private final SharedBatches calls;
@@ -56,7 +56,8 @@ final class SharedLocks extends FairLocks {
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
     return scripts
-        .integer(REMAINING, scripts.keyNames().of(keys, HOLDERS), token)
+        .integer(
+            REMAINING, scripts.keyNames().of(keys, HOLDERS), ScriptStore.tokenArg(REMAINING, token))
         .map(Duration::ofMillis);
   }
 }

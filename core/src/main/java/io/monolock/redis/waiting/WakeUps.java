@@ -2,7 +2,6 @@
 package io.monolock.redis.waiting;
 
 import io.monolock.redis.support.InvalidationListener;
-import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.WaiterToken;
 import java.util.ArrayList;
@@ -28,19 +27,17 @@ import reactor.core.publisher.FluxSink;
  * Routes the key invalidations that Redis pushes to the waiters of a store.
  *
  * <p>A waiter starts by listening to all its lock keys. Once it is queued in Redis, it listens only
- * to the keys that blocked its attempts, and only until they change; see {@link QueueWatch}.
+ * to the keys that blocked its attempts, and only until they change; see {@link QueueWatch}. A
+ * waiter with a token is woken by a key once per attempt, so a push costs nothing for those that
+ * have yet to act on the previous one.
  *
- * <p>Pushes can be useless, for example if a key of the same name changes in another database. Each
- * push therefore costs a credit. A grant or progress in the queue restores all credits, and an
- * attempt that no push caused restores one, so useless pushes at most double the attempts.
+ * <p>Every push is passed on, although it can be useless, for example if a key of the same name
+ * changes in another database. The engine limits the rate of the resulting attempts.
  *
  * <p>All state is guarded by this object's monitor. Waiters are woken after it is released.
  */
 public final class WakeUps implements InvalidationListener {
   private static final Logger LOG = LoggerFactory.getLogger(WakeUps.class);
-
-  /** Enough for a waiter that loses the race for a key to this many other processes in a row. */
-  public static final int CREDIT = 64;
 
   /** Bounds the auxiliary keys per waiter, which would accumulate if a server never pushed. */
   private static final int MAX_AUXILIARY_KEYS = 64;
@@ -96,11 +93,7 @@ public final class WakeUps implements InvalidationListener {
     synchronized (this) {
       Set<Waiter> own = bySet.get(new Owner(keys, token));
       Set<Waiter> waiters = own != null ? own : bySet.get(new Owner(keys, null));
-      if (waiters == null) {
-        return null;
-      }
-      waiters.forEach(Waiter::countAttempt);
-      return new Attempt(List.copyOf(waiters), pushes);
+      return waiters == null ? null : new Attempt(List.copyOf(waiters), pushes);
     }
   }
 
@@ -119,7 +112,7 @@ public final class WakeUps implements InvalidationListener {
       waiters = List.copyOf(byKey.getOrDefault(name, Set.of()));
       waiters.forEach(waiter -> waiter.onInvalidated(name));
     }
-    waiters.forEach(Waiter::wakeOnCredit);
+    waiters.forEach(Waiter::wake);
   }
 
   @Override
@@ -130,7 +123,7 @@ public final class WakeUps implements InvalidationListener {
       waiters = bySet.values().stream().flatMap(Set::stream).toList();
       waiters.forEach(waiter -> List.copyOf(waiter.listening).forEach(waiter::onInvalidated));
     }
-    waiters.forEach(Waiter::wakeOnCredit);
+    waiters.forEach(Waiter::wake);
   }
 
   /** Warns once per store, whose servers are usually configured alike. */
@@ -180,7 +173,8 @@ public final class WakeUps implements InvalidationListener {
     }
 
     /**
-     * Declares that the attempt ignores the queue, so any change of a lock key may let it succeed.
+     * Declares that the attempt does not join the queue, so any change of a lock key may let it
+     * succeed.
      */
     void bypassesQueue() {
       update(Waiter::onQueueBypassed);
@@ -189,10 +183,6 @@ public final class WakeUps implements InvalidationListener {
     /** Declares that a refusal queues the waiter. */
     void joinsQueue() {
       update(Waiter::onQueueJoined);
-    }
-
-    public void answered(Grant grant) {
-      update(waiter -> waiter.onAnswer(grant));
     }
 
     /** Listens to a key that the attempt has read, and wakes now if it may have changed since. */
@@ -221,7 +211,7 @@ public final class WakeUps implements InvalidationListener {
     }
 
     void wake() {
-      waiters.forEach(Waiter::wakeOnCredit);
+      waiters.forEach(Waiter::wake);
     }
 
     private void update(Consumer<Waiter> change) {
@@ -248,9 +238,6 @@ public final class WakeUps implements InvalidationListener {
     private final FluxSink<LockKeys> sink;
     private final List<String> listening = new ArrayList<>(1);
     private State state = State.NEW;
-    private int credit = CREDIT;
-    private boolean wasPushed;
-    private int ahead;
 
     Waiter(Owner owner, String[] lockKeys, FluxSink<LockKeys> sink) {
       this.owner = owner;
@@ -286,13 +273,13 @@ public final class WakeUps implements InvalidationListener {
     }
 
     void onInvalidated(String name) {
-      if (state == State.QUEUED || !Arrays.asList(lockKeys).contains(name)) {
+      if (state == State.QUEUED || owner.token != null || !Arrays.asList(lockKeys).contains(name)) {
         ignore(name);
       }
     }
 
     void onQueueBypassed() {
-      if (state == State.NEW || state == State.QUEUED) {
+      if (state != State.CANCELLED) {
         state = State.UNQUEUED;
         listenToLockKeys();
       }
@@ -305,28 +292,6 @@ public final class WakeUps implements InvalidationListener {
       if (state != State.CANCELLED) {
         state = State.QUEUED;
       }
-    }
-
-    void countAttempt() {
-      credit = wasPushed ? credit : Math.min(CREDIT, credit + 1);
-      wasPushed = false;
-    }
-
-    void onAnswer(Grant grant) {
-      int nowAhead = grant instanceof Grant.Busy busy ? busy.ahead() : 0;
-      credit = nowAhead < ahead || grant instanceof Grant.Granted ? CREDIT : credit;
-      ahead = nowAhead;
-    }
-
-    void wakeOnCredit() {
-      synchronized (WakeUps.this) {
-        if (credit == 0) {
-          return;
-        }
-        credit--;
-        wasPushed = true;
-      }
-      wake();
     }
 
     void wake() {

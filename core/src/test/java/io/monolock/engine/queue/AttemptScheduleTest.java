@@ -16,7 +16,7 @@ class AttemptScheduleTest {
 
   private void refuse(long now) {
     schedule.onAttemptStarted();
-    schedule.onRefused(now, Nanos.NEVER, 0);
+    schedule.onRefused(now, Nanos.NEVER, AttemptSchedule.NOT_QUEUED);
   }
 
   @Test
@@ -45,10 +45,59 @@ class AttemptScheduleTest {
     schedule.onWakeUp(0, true);
     assertThat(schedule.isDue(MS)).isFalse();
 
-    schedule.onRefused(MS, Nanos.NEVER, 0);
+    schedule.onRefused(MS, Nanos.NEVER, AttemptSchedule.NOT_QUEUED);
 
     assertThat(schedule.isDue(2 * MS)).isTrue();
-    assertThat(schedule.isSubscriptionRepeat()).isTrue();
+    assertThat(schedule.isUncounted()).isTrue();
+  }
+
+  private long gapAfterRefusalAt(int ahead, long now) {
+    schedule.onAttemptStarted();
+    schedule.onRefused(now, Nanos.NEVER, ahead);
+    schedule.onWakeUp(now, false);
+    return schedule.nextAttemptAt() - now;
+  }
+
+  @Test
+  void waiterFurtherBackDefersWakeUpsForLonger() {
+    assertThat(gapAfterRefusalAt(11, 0)).isEqualTo(1_250_000);
+    assertThat(gapAfterRefusalAt(10, 1_000 * MS)).isEqualTo(45 * MS);
+    assertThat(gapAfterRefusalAt(1, 2_000 * MS)).isEqualTo(250_000);
+  }
+
+  @Test
+  void uselessWakeUpsWidenTheGapUntilTheWaiterMovesUp() {
+    for (int i = 0; i < 100; i++) {
+      gapAfterRefusalAt(1, 0);
+    }
+
+    assertThat(gapAfterRefusalAt(1, 0)).isEqualTo(64 * MS);
+    assertThat(gapAfterRefusalAt(0, 0)).isLessThanOrEqualTo(250_000);
+  }
+
+  private int attemptsWithoutGap(long now) {
+    int attempts = 0;
+    while (gapAfterRefusalAt(0, now) == 0) {
+      attempts++;
+    }
+    return attempts;
+  }
+
+  @Test
+  void waiterThatBecomesFirstInAFastQueueSpinsBriefly() {
+    gapAfterRefusalAt(1, 0);
+
+    assertThat(attemptsWithoutGap(MS)).isEqualTo(3);
+  }
+
+  @Test
+  void firstWaiterThatKeepsBeingOvertakenSpinsOnce() {
+    for (int i = 0; i < 5; i++) {
+      assertThat(attemptsWithoutGap(i * 30L * MS)).isZero();
+    }
+
+    assertThat(attemptsWithoutGap(160 * MS)).isEqualTo(32);
+    assertThat(attemptsWithoutGap(900 * MS)).isZero();
   }
 
   @Test
@@ -57,18 +106,19 @@ class AttemptScheduleTest {
 
     schedule.onWakeUp(0, false);
     schedule.onRetryDue(0);
-    schedule.onHeadLeft(0);
+    schedule.onNewHead(0);
 
     assertThat(schedule.nextAttemptAt()).isEqualTo(10 * MS);
   }
 
   @Test
   void headsLeavingInQuickSuccessionAreThrottled() {
-    schedule.onHeadLeft(0);
+    refuse(0);
+    schedule.onNewHead(0);
     assertThat(schedule.isDue(0)).isTrue();
     refuse(0);
 
-    schedule.onHeadLeft(0);
+    schedule.onNewHead(0);
 
     assertThat(schedule.nextAttemptAt()).isEqualTo(MS);
   }

@@ -16,11 +16,9 @@ enum Mutation {
   LEAVING_KEEPS_ENTRY("redis/leave.lua", "Queue.remove(queue, entry)", ""),
   FENCING_TOKEN_IS_REUSED(
       "redis/fence.lua", "issued = reuse and highest", "issued = highest > 0 and highest"),
-  GRANT_KEEPS_TICKET(
-      "redis/attempt.lua",
-      "isWaiter and own then\n      redis.call('DEL', KEYS[ticket])",
-      "isWaiter and own then"),
-  TRANSFER_IGNORES_QUEUE("redis/transfer_fair.lua", "Attempt.checkQueue(attempt, lock)", ""),
+  GRANT_KEEPS_TICKET("redis/attempt.lua", "redis.call('DEL', KEYS[ticket])", ""),
+  TRANSFER_IGNORES_QUEUE(
+      "redis/acquire_fair.lua", "if refusal then", "if refusal and not from then"),
   OVERFLOW_IS_SERVED_LAST_FIRST(
       "redis/overflow.lua", "min, max, 'BYSCORE', 'LIMIT'", "max, min, 'BYSCORE', 'REV', 'LIMIT'"),
   PERMIT_WAITER_IGNORES_HOLDERS(
@@ -28,18 +26,24 @@ enum Mutation {
       "if (needsPermit && wasTracked)",
       "if (!needsPermit && wasTracked)"),
   WAITER_STOPS_LISTENING(
-      "redis/waiting/WakeUps.java",
-      "state == State.QUEUED || !Arrays",
-      "state != State.NEW || !Arrays"),
-  WAITING_TIME_IS_NOT_REPORTED("redis/waiting/FairLocks.java", "waited(turn),", "waited(null),"),
-  NEXT_SHARER_IS_NOT_ATTEMPTED(
-      "engine/queue/WaitQueue.java",
-      "if (waiter.permits() > 1 && !waiters.isEmpty())",
-      "if (waiter.permits() < 1)"),
+      "redis/waiting/WakeUps.java", "        listenToLockKeys();\n      }", "      }"),
+  WAITING_TIME_IS_NOT_REPORTED("redis/waiting/FairLocks.java", "waited(turn))", "waited(null))"),
+  HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE(
+      "engine/queue/WaitQueue.java", "advance();\n    unneeded.close();", "unneeded.close();"),
+  ENTRY_MOVES_BEFORE_IT_IS_CHECKED(
+      "redis/attempt.lua",
+      "Attempt.inherited(attempt, lock) or attempt.arrival",
+      "attempt.arrival"),
+  PERMITS_ARE_GRANTED_ONE_BY_ONE(
+      "redis/queue.lua",
+      "if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then",
+      "if false then"),
+  DEFAULT_WAITERS_DO_NOT_QUEUE(
+      "engine/queue/QueueingPolicy.java", "notified = true;", "notified = false;"),
   WAKE_UPS_ARE_DEFERRED(
-      "engine/queue/FairQueuePosition.java",
-      "Math.max(AttemptSchedule.MIN_WAKE_UP_GAP, (ahead",
-      "Math.max(AttemptSchedule.POLL_INTERVAL, (ahead");
+      "engine/queue/AttemptSchedule.java",
+      "Math.max(MIN_WAKE_UP_GAP, Math.min(gap",
+      "Math.max(POLL_INTERVAL, Math.min(gap");
 
   /** Relative to the package {@code io.monolock}. */
   final String file;
@@ -63,7 +67,10 @@ enum Mutation {
           OVERFLOW_IS_SERVED_LAST_FIRST,
           PERMIT_WAITER_IGNORES_HOLDERS,
           WAITER_STOPS_LISTENING,
-          NEXT_SHARER_IS_NOT_ATTEMPTED,
+          HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE,
+          ENTRY_MOVES_BEFORE_IT_IS_CHECKED,
+          PERMITS_ARE_GRANTED_ONE_BY_ONE,
+          DEFAULT_WAITERS_DO_NOT_QUEUE,
           WAKE_UPS_ARE_DEFERRED ->
           true;
       default -> false;

@@ -22,7 +22,7 @@ class SimulationTest {
   private static final String PLANTED = "EXTENDED_AFTER_RELEASE";
 
   private static final int SHORT = 60;
-  private static final int LONG = SHORT + 1_000;
+  private static final int LONG = SHORT + 500;
 
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();

@@ -371,7 +371,9 @@ public final class Checker implements Witness {
         if (answer instanceof Grant.Granted granted) {
           facts.granted(
               server, command, world.now(), granted.fresh() ? order++ : facts.grantedOrder);
-          facts.freshlyGrantedAt = granted.fresh() ? world.now() : facts.freshlyGrantedAt;
+          if (granted.fresh()) {
+            facts.freshlyGranted(server, command, world.now());
+          }
         }
       }
       case TRANSFER -> {
@@ -379,7 +381,7 @@ public final class Checker implements Witness {
           facts.freed(server, command, world.now());
           if (answer instanceof Grant.Granted) {
             facts(command.next()).granted(server, command, world.now(), order++);
-            facts(command.next()).freshlyGrantedAt = world.now();
+            facts(command.next()).freshlyGranted(server, command, world.now());
           }
         }
       }

@@ -18,6 +18,7 @@ final class FewCommands extends Rule {
 
   private static final long MOMENT = 1_000_000;
   private static final int MOST = 5;
+  private static final int BUSY_LOOP = 5_000;
 
   /** What happened to one line within a moment. */
   private static final class Moment {
@@ -26,6 +27,7 @@ final class FewCommands extends Rule {
     int left;
     int joined;
     int singleAttempts;
+    int sent;
 
     void restart() {
       asked = 0;
@@ -51,6 +53,7 @@ final class FewCommands extends Rule {
       moment.asked = 0;
       moment.left = 0;
       moment.joined = 0;
+      moment.sent = 0;
       moment.singleAttempts = 0;
     }
     return moment;
@@ -98,6 +101,9 @@ final class FewCommands extends Rule {
 
   @Override
   void sent(Command command) {
+    if (++moment(command.process(), command.keys()).sent == BUSY_LOOP) {
+      broken("a busy loop", command.keys().asList().get(0), "ending with " + command);
+    }
     boolean asksForAll = command.permits() == 1; // those that share ask each for itself
     if (command.kind() == Command.Kind.ACQUIRE
         && asksForAll

@@ -188,6 +188,9 @@ final class NoIdleWaiter extends Rule {
 
   /** How long the servers know it to wait, at least. */
   private long ageOf(Call call) {
+    if (!call.options.fair() && call.options.permits() == 1) {
+      return 0; // as a locker goes to the back of the queue for a default lock after each turn
+    }
     if (call.options.token().isPresent() || !checker.isAwakeSince(call.instance, call.askedAt)) {
       return 0; // as all that wait with one token have one place, and a clock that stood still lags
     }

@@ -12,6 +12,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What is known of one token. */
@@ -59,6 +60,10 @@ final class TokenFacts {
   long grantedOrder;
 
   long freshlyGrantedAt;
+
+  /** The largest number of holders among its keys, right after the last fresh grant. */
+  int holdersAtGrant;
+
   @Nullable SimulatedProcess process;
 
   /** The command that was the last to write for it at each server. */
@@ -68,6 +73,16 @@ final class TokenFacts {
     grantedAt = now;
     grantedOrder = order;
     written(server, command, now);
+  }
+
+  void freshlyGranted(Server server, Command command, long now) {
+    freshlyGrantedAt = now;
+    holdersAtGrant =
+        command.keys().asList().stream()
+            .flatMap(key -> Stream.ofNullable(server.data().get(key)))
+            .mapToInt(entry -> entry.shares().size())
+            .max()
+            .orElse(0);
   }
 
   void written(Server server, Command command, long now) {

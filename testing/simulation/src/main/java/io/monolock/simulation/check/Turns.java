@@ -152,13 +152,13 @@ final class Turns extends Rule {
           && other.call.askedAt > call.askedAt + underWay
           && !other.instance().equals(call.instance)
           && hasToWaitFor(other, handle)
+          && !leftRoomFor(other, handle)
+          && !inheritsFromOlder(other, call.askedAt + underWay)
           && isUndisturbed(handle, call.askedAt)
           && isUndisturbed(other, call.askedAt)
           && checker.calls.stream().noneMatch(one -> isUnfairBefore(one, call))) {
         String detail = handle + " of " + call + " after " + other + " of " + other.call;
-        String overtaker =
-            inheritsFromOlder(other, call.askedAt + underWay) ? "inherited a turn" : "came later";
-        broken("a caller is served after one that " + overtaker, call.keys.asList().get(0), detail);
+        broken("a caller is served after one that came later", call.keys.asList().get(0), detail);
       }
     }
   }
@@ -166,10 +166,17 @@ final class Turns extends Rule {
   /** Whether the attempt was made for a waiter that had asked by then, and gave up meanwhile. */
   private boolean inheritsFromOlder(Handle handle, long askedBy) {
     long hops = 4 * checker.settings.longestHop();
-    long sentAt = handle.deliveredAt - 2 * handle.instance().usualDelay() - hops;
+    long sentAt = handle.deliveredAt - 2 * handle.instance().usualDelay() - hops - WITHOUT_PLACE;
     return departures.subMap(sentAt, handle.deliveredAt + hops).values().stream()
         .flatMap(List::stream)
         .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
+  }
+
+  /** A later permit waiter may enter first if a permit stays free for the earlier one. */
+  private static boolean leftRoomFor(Handle newcomer, Handle older) {
+    return newcomer.permits > 1
+        && older.permits > 1
+        && newcomer.facts.holdersAtGrant < newcomer.permits;
   }
 
   private static boolean isOrdered(LockOptions options) {

@@ -18,6 +18,9 @@ import reactor.core.publisher.MonoSink;
  */
 public final class Connection implements Keyspace.Tracker {
 
+  /** Beyond this, requests become events, so that the checker can end a busy loop. */
+  private static final int MAX_SYNCHRONOUS_BURST = 10_000;
+
   private static final long LATEST_AFTER_A_CUT = 900_000_000;
 
   private enum State {
@@ -56,6 +59,7 @@ public final class Connection implements Keyspace.Tracker {
   private State state = State.CLOSED;
   private int generation;
   private long lastRequest;
+  private int burst;
   private long lastAnswer;
   private long answeredAt;
 
@@ -127,7 +131,9 @@ public final class Connection implements Keyspace.Tracker {
     call.sentAt = world.now();
     unanswered.add(call);
     int sending = generation;
-    if (link.isInstant()) {
+    burst = world.now() == lastRequest ? burst + 1 : 0;
+    if (link.isInstant() && burst < MAX_SYNCHRONOUS_BURST) {
+      lastRequest = Math.max(lastRequest, world.now());
       execute(call, sending);
     } else {
       lastRequest = Math.max(lastRequest, link.arrival(this, true));

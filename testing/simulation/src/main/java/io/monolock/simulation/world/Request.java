@@ -9,6 +9,7 @@ import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -31,15 +32,10 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
                 Kind.WAIT, grant.keys(), "", "", Duration.ZERO, grant.permits(), grant.process())));
   }
 
-  /** Decodes the arguments of a script, as its header describes them. */
+  /** Decodes the arguments of a script by the names that it declares. */
   static Request of(ScriptRequest script, SimulatedProcess process) {
     String name = script.script().name();
-    int argsPerCall =
-        switch (name) {
-          case "acquire_readers" -> 4;
-          case "extend", "extend_shared", "release_shared" -> 2;
-          default -> script.args().length;
-        };
+    int argsPerCall = Math.min(script.args().length, script.script().parameters().size());
     int calls = argsPerCall == 0 ? 1 : script.args().length / argsPerCall;
     int keysPerCall = script.keys().length / calls;
     return new Request(
@@ -53,7 +49,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
                             name.startsWith("extend")
                                 ? slice(script.keys(), i, keysPerCall)
                                 : script.keys()),
-                        slice(script.args(), i, argsPerCall),
+                        arguments(script, slice(script.args(), i, argsPerCall)),
                         process))
             .toList());
   }
@@ -71,32 +67,28 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
             .collect(Collectors.toSet()));
   }
 
+  private static Map<String, String> arguments(ScriptRequest script, String[] values) {
+    List<String> names = script.script().parameters();
+    return IntStream.range(0, Math.min(names.size(), values.length))
+        .boxed()
+        .collect(Collectors.toMap(names::get, i -> values[i]));
+  }
+
   private static Command command(
-      String name, LockKeys keys, String[] args, SimulatedProcess process) {
-    Kind kind = kindOf(name);
-    boolean isQueued =
-        (kind == Kind.ACQUIRE || kind == Kind.TRANSFER)
-            && (name.endsWith("_fair") || name.endsWith("_shared"));
-    int permits = name.endsWith("_shared") || name.endsWith("_readers") ? Mode.UNLIMITED : 1;
-    if (isQueued && !args[5].equals("0")) {
-      permits = Integer.parseInt(args[5]);
-    }
-    String token =
-        switch (kind) {
-          case INSPECT, FORCE_RELEASE, DECLARE_NEW, WATCH -> "";
-          case TRANSFER -> args[isQueued ? 8 : 0];
-          default -> args[0];
-        };
-    String millis =
-        switch (kind) {
-          case ACQUIRE -> args[2];
-          case TRANSFER -> args[isQueued ? 2 : 3];
-          case EXTEND, RELEASE -> args.length > 1 ? args[1] : "0";
-          default -> "0";
-        };
-    String next = kind == Kind.TRANSFER ? args[isQueued ? 0 : 1] : "";
+      String name, LockKeys keys, Map<String, String> args, SimulatedProcess process) {
+    String token = args.getOrDefault("token", "");
+    String from = args.get("from");
+    int limit = Integer.parseInt(args.getOrDefault("permits", "0"));
+    boolean shares = name.endsWith("_shared") || name.endsWith("_readers");
+    String millis = args.getOrDefault("ttl", args.getOrDefault("keepFor", "0"));
     return new Command(
-        kind, keys, token, next, Duration.ofMillis(Long.parseLong(millis)), permits, process);
+        from != null ? Kind.TRANSFER : kindOf(name),
+        keys,
+        from != null ? from : token,
+        from != null ? token : "",
+        Duration.ofMillis(Long.parseLong(millis)),
+        limit > 0 ? limit : shares ? Mode.UNLIMITED : 1,
+        process);
   }
 
   private static Kind kindOf(String script) {
@@ -105,7 +97,6 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
       case "extend", "extend_shared" -> Kind.EXTEND;
       case "release", "release_shared" -> Kind.RELEASE;
       case "remaining", "remaining_shared", "shares" -> Kind.REMAINING;
-      case "transfer", "transfer_fair", "transfer_shared" -> Kind.TRANSFER;
       case "raise_fence" -> Kind.RAISE_FENCE;
       case "inspect", "holders_of", "queue_length" -> Kind.INSPECT;
       case "force_release" -> Kind.FORCE_RELEASE;
@@ -129,15 +120,10 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
     if (kind != Kind.ACQUIRE && kind != Kind.TRANSFER) {
       return code == 1;
     }
-    String name = script.script().name();
-    boolean hasFlags = !name.equals("acquire_readers");
-    boolean isDryRun = hasFlags && kind == Kind.ACQUIRE && isArgument(script, 4, "2");
-    boolean fenced = hasFlags && isArgument(script, name.equals("transfer") ? 4 : 3, "1");
+    Map<String, String> args = arguments(script, script.args());
+    boolean isDryRun = "2".equals(args.get("style"));
+    boolean fenced = "1".equals(args.get("fenced"));
     return code == 0 || (isDryRun && code > 0) ? null : Reply.of(code).grant(fenced);
-  }
-
-  private static boolean isArgument(ScriptRequest script, int index, String value) {
-    return index < script.args().length && script.args()[index].equals(value);
   }
 
   @Override

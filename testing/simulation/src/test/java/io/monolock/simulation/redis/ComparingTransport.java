@@ -61,7 +61,9 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     return Mono.fromSupplier(
         () -> {
-          scripts.add(request.script().name());
+          int from = request.script().parameters().indexOf("from");
+          boolean transfers = from >= 0 && from < request.args().length;
+          scripts.add(request.script().name() + (transfers ? " from" : ""));
           deleteKeysThatExpireSoon();
           Object reply = compare(request);
           compare(new ScriptRequest(DUMP, ScriptRequest.ReplyType.LIST, request.keys()));

@@ -60,7 +60,8 @@ class DifferentialTest {
       scripts.addAll(transport.scripts);
     }
     assertThat(overflowed).isTrue();
-    assertThat(scripts).contains("transfer_fair", "transfer_shared", "holders_of", "shares");
+    assertThat(scripts)
+        .contains("acquire_fair from", "acquire_shared from", "holders_of", "shares");
   }
 
   private static Mono<?> call(

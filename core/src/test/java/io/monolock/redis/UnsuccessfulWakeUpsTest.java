@@ -12,11 +12,10 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.waiting.WakeUps;
-import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.WaiterToken;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -25,8 +24,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.util.retry.Retry;
 
-/** Pushes that bring no grant cost few attempts, and no waiter its turn. */
-class PushesInVainTest {
+/** Notifications that lead to no grant cause few attempts, and none is dropped. */
+class UnsuccessfulWakeUpsTest {
 
   private static final Duration PERIOD = Duration.ofMillis(100);
   private static final LockOptions OPTIONS =
@@ -48,7 +47,7 @@ class PushesInVainTest {
   /** Redis tracks names of keys, whatever database they are in. */
   @Test
   @Tag("thorough")
-  void aKeyOfThatNameInAnotherDatabaseIsWrittenAllTheTime() {
+  void writesToTheSameNameInAnotherDatabaseCauseFewAttempts() {
     RedisServer server = lockers.closing(RedisServer.start());
     ReactiveLocker locker = lockers.on(server.uri());
     ReactiveLocker other = lockers.on(server.uri());
@@ -56,7 +55,11 @@ class PushesInVainTest {
     CompletableFuture<Lock> waiter = other.acquire("order:1", OPTIONS).toFuture();
     await()
         .atMost(LIMIT)
-        .until(() -> server.commandAsString("INFO", "stats").contains("tracking_total_keys:1"));
+        .until(
+            () ->
+                server
+                    .commandAsString("INFO", "stats")
+                    .matches("(?s).*tracking_total_keys:[1-9].*"));
     RedisURI another = RedisURI.create(server.uri());
     another.setDatabase(1);
 
@@ -69,13 +72,28 @@ class PushesInVainTest {
     }
     long planned = (System.nanoTime() - begun) / PERIOD.toNanos() + 1;
 
-    assertThat(attempts(server) - before).isBetween(planned / 4, WakeUps.CREDIT + 2 * planned);
+    assertThat(attempts(server) - before).isBetween(planned / 4, 64 + 2 * planned);
     assertThat(get(held.release())).isTrue();
     assertThat(waiter).succeedsWithin(LIMIT);
   }
 
   @Test
-  void oneThatMovesUpInTheQueueIsNotWokenInVain() {
+  void waiterWithATokenIsNotWokenAgainBeforeItsNextAttempt() {
+    WakeUps wakeUps = new WakeUps();
+    AtomicInteger woken = new AtomicInteger();
+    wakeUps
+        .of(LockKeys.of("order:1"), new String[] {"order:1"}, () -> false)
+        .contextWrite(WaiterToken.context(StoreOnRedis.BOB))
+        .subscribe(any -> woken.incrementAndGet());
+
+    wakeUps.onInvalidated("order:1");
+    wakeUps.onInvalidated("order:1");
+
+    assertThat(woken).hasValue(1);
+  }
+
+  @Test
+  void noNotificationIsDropped() {
     WakeUps wakeUps = new WakeUps();
     LockKeys keys = LockKeys.of("order:1");
     AtomicInteger woken = new AtomicInteger();
@@ -83,13 +101,10 @@ class PushesInVainTest {
         .of(keys, new String[] {"order:1"}, () -> false)
         .subscribe(any -> woken.incrementAndGet());
 
-    for (int ahead = 3 * WakeUps.CREDIT; ahead > 0; ahead--) {
-      wakeUps
-          .attempt(keys, StoreOnRedis.BOB)
-          .answered(new Grant.Busy(Optional.empty(), ahead, false));
+    for (int i = 0; i < 1_000; i++) {
       wakeUps.onInvalidated("order:1");
     }
 
-    assertThat(woken).hasValue(3 * WakeUps.CREDIT);
+    assertThat(woken).hasValue(1_000);
   }
 }

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.queue;
+
+import static io.monolock.engine.queue.AttemptSchedule.POLL_INTERVAL;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import io.monolock.engine.lease.Lease;
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.store.Grant;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One lease of a {@link WaitQueue}, with at most one entry in the store's queue and one attempt
+ * whose outcome it awaits.
+ *
+ * <p>A place outlives its waiter: the next waiter takes over the lease, the entry and the attempt
+ * in flight. Waiters that leave therefore cause no commands of their own. A grant ends the place.
+ */
+final class Place {
+
+  /** How long after the holder's TTL to try again. */
+  private static final long EXPIRY_MARGIN = MILLISECONDS.toNanos(1);
+
+  private final WaitQueues queues;
+  private final WaitQueue queue;
+  private final AttemptSchedule schedule = new AttemptSchedule();
+
+  private AcquireRequest waiter;
+
+  /** The latest attempt, whether or not it is still in flight. The next reuses its lease. */
+  private @Nullable AcquireCommand latest;
+
+  /** The latest attempt that joined the store's queue, until the entry is gone. */
+  private @Nullable AcquireCommand entry;
+
+  private @Nullable WakeUpSubscription wakeUps;
+  private boolean wasRefused;
+  private boolean entryConfirmed;
+  private boolean leaseKept;
+
+  Place(WaitQueues queues, WaitQueue queue, AcquireRequest waiter) {
+    this.queues = queues;
+    this.queue = queue;
+    this.waiter = waiter;
+  }
+
+  WaitQueue queue() {
+    return queue;
+  }
+
+  AttemptSchedule schedule() {
+    return schedule;
+  }
+
+  /** Returns the waiter that supplies the options and the age of the next attempt. */
+  AcquireRequest waiter() {
+    return waiter;
+  }
+
+  void assignTo(AcquireRequest next) {
+    waiter = next;
+  }
+
+  /** Returns the arrival of the waiter whose position this place has in the store's queue. */
+  long rank() {
+    return (latest == null ? waiter : latest.request()).arrival();
+  }
+
+  boolean hasAttempted() {
+    return latest != null;
+  }
+
+  boolean isInFlight() {
+    return schedule.isInFlight();
+  }
+
+  boolean isTransferring() {
+    return isInFlight() && latest != null && latest.isTransfer();
+  }
+
+  boolean awaits(AcquireCommand attempt) {
+    return attempt == latest && isInFlight();
+  }
+
+  boolean hasLease(Lease lease) {
+    return latest != null && latest.lease() == lease;
+  }
+
+  boolean hasEntry() {
+    return entry != null;
+  }
+
+  boolean hasEntrySince(long waitingSince) {
+    return entry != null
+        && entry.queueing().waitingSince() == waitingSince
+        && HandOffPolicy.isSameMode(entry.options(), waiter.options());
+  }
+
+  /** Returns whether the store has responded to an attempt that joined its queue. */
+  boolean isEntryConfirmed() {
+    return entryConfirmed;
+  }
+
+  /** Returns the lease for the next attempt, which is a new one if the lock mode has changed. */
+  Lease nextLease() {
+    if (latest != null && HandOffPolicy.isSameMode(latest.options(), waiter.options())) {
+      return latest.lease();
+    }
+    Lease lease = queues.leases().open(waiter.acquisition(), waiter.store());
+    lease.addRequester(queue);
+    return lease;
+  }
+
+  /**
+   * Sends an attempt.
+   *
+   * @param watch whether to subscribe to wake-ups before it
+   */
+  void start(AcquireCommand attempt, Duration timeout, boolean watch) {
+    AcquireCommand previous = latest;
+    boolean newLease = !hasLease(attempt.lease());
+    if (newLease) {
+      leaveStoreQueue();
+      stopWatching();
+    }
+    latest = attempt;
+    entry = attempt.queueing().joins() ? attempt : entry;
+    schedule.onAttemptStarted();
+    if (wakeUps != null) {
+      wakeUps.onAttemptStarted();
+    }
+    if (watch) {
+      subscription(attempt).subscribe(true);
+    }
+    attempt.start(timeout);
+    if (newLease && previous != null) {
+      previous.abandon(true); // Comes last, because it can release keys and reenter the queue.
+    }
+  }
+
+  void onGranted(AcquireCommand attempt) {
+    if (attempt == entry) {
+      entry = null;
+    }
+  }
+
+  void onRefused(Grant.Busy busy, long now) {
+    long untilExpiry =
+        busy.remaining()
+            .map(remaining -> Nanos.sum(Math.max(0, Nanos.of(remaining)), EXPIRY_MARGIN))
+            .orElse(Nanos.NEVER);
+    wasRefused = true;
+    entryConfirmed |= latest == entry;
+    int ahead = latest == entry ? busy.ahead() : AttemptSchedule.NOT_QUEUED;
+    schedule.onRefused(now, Math.min(untilExpiry, maxDelay(now)), ahead);
+  }
+
+  void onFailed(long now) {
+    schedule.onRefused(now, maxDelay(now), AttemptSchedule.NOT_QUEUED);
+  }
+
+  /** Polling keeps the entry alive. A plain attempt does not renew it, and so does not count. */
+  private long maxDelay(long now) {
+    if (entry == null) {
+      return Nanos.NEVER;
+    }
+    long sinceRenewal = entry == latest ? 0 : now - entry.requestedAt();
+    return sinceRenewal < POLL_INTERVAL ? POLL_INTERVAL - sinceRenewal : POLL_INTERVAL;
+  }
+
+  /** Subscribes to wake-ups once the store has found the keys busy. */
+  void watch() {
+    if (latest != null && wasRefused && !isInFlight()) {
+      subscription(latest).subscribe(false);
+    }
+  }
+
+  private WakeUpSubscription subscription(AcquireCommand attempt) {
+    if (wakeUps == null) {
+      wakeUps = new WakeUpSubscription(queues.engine(), this, attempt.lease().token());
+    }
+    return wakeUps;
+  }
+
+  private void stopWatching() {
+    if (wakeUps != null) {
+      wakeUps.cancel();
+      wakeUps = null;
+    }
+  }
+
+  void leaveStoreQueue() {
+    AcquireCommand joined = entry;
+    entry = null;
+    entryConfirmed = false;
+    if (joined != null) {
+      joined.leaveStoreQueue();
+    }
+  }
+
+  /** Records that the lease has become a hold. */
+  void keepLease() {
+    leaseKept = true;
+  }
+
+  /** Gives up the entry, the attempt and the lease, which releases whatever it has acquired. */
+  void close() {
+    AcquireCommand last = latest;
+    latest = null;
+    stopWatching();
+    leaveStoreQueue();
+    if (last != null) {
+      last.abandon(!leaseKept);
+    }
+  }
+}

@@ -1,0 +1,28 @@
+-- SPDX-License-Identifier: Apache-2.0
+-- Module Request: the keys and arguments of an acquisition in FIFO order.
+-- KEYS     the lock keys, then one group each of their :shared, :about, :queue and overflow keys,
+--          then the caller's tickets unless entry is '0', then the fence keys if fenced
+-- arg token     owner token
+-- arg metadata  text to store with the token
+-- arg ttl       TTL in ms
+-- arg fenced    '1' to issue a fencing token
+-- arg style     '1' if tracked, '2' for a tracked dry run that queues the caller but takes nothing
+-- arg permits   the maximum number of holders; '0' for unlimited
+-- arg waited    time waited in microseconds
+-- arg entry     if refused: '0' do not queue, '1' keep the queue entry, '2' create or move it
+-- arg from      owner token of a holder to release first (optional)
+local Request = {
+  -- The order of the groups in KEYS, and the index of the :queue key if there is one lock key.
+  QUEUES = 3, OVERFLOWS = 4, TICKETS = 5, ONLY_QUEUE = 4,
+  token = ARGV[ARG.token], metadata = ARGV[ARG.metadata], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
+  isTracked = ARGV[ARG.style] == '1' or ARGV[ARG.style] == '2', isDryRun = ARGV[ARG.style] == '2',
+  permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
+  isWaiter = ARGV[ARG.entry] ~= '0', keepsEntry = ARGV[ARG.entry] == '1', from = ARGV[ARG.from],
+}
+Request.count = #KEYS / (Request.TICKETS + (Request.isWaiter and 1 or 0) + (Request.fenced and 1 or 0))
+
+-- A first attempt on one key without fencing or waiters needs none of the queue modules, which would
+-- double its cost.
+Request.isUncontended = Request.count == 1
+    and not (Request.fenced or Request.isTracked or Request.keepsEntry or Request.from)
+    and #redis.call('HGETALL', KEYS[Request.ONLY_QUEUE]) == 0

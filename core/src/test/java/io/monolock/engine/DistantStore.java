@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.Transfer;
+import io.monolock.store.Turn;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+
+/** Delays each command, response and notification by a one-way latency, and counts acquisitions. */
+final class DistantStore extends DelegatingLockStore {
+
+  private final Duration latency;
+  private final Scheduler time;
+  private final AtomicInteger attempts;
+
+  DistantStore(LockStore store, Duration latency, Scheduler time) {
+    this(store, latency, time, new AtomicInteger());
+  }
+
+  DistantStore(LockStore store, Duration latency, Scheduler time, AtomicInteger attempts) {
+    super(store);
+    this.latency = latency;
+    this.time = time;
+    this.attempts = attempts;
+  }
+
+  private <T> Mono<T> delayed(Mono<T> call) {
+    return Mono.delay(latency, time).then(call).delayElement(latency, time);
+  }
+
+  @Override
+  public LockStore in(Mode mode) {
+    return new DistantStore(store.in(mode), latency, time, attempts);
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return delayed(store.acquire(keys, token, metadata, ttl, fenced))
+        .doFirst(attempts::incrementAndGet);
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
+    return delayed(store.acquire(keys, token, metadata, ttl, fenced, turn))
+        .doFirst(attempts::incrementAndGet);
+  }
+
+  @Override
+  public Mono<Transfer> transfer(
+      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+    return delayed(store.transfer(keys, from, to, metadata, ttl, fenced));
+  }
+
+  @Override
+  public Mono<Transfer> transfer(
+      LockKeys keys,
+      String from,
+      String to,
+      String metadata,
+      Duration ttl,
+      boolean fenced,
+      Turn next) {
+    return delayed(store.transfer(keys, from, to, metadata, ttl, fenced, next));
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    return delayed(store.release(keys, token, keepFor));
+  }
+
+  @Override
+  public Mono<Void> leave(LockKeys keys, String token) {
+    return delayed(store.leave(keys, token));
+  }
+
+  @Override
+  public Flux<LockKeys> wakeUps(LockKeys keys) {
+    return store.wakeUps(keys).flatMap(woken -> Mono.just(woken).delayElement(latency, time));
+  }
+}

@@ -1,0 +1,416 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Turn;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
+
+/** Progress and shares of several lockers that compete for one key, in virtual time. */
+class WaitingUnderLoadTest {
+
+  private static final LockOptions OPTIONS =
+      LockOptions.of(ofSeconds(30))
+          .retry(Retry.backoff(Long.MAX_VALUE, ofMillis(50)).maxBackoff(ofSeconds(1)).jitter(0));
+
+  private final VirtualLocker v = new VirtualLocker();
+
+  private ReactiveLocker locker(long oneWayMicros) {
+    Duration latency = Duration.ofNanos(oneWayMicros * 1_000);
+    return ReactiveLocker.builder(new DistantStore(v.memory, latency, v.time))
+        .timer(v.time)
+        .publishOn(v.time)
+        .build();
+  }
+
+  private Mono<Long> work(long millis) {
+    return Mono.delay(ofMillis(millis), v.time);
+  }
+
+  /** Makes calls at random times on random lockers, and lets the time pass. */
+  private void offer(
+      int lockers, long oneWayMicros, int perSecond, int seconds, Consumer<ReactiveLocker> call) {
+    List<ReactiveLocker> fleet =
+        IntStream.range(0, lockers).mapToObj(i -> locker(oneWayMicros)).toList();
+    Random random = new Random(1);
+    for (int i = 0; i < seconds * perSecond; i++) {
+      ReactiveLocker locker = fleet.get(random.nextInt(lockers));
+      long delay = random.nextLong(ofSeconds(seconds).toNanos());
+      v.time.schedule(() -> call.accept(locker), delay, NANOSECONDS);
+    }
+    v.pass(ofSeconds(seconds).minusNanos(1));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "1, false, 16, 500",
+    "1, true, 16, 500",
+    "1, true, 4, 10000",
+    "5, false, 8, 500",
+    "5, false, 4, 10000"
+  })
+  void throughputHoldsWhileTheSurplusTimesOut(
+      int permits, boolean fair, int lockers, long oneWayMicros) {
+    LockOptions options = OPTIONS.permits(permits).fair(fair).waitAtMost(ofSeconds(1));
+    int[] served = new int[3];
+
+    offer(
+        lockers,
+        oneWayMicros,
+        permits == 1 ? 400 : 1_000,
+        served.length,
+        locker ->
+            locker
+                .withLock("a", options, work(10))
+                .subscribe(
+                    done -> served[(int) v.time.now(MILLISECONDS) / 1_000]++, timeout -> {}));
+
+    assertThat(served[2]).as(Arrays.toString(served)).isPositive().isGreaterThan(served[0] * 3 / 4);
+  }
+
+  @Test
+  void permitBacklogClearsAfterADrain() {
+    ReactiveLocker writer = locker(0);
+    v.time.schedule(() -> writer.withLock("a", work(500)).subscribe(), 500, MILLISECONDS);
+    List<Long> lateWaits = new ArrayList<>();
+
+    offer(
+        16,
+        10_000,
+        150,
+        3,
+        locker -> {
+          long asked = v.time.now(MILLISECONDS);
+          Mono<Long> body =
+              work(20)
+                  .doFirst(
+                      () -> {
+                        if (asked > 1_500) {
+                          lateWaits.add(v.time.now(MILLISECONDS) - asked);
+                        }
+                      });
+          locker.withLock("a", OPTIONS.permits(50), body).subscribe();
+        });
+
+    assertThat(lateWaits).hasSizeGreaterThan(150).allMatch(millis -> millis <= 45);
+  }
+
+  @Test
+  void everyInstanceGetsItsShareOfADefaultLock() {
+    int[] served = new int[16];
+    for (int i = 0; i < served.length; i++) {
+      int instance = i;
+      locker(500 + 100 * i)
+          .withLock("a", OPTIONS, work(2))
+          .repeat()
+          .subscribe(done -> served[instance]++, timeout -> {});
+    }
+
+    v.pass(ofSeconds(3));
+
+    int even = Arrays.stream(served).sum() / served.length;
+    assertThat(Arrays.stream(served).min().orElseThrow()).isPositive().isGreaterThan(even * 3 / 4);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, false, 2", "1, false, 40", "1, true, 5", "2, false, 40", "500, false, 40"})
+  void distantInstanceGetsADefaultLockThatAnotherReacquires(
+      int callers, boolean singleAttempts, int extraMillis) {
+    ReactiveLocker near = locker(100);
+    for (int i = 0; i < callers; i++) {
+      Mono<Long> once =
+          singleAttempts
+              ? near.tryWithLock("a", OPTIONS, work(20))
+              : near.withLock("a", OPTIONS, work(20));
+      once.repeat().subscribe(done -> {}, timeout -> {});
+    }
+    ReactiveLocker far = locker(100 + 500L * extraMillis);
+
+    for (int i = 0; i < 5; i++) {
+      v.pass(ofMillis(333));
+      SignalProbe<String> result =
+          v.run(far.withLock("a", OPTIONS.waitAtMost(ofMillis(400)), Mono.just("done")));
+      v.pass(ofMillis(500));
+      assertThat(result.value()).isEqualTo("done");
+    }
+  }
+
+  /** Returns a locker that has seen notifications work, and so queues for default locks. */
+  private ReactiveLocker notifiedLocker() {
+    ReactiveLocker locker = locker(100);
+    v.run(v.another().withLock("other", work(5)));
+    v.run(locker.withLock("other", work(1)));
+    v.pass(ofMillis(20));
+    return locker;
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void crashedWaitersDelayADefaultLockOnlyBriefly(int crashed) {
+    ReactiveLocker locker = notifiedLocker();
+    Lock held = v.get(v.another().acquire("a", OPTIONS));
+    LockStore fair = v.memory.in(new Mode(1, true));
+    for (int i = 0; i < crashed; i++) {
+      Turn turn = new Turn(ofSeconds(1), false);
+      v.get(fair.acquire(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false, turn));
+    }
+    SignalProbe<Lock> waiter = v.run(locker.acquire("a", OPTIONS));
+    v.pass(ofMillis(20));
+
+    v.get(held.release());
+    v.pass(ofMillis(100));
+    assertThat(waiter.isPending()).isTrue();
+    v.pass(ofMillis(250L * crashed - 100));
+
+    assertThat(waiter.value().isValid()).isTrue();
+  }
+
+  @Test
+  void nestedDefaultLockDoesNotDeadlockWithFairWaitersForBothKeys() {
+    ReactiveLocker locker = notifiedLocker();
+    Lock held = v.get(v.another().acquire("a", OPTIONS));
+    v.run(locker.acquire("b", OPTIONS));
+    v.pass(ofMillis(1));
+    for (int i = 0; i < 2; i++) {
+      v.run(v.another().acquire(List.of("a", "b"), OPTIONS.fair(true)));
+    }
+    v.pass(ofMillis(20));
+    SignalProbe<Lock> inner = v.run(locker.acquire("a", OPTIONS));
+    v.pass(ofMillis(20));
+
+    v.get(held.release());
+    v.pass(ofMillis(500));
+
+    assertThat(inner.value().isValid()).isTrue();
+  }
+
+  @Test
+  void writerThatLeavesPassesNoDeadlineToTheReaderBehindIt() {
+    Lock held = v.get(v.another().acquire("a", OPTIONS));
+    v.run(v.another().acquire("a", OPTIONS.fair(true)));
+    v.pass(ofMillis(20));
+    SignalProbe<Lock> writer = v.run(v.locker.acquire("a", OPTIONS));
+    v.run(v.locker.acquire("a", OPTIONS.shared(true)));
+    for (int i = 0; i < 2; i++) {
+      v.store.wakeUp("a");
+      v.pass(ofMillis(20));
+    }
+    v.store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1), v.time));
+
+    v.cancel(writer);
+    v.pass(ofSeconds(1));
+
+    assertThat(v.store.count(ACQUIRE)).isLessThan(20);
+    assertThat(held.isValid()).isTrue();
+  }
+
+  @Test
+  void lockerThatIsFurtherAwayThanItsPauseStillTakesTurns() {
+    int[] served = new int[2];
+    for (int i = 0; i < served.length; i++) {
+      int instance = i;
+      ReactiveLocker locker = locker(15_000);
+      for (int caller = 0; caller < 4; caller++) {
+        locker.withLock("a", OPTIONS, work(10)).repeat().subscribe(done -> served[instance]++);
+      }
+    }
+
+    v.pass(ofSeconds(3));
+
+    assertThat(Math.min(served[0], served[1])).isGreaterThan(Math.max(served[0], served[1]) / 2);
+  }
+
+  @Test
+  void queuedDefaultWaiterBacksOffWhileTheStoreReportsErrors() {
+    v.get(v.another().acquire("a", OPTIONS));
+    v.run(v.locker.acquire("a", OPTIONS));
+    for (int i = 0; i < 2; i++) {
+      v.store.wakeUp("a");
+      v.pass(ofMillis(20));
+    }
+    v.store.always(ACQUIRE, ScriptedStore.fails(Reason.SERVER_STATE, true));
+
+    v.pass(ofSeconds(5));
+
+    assertThat(v.store.calls()).hasSizeLessThan(50);
+  }
+
+  @Test
+  void permitThatTheHeadCannotUseIsTransferredToIt() {
+    LockOptions permits = OPTIONS.permits(5);
+    v.store.next(ACQUIRE, ScriptedStore.HeldBack.call());
+    v.store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1), v.time));
+    SignalProbe<Lock> first = v.run(v.locker.acquire("a", permits.metadata("first")));
+    SignalProbe<Lock> second = v.run(v.locker.acquire("a", permits.metadata("second")));
+
+    v.pass(ofMillis(100));
+
+    assertThat(List.of(first, second)).noneMatch(SignalProbe::isPending);
+    assertThat(v.store.count(ACQUIRE)).isLessThan(5);
+  }
+
+  @Test
+  void backlogOfCallersWithTheirOwnTokensDoesNotStarveAnotherProcess() {
+    ReactiveLocker near = locker(100);
+    for (int i = 0; i < 100; i++) {
+      v.run(near.withLock("a", OPTIONS.token("%022d".formatted(i)), work(20)));
+    }
+    v.pass(ofMillis(200));
+
+    SignalProbe<Lock> far = v.run(locker(5_000).acquire("a", OPTIONS));
+    v.pass(ofMillis(200));
+
+    assertThat(far.value().isValid()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {240, 300, 700, 2_500})
+  void distantInstanceGetsItsTurnAmongLongHolds(int holdMillis) {
+    for (int i = 0; i < 3; i++) {
+      notifiedLocker()
+          .withLock("a", OPTIONS, work(holdMillis))
+          .repeat()
+          .subscribe(done -> {}, timeout -> {});
+    }
+
+    SignalProbe<String> far =
+        v.run(locker(10_000).withLock("a", OPTIONS.waitAtMost(ofSeconds(60)), Mono.just("done")));
+    v.pass(ofMillis(6L * holdMillis));
+
+    assertThat(far.value()).isEqualTo("done");
+  }
+
+  @Test
+  void callerWithItsOwnTokenDoesNotWaitBehindALocalFairWaiterForSeveralKeys() {
+    ReactiveLocker locker = notifiedLocker();
+    v.run(locker.acquire("b", OPTIONS));
+    v.run(locker.acquire(List.of("a", "b"), OPTIONS.fair(true)));
+    v.pass(ofMillis(50));
+
+    SignalProbe<Lock> inner = v.run(locker.acquire("a", OPTIONS.token("x".repeat(22))));
+    v.pass(ofMillis(1));
+
+    assertThat(inner.value().isValid()).isTrue();
+  }
+
+  @Test
+  void lockerGoesToTheBackOfTheQueueAfterItsTurn() {
+    ReactiveLocker locker = notifiedLocker();
+    ReactiveLocker other = notifiedLocker();
+    v.run(locker.withLock("a", OPTIONS, work(200)));
+    v.pass(ofMillis(10));
+    SignalProbe<Lock> local = v.run(locker.acquire("a", OPTIONS));
+    v.pass(ofMillis(150));
+    SignalProbe<Lock> remote = v.run(other.acquire("a", OPTIONS));
+
+    v.pass(ofMillis(100));
+
+    assertThat(remote.value().isValid()).isTrue();
+    assertThat(local.isPending()).isTrue();
+  }
+
+  @Test
+  void reacquiringWithoutAwaitingTheReleaseDoesNotStarveAWaiter() {
+    ReactiveLocker near = locker(100);
+    ReactiveLocker far = notifiedLocker();
+    SignalProbe<Lock> holder = v.run(near.acquire("a", OPTIONS));
+    v.pass(ofMillis(1));
+    SignalProbe<Lock> waiter = v.run(far.acquire("a", OPTIONS));
+    v.pass(ofMillis(400));
+
+    v.run(holder.value().release());
+    v.pass(Duration.ofNanos(1_000));
+    v.run(near.acquire("a", OPTIONS));
+    v.pass(ofMillis(10));
+
+    assertThat(waiter.value().isValid()).isTrue();
+  }
+
+  @Test
+  void freePermitsGoToTheOldestCallersOfAllProcesses() {
+    LockOptions permits = OPTIONS.permits(2);
+    Lock writer = v.get(v.another().acquire("a", OPTIONS));
+    ReactiveLocker far = locker(2_000);
+    List<SignalProbe<Lock>> older =
+        List.of(v.run(far.acquire("a", permits)), v.run(far.acquire("a", permits)));
+    v.pass(ofMillis(20));
+    SignalProbe<Lock> younger = v.run(locker(100).acquire("a", permits));
+    v.pass(ofMillis(20));
+
+    v.get(writer.release());
+    v.pass(ofMillis(50));
+
+    assertThat(older).noneMatch(SignalProbe::isPending);
+    assertThat(younger.isPending()).isTrue();
+  }
+
+  @Test
+  void readerBehindALocalHandoffOfAPermitEntersAtOnce() {
+    ReactiveLocker locker = locker(100);
+    LockOptions permits = OPTIONS.permits(2);
+    List.of(1_500, 5, 1_500).forEach(millis -> v.run(locker.withLock("a", permits, work(millis))));
+    SignalProbe<Lock> reader = v.run(locker.acquire("a", OPTIONS.shared(true)));
+
+    v.pass(ofMillis(7));
+
+    assertThat(reader.value().isValid()).isTrue();
+  }
+
+  @Test
+  void singleAttemptGetsAFreePermitWhileOtherCallersAreStillAsking() {
+    ReactiveLocker locker = locker(100);
+    LockOptions permits = OPTIONS.permits(100);
+    for (int i = 0; i < 40; i++) {
+      v.run(locker.acquire("a", permits));
+    }
+
+    SignalProbe<Lock> attempt = v.run(locker.tryAcquire("a", permits));
+    v.pass(ofMillis(1));
+
+    assertThat(attempt.value().isValid()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void uselessWakeUpsCauseFewAttemptsAndDoNotHideTheRelease(boolean fair) {
+    Lock held = v.get(v.another().acquire("a", OPTIONS));
+    SignalProbe<Lock> waiter =
+        v.run(v.locker.acquire("a", OPTIONS.fair(fair).retry(Retry.fixedDelay(1, ofSeconds(60)))));
+    for (int i = 0; i < 5_000; i++) {
+      v.store.wakeUp("a");
+      v.pass(ofMillis(1));
+    }
+    assertThat(v.store.count(ACQUIRE)).isLessThan(64 + 5 * 20);
+
+    v.get(held.release());
+    v.store.wakeUp("a");
+    v.pass(ofMillis(64));
+
+    assertThat(waiter.value().isValid()).isTrue();
+  }
+}

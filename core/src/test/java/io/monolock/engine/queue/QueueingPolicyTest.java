@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.queue;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.LockOptions;
+import io.monolock.engine.queue.QueueingPolicy.Choice;
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.memory.InMemoryLockStore;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class QueueingPolicyTest {
+
+  private static final LockOptions WRITER = LockOptions.of(Duration.ofSeconds(30));
+  private static final Choice JOINED = new Choice(true, true, 0);
+
+  private final FairView view = new FairView(InMemoryLockStore.create());
+  private final QueueingPolicy policy = new QueueingPolicy(view, 1, false);
+
+  private QueueingPolicy notified(int keys) {
+    QueueingPolicy other = new QueueingPolicy(view, keys, false);
+    other.onNotified(false);
+    return other;
+  }
+
+  @Test
+  void onlyDefaultLocksStartOutsideTheQueue() {
+    assertThat(policy.joins(WRITER, false, false, 0)).isFalse();
+    assertThat(List.of(WRITER.fair(true), WRITER.shared(true), WRITER.permits(2)))
+        .allMatch(options -> policy.joins(options, false, false, 0));
+  }
+
+  @Test
+  void notifiedWaiterJoinsUnlessItHasSeveralKeysOrALocalHolderOrRival() {
+    assertThat(notified(1).joins(WRITER, false, true, 0)).isFalse();
+    assertThat(notified(1).joins(WRITER, false, false, 0)).isTrue();
+    assertThat(notified(1).joins(WRITER, true, false, 0)).isFalse();
+    assertThat(notified(2).joins(WRITER, false, false, 0)).isFalse();
+  }
+
+  @Test
+  void waiterDoesNotJoinUntilTheStoreHasReportedAChange() {
+    policy.onNotified(true);
+    assertThat(policy.joins(WRITER, false, false, 0)).isFalse();
+
+    policy.onNotified(false);
+    assertThat(policy.joins(WRITER, false, false, 0)).isTrue();
+  }
+
+  @Test
+  void writerBlockedByReadersJoinsWithoutNotifications() {
+    policy.onRefused(Choice.PLAIN, 0, true, 0);
+
+    assertThat(policy.joins(WRITER, false, false, 0)).isTrue();
+  }
+
+  @Test
+  void waiterBypassesAQueueThatDoesNotMove() {
+    long stall = MILLISECONDS.toNanos(250);
+    long third = policy.onRefused(JOINED, 3, false, 0);
+    assertThat(third).isBetween(2 * stall, 3 * stall);
+    assertThat(policy.onRefused(JOINED, 3, false, 1)).isEqualTo(third);
+    assertThat(policy.onRefused(JOINED, 1, false, 0)).isBetween(stall / 2, stall);
+
+    assertThat(policy.choose(WRITER, 0, true, false, stall)).isEqualTo(Choice.PLAIN);
+    assertThat(policy.choose(WRITER, 0, true, false, stall).joins()).isTrue();
+  }
+
+  @Test
+  void waiterThatIsOvertakenInTheQueueBypassesItAtOnce() {
+    assertThat(policy.onRefused(JOINED, 0, false, 0)).isEqualTo(Nanos.NEVER);
+
+    assertThat(policy.onRefused(JOINED, 1, false, 7)).isEqualTo(7);
+  }
+
+  @Test
+  void rejectionSuspendsQueueingForAllKeysUnlessTheStoreHasAcceptedIt() {
+    assertThat(policy.onRejected(JOINED, false, 0)).isTrue();
+    policy.onRefused(Choice.PLAIN, 0, true, 0);
+
+    assertThat(policy.joins(WRITER, false, false, MINUTES.toNanos(5))).isFalse();
+    assertThat(notified(1).joins(WRITER, false, false, 0)).isFalse();
+    assertThat(notified(1).joins(WRITER, false, false, MINUTES.toNanos(1))).isTrue();
+    notified(1).onGranted(JOINED);
+    assertThat(notified(1).joins(WRITER, false, false, 0)).isTrue();
+  }
+}
