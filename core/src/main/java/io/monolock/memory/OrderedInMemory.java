@@ -65,7 +65,11 @@ abstract class OrderedInMemory extends DelegatingLockStore {
     boolean moves = turn != null && !turn.hasPlace();
     if (asked.stream()
         .allMatch(key -> admits(key, moves ? inherited(key, waiter, now) : waiter, now))) {
-      return dequeued(take(keys, token, metadata, ttl, fenced, now), keys, asked, token, now);
+      Grant grant = take(keys, token, metadata, ttl, fenced, now);
+      if (turn != null) {
+        keys.asList().forEach(key -> memory.leaveQueue(key, token));
+      }
+      return withAwaited(grant, asked, token, now);
     }
     int ahead = 0;
     boolean isShared = false;
@@ -118,10 +122,9 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         new Entry(waiter.token(), kind, permits, waiter.arrival(), waiter.expiry(), imposesLimit));
   }
 
-  /** Removes the token from all queues, and adds to the grant whether others remain queued. */
-  private Grant dequeued(Grant grant, LockKeys keys, List<String> asked, String token, long now) {
-    keys.asList().forEach(key -> memory.leaveQueue(key, token));
-    boolean isAwaited = asked.stream().anyMatch(key -> memory.queues.length(key, now) > 0);
+  /** Adds to the grant whether other tokens remain queued. */
+  private Grant withAwaited(Grant grant, List<String> asked, String token, long now) {
+    boolean isAwaited = asked.stream().anyMatch(key -> memory.queues.hasOthers(key, token, now));
     return isAwaited && grant instanceof Grant.Granted granted
         ? new Grant.Granted(granted.fresh(), granted.fencingToken(), granted.incarnation(), true)
         : grant;

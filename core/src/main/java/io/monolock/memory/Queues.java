@@ -74,6 +74,10 @@ final class Queues {
     return queue == null ? 0 : queue.size();
   }
 
+  boolean hasOthers(String key, String token, long now) {
+    return length(key, now) > (entry(key, token, now) == null ? 0 : 1);
+  }
+
   /** Removes an entry, and returns whether there was one. */
   boolean leave(String key, String token) {
     KeyQueue queue = queues.get(key);

@@ -95,7 +95,7 @@ public interface LockStore {
    *
    * <p>A queue entry expires after about 3 seconds so that crashed waiters are skipped; live
    * waiters renew it by repeating this call. An expired entry is recreated at its original
-   * position. A grant or {@link #leave} removes it.
+   * position. A grant to this call or {@link #leave} removes it.
    *
    * @param keys the keys
    * @param token the owner token of the new holder

@@ -148,15 +148,14 @@ function Attempt.untrack(attempt, lock)
   end
 end
 
--- Removes the caller from the queues, except in a dry run, and returns the granted reply.
+-- Removes a waiter from the queues, except in a dry run, and returns the granted reply. An entry goes
+-- only together with its ticket, so a caller that does not wait leaves the entry of its token alone.
 function Attempt.grant(attempt, reentered, fencingToken)
   for lock = 1, Request.count do
     local own, ticket = attempt.own[lock], Request.TICKETS * Request.count + lock
-    if own and not Request.isDryRun then
+    if own and Request.isWaiter and not Request.isDryRun then
       Queue.remove(attempt.queues[lock], own)
-      if Request.isWaiter then
-        redis.call('DEL', KEYS[ticket])
-      end
+      redis.call('DEL', KEYS[ticket])
     end
     if Request.isTracked and (redis.REDIS_VERSION_NUM or 0) < Attempt.REDIS_7_2 then
       Attempt.untrack(attempt, lock)

@@ -325,6 +325,16 @@ public interface TurnsContract {
   }
 
   @Test
+  default void grantWithoutATurnLeavesTheEntryOfItsTokenAlone() {
+    ask(fair(), B, ALICE);
+    assertAhead(0, ask(fair(), AB, BOB, 10));
+
+    assertGranted(ask(shared(), A, BOB));
+
+    assertAhead(1, ask(shared(), A, CAROL));
+  }
+
+  @Test
   default void misuseLeavesNoPlace() {
     ask(shared(), B, ALICE);
     assertThatExceptionOfType(StoreFailure.class)

@@ -131,6 +131,10 @@ final class Turns extends Rule {
     }
     waiting.removeIf(waiter -> waiter.call == handle.call || waiter.call.isOver());
     left(handle.call, handle.permits == 1);
+    if (handle.permits > 1 && inheritsFromOlder(handle, handle.call.askedAt)) {
+      // It may have been served through an inherited entry, and then leaves its own to the next.
+      departures.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(handle.call);
+    }
     if (isOrdered(handle.call.options) && !handle.isUsers) {
       served.add(handle);
     }
