@@ -44,6 +44,11 @@ class PlantTest {
               && count(Fault.RESTART_EMPTY, plan) == 1;
       case ATTEMPTS_ARE_MULTIPLIED ->
           swarm.speed().isInstant() && swarm.operations().contains(Operation.CROWD);
+      case WAITERS_STARVE ->
+          load == null
+              && swarm.servers() == 1
+              && swarm.keys() > 1
+              && swarm.operations().contains(Operation.CROWD);
       case FORGOTTEN_PLACE, DOOR_LEFT_OPEN ->
           swarm.servers() == 1 && swarm.modes().stream().anyMatch(Mode::fair);
       case SHARERS_ARE_NUMBERED ->

@@ -3,6 +3,7 @@ package io.monolock.simulation.check;
 
 import io.monolock.simulation.Instance;
 import io.monolock.simulation.world.Command;
+import io.monolock.simulation.world.Entry;
 import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.store.LockKeys;
@@ -12,7 +13,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What is known of one token. */
@@ -61,8 +61,8 @@ final class TokenFacts {
 
   long freshlyGrantedAt;
 
-  /** The largest number of holders among its keys, right after the last fresh grant. */
-  int holdersAtGrant;
+  /** The number of holders of each key, right after the last fresh grant. */
+  final Map<String, Integer> holdersAtGrant = new LinkedHashMap<>();
 
   @Nullable SimulatedProcess process;
 
@@ -77,12 +77,10 @@ final class TokenFacts {
 
   void freshlyGranted(Server server, Command command, long now) {
     freshlyGrantedAt = now;
-    holdersAtGrant =
-        command.keys().asList().stream()
-            .flatMap(key -> Stream.ofNullable(server.data().get(key)))
-            .mapToInt(entry -> entry.shares().size())
-            .max()
-            .orElse(0);
+    for (String key : command.keys().asList()) {
+      Entry entry = server.data().get(key);
+      holdersAtGrant.put(key, entry == null ? 0 : entry.shares().size());
+    }
   }
 
   void written(Server server, Command command, long now) {

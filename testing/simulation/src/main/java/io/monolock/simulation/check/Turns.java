@@ -180,7 +180,8 @@ final class Turns extends Rule {
   private static boolean leftRoomFor(Handle newcomer, Handle older) {
     return newcomer.permits > 1
         && older.permits > 1
-        && newcomer.facts.holdersAtGrant < newcomer.permits;
+        && older.keys.asList().stream()
+            .allMatch(key -> newcomer.facts.holdersAtGrant.getOrDefault(key, 0) < newcomer.permits);
   }
 
   private static boolean isOrdered(LockOptions options) {
