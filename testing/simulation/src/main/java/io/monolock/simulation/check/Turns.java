@@ -167,10 +167,14 @@ final class Turns extends Rule {
     }
   }
 
-  /** Whether the attempt was made for a waiter that had asked by then, and gave up meanwhile. */
+  /**
+   * Whether the attempt was made for a waiter that had asked by then, and gave up meanwhile. Its
+   * entry cannot move while an earlier attempt is in flight.
+   */
   private boolean inheritsFromOlder(Handle handle, long askedBy) {
     long hops = 4 * checker.settings.longestHop();
-    long sentAt = handle.deliveredAt - 2 * handle.instance().usualDelay() - hops - WITHOUT_PLACE;
+    long roundTrip = 2 * handle.instance().usualDelay() + hops;
+    long sentAt = handle.deliveredAt - roundTrip - Math.max(roundTrip, WITHOUT_PLACE);
     return departures.subMap(sentAt, handle.deliveredAt + hops).values().stream()
         .flatMap(List::stream)
         .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
