@@ -30,10 +30,8 @@ enum Mutation {
   WAITING_TIME_IS_NOT_REPORTED("redis/waiting/FairLocks.java", "waited(turn))", "waited(null))"),
   HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE(
       "engine/queue/WaitQueue.java", "advance();\n    unneeded.close();", "unneeded.close();"),
-  ENTRY_MOVES_BEFORE_IT_IS_CHECKED(
-      "redis/attempt.lua",
-      "Attempt.inherited(attempt, lock) or attempt.arrival",
-      "attempt.arrival"),
+  INHERITED_ENTRY_STAYS(
+      "engine/queue/WaitQueue.java", "&& !hasCurrentEntry(place)", "&& !place.hasEntry()"),
   PERMITS_ARE_GRANTED_ONE_BY_ONE(
       "redis/queue.lua",
       "if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then",
@@ -68,7 +66,7 @@ enum Mutation {
           PERMIT_WAITER_IGNORES_HOLDERS,
           WAITER_STOPS_LISTENING,
           HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE,
-          ENTRY_MOVES_BEFORE_IT_IS_CHECKED,
+          INHERITED_ENTRY_STAYS,
           PERMITS_ARE_GRANTED_ONE_BY_ONE,
           DEFAULT_WAITERS_DO_NOT_QUEUE,
           WAKE_UPS_ARE_DEFERRED ->

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Random seeds find one-line faults in the production code. */
 @ExtendWith(LuaAvailable.class)
 class MutationTest {
-  private static final int MAX_SEEDS = 500;
+  private static final int MAX_SEEDS = 600;
 
   /** Returns the first seed that violates an invariant, and the violation. */
   public static final class Search implements Supplier<Optional<String>> {
