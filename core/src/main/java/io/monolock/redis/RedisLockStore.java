@@ -461,8 +461,7 @@ public final class RedisLockStore implements LockStore {
    *
    * <p>Emits on subscription if the tracked connection is open, whenever that connection is opened,
    * and when a key that blocked the last attempt changes. A waiter that is queued behind others is
-   * woken by its predecessor, not by each release. After 64 wake-ups without progress, further ones
-   * are limited to the rate of the waiter's own retries. May emit on a Lettuce I/O thread.
+   * woken by its predecessor, not by each release. May emit on a Lettuce I/O thread.
    */
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
