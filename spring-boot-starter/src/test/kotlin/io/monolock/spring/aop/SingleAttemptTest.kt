@@ -63,11 +63,11 @@ class SingleAttemptTest(
           val locker = context.getBean(ReactiveLocker::class.java)
           for ((key, call) in calls(locker, context.getBean(Jobs::class.java))) {
             locker.withLock("connect", Mono.just(1)).block()
-            proxy.dropReplies(true)
+            val replies = proxy.holdReplies()
             val result = CompletableFuture.supplyAsync { call(key) }
             await().until { server.commandAsLong("EXISTS", key) == 1L }
-            proxy.dropReplies(false)
             proxy.cut()
+            replies.release()
 
             assertThat(result.get()).describedAs(key).isNotNull()
           }
