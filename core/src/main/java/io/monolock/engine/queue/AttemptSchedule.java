@@ -32,6 +32,9 @@ final class AttemptSchedule {
   /** Enough for a waiter that loses the race for a key to this many other processes in a row. */
   private static final int MAX_FUTILE_WAKE_UPS = 64;
 
+  /** Time, not the number of retries, shows that the useless wake-ups have stopped. */
+  private static final long QUIET_TIME_PER_WAKE_UP = MILLISECONDS.toNanos(16);
+
   /** Covers holds of up to four round trips; for longer ones, a notification costs little more. */
   private static final int SHORT_SPIN = 3;
 
@@ -147,6 +150,7 @@ final class AttemptSchedule {
    */
   void onRefused(long now, long maxDelay, int ahead) {
     inFlight = false;
+    long forgotten = refusedAt == Nanos.PAST ? 0 : (now - refusedAt) / QUIET_TIME_PER_WAKE_UP;
     refusedAt = now;
     boolean movedUp = ahead != NOT_QUEUED && ahead < waitersAhead;
     futileWakeUps =
@@ -154,7 +158,7 @@ final class AttemptSchedule {
             ? 0
             : attemptWasWoken
                 ? Math.min(futileWakeUps + 1, 2 * MAX_FUTILE_WAKE_UPS)
-                : futileWakeUps / 2;
+                : (int) Math.max(0, futileWakeUps - forgotten);
     long limit = futileWakeUps > MAX_FUTILE_WAKE_UPS ? MAX_FUTILE_GAP : MAX_WAKE_UP_GAP;
     long doubled = movedUp ? 0 : Math.min(2 * wakeUpGap, limit);
     wakeUpGap = Math.max(doubled, ahead == NOT_QUEUED ? MIN_WAKE_UP_GAP : gapAt(ahead, now));

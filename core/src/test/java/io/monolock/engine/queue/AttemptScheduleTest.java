@@ -75,6 +75,22 @@ class AttemptScheduleTest {
     assertThat(gapAfterRefusalAt(0, 0)).isLessThanOrEqualTo(250_000);
   }
 
+  @Test
+  void onlyQuietTimeNarrowsTheGapAgain() {
+    for (int i = 0; i < 100; i++) {
+      gapAfterRefusalAt(1, 0);
+    }
+    for (int retry = 1; retry <= 5; retry++) {
+      refuse(retry * MS);
+    }
+    assertThat(gapAfterRefusalAt(1, 5 * MS)).isEqualTo(64 * MS);
+
+    refuse(5 * MS);
+    refuse(1_000 * MS);
+
+    assertThat(gapAfterRefusalAt(1, 1_000 * MS)).isEqualTo(5 * MS);
+  }
+
   private int attemptsWithoutGap(long now) {
     int attempts = 0;
     while (gapAfterRefusalAt(0, now) == 0) {
