@@ -325,6 +325,7 @@ class ClusterTest extends OnCluster {
   void aWaiterIsWokenThoughItsMasterWasKilled() throws Exception {
     Lock lock = get(locker.acquire(KEY, WAITS_TO_BE_WOKEN));
     CompletableFuture<Lock> waiter = waiting(other, KEY, WAITS_TO_BE_WOKEN);
+    Lockers.awaitTrackingClient(cluster.ownerOf(KEY).server());
     awaitReplicated(KEY);
 
     ServerNode killed = cluster.ownerOf(KEY);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static org.awaitility.Awaitility.await;
+
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -85,6 +88,13 @@ public final class Lockers implements AfterEachCallback {
 
   public static <T> T get(Mono<T> mono) {
     return mono.block(LIMIT);
+  }
+
+  /** A waiter listens for notifications only once it has been refused. */
+  static void awaitTrackingClient(RedisServer server) {
+    await()
+        .atMost(LIMIT)
+        .until(() -> !server.commandAsString("INFO", "clients").contains("tracking_clients:0"));
   }
 
   @Override

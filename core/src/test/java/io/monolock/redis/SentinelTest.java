@@ -91,7 +91,10 @@ class SentinelTest {
 
   /** Waits for the key, and is woken or not served at all. */
   private CompletableFuture<Lock> waitingToBeWoken() {
-    return waiting(OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1))));
+    CompletableFuture<Lock> waiter =
+        waiting(OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1))));
+    Lockers.awaitTrackingClient(sentinels.master().server());
+    return waiter;
   }
 
   private CompletableFuture<Lock> waiting(LockOptions options) {
