@@ -8,10 +8,10 @@
 -- before that entry is gone tracks the ticket (see watch.lua) instead of the holders.
 --
 -- The reply to an attempt is one of these; see reply.lua for the code.
---   {code}                  granted, or the previous holder of a transfer does not hold all keys
---   {code, index}           busy because of the holders of the lock key KEYS[index]
---   {code, index, blocker}  busy because the token blocker is ahead in that key's queue
---   {code, index, ''}       busy because the free permits of that key belong to earlier waiters
+--   {code}                   granted, or the previous holder of a transfer does not hold all keys
+--   {code, index}            busy because of the holders of the lock key KEYS[index]
+--   {code, index, token...}  busy until one of these waiters has left that key's queue
+--   {code, index, ''}        busy because the free permits of that key belong to earlier waiters
 -- Requires: request, lock, clock, reply, overflow, queue
 local Attempt = {
   TICKET = 'monolock:ticket', EARLIER_WAITERS = '', REDIS_7_2 = 0x070200,
@@ -116,7 +116,9 @@ function Attempt.decide(attempt, needed, shared, waitForHolders)
     end
   end
   local cause = obstacle.blocker and obstacle.blocker.token or obstacle.isReserved and Attempt.EARLIER_WAITERS or nil
-  return {Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, cause}
+  local last = obstacle.last and obstacle.blocker and obstacle.blocker.kind == Queue.PERMIT
+      and obstacle.last.token ~= Request.token and obstacle.last.token or nil
+  return {Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, cause, last}
 end
 
 -- Creates, moves or renews the caller's entry for a key.

@@ -16,8 +16,11 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.waiting.QueueGate;
+import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
 import io.monolock.store.WaiterToken;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -30,6 +33,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -213,8 +218,46 @@ class LongQueueTest extends StoreOnRedis {
           result(type.of(store).leave(A, token(5)));
           receivePushes(waiting);
           assertThat(woken)
-              .isEqualTo(type == FAIR ? Set.of(0, 1, 6, QueueGate.MAX_AHEAD) : Set.of(0, 1, 2, 7));
+              .isEqualTo(
+                  type == FAIR ? Set.of(0, 1, 6, QueueGate.MAX_AHEAD) : Set.of(0, 1, 2, 6, 7));
           waiters.dispose();
+        });
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, 1", "4, 1", "4, 3", "18, 3"})
+  void permitWaiterIsWokenAlthoughEarlierOnesAreStuck(int permits, int stuck) {
+    withinEntryTtl(
+        () -> {
+          RedisLockStore waiting = storeOn(server);
+          LockStore semaphore = waiting.in(new Mode(permits, true));
+          int last = permits + stuck - 1;
+          AtomicInteger wakeUps = new AtomicInteger();
+          Disposable waiter =
+              waiting
+                  .wakeUps(A)
+                  .contextWrite(WaiterToken.context(token(last)))
+                  .subscribe(keys -> wakeUps.incrementAndGet());
+          await().until(() -> wakeUps.get() > 0);
+          acquire(store, A, ALICE);
+          IntFunction<Grant> attempt =
+              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          IntStream.rangeClosed(0, last).forEach(attempt::apply);
+          // The first call of the script that tracks a ticket takes two round trips.
+          receivePushes(waiting);
+          receivePushes(waiting);
+          wakeUps.set(0);
+
+          PLAIN.release(store, A, ALICE);
+          for (int i = stuck; i < last; i++) {
+            assertThat(attempt.apply(i)).isInstanceOf(Granted.class);
+            result(semaphore.release(A, token(i), Duration.ZERO));
+          }
+          receivePushes(waiting);
+
+          assertThat(wakeUps).hasPositiveValue();
+          assertThat(attempt.apply(last)).isInstanceOf(Granted.class);
+          waiter.dispose();
         });
   }
 

@@ -29,15 +29,15 @@ public final class ScriptReplies {
    *
    * @param code the result
    * @param blockedAt the index of the lock key that caused the refusal of a FIFO attempt
-   * @param blocker the token of a waiter that must leave that key's queue first, or an empty string
-   *     if earlier waiters get the free permits
+   * @param blockers the tokens of waiters of which one must leave that key's queue first, or an
+   *     empty string if earlier waiters get the free permits
    * @param incarnation present if a quorum member granted the keys
    */
   public record Reply(
-      long code, int blockedAt, @Nullable String blocker, Optional<Incarnation> incarnation) {
+      long code, int blockedAt, List<String> blockers, Optional<Incarnation> incarnation) {
 
     public static Reply of(long code) {
-      return new Reply(code, 0, null, Optional.empty());
+      return new Reply(code, 0, List.of(), Optional.empty());
     }
 
     /** Decodes a code, or a list as described in attempt.lua and acquire_as_member.lua. */
@@ -51,10 +51,10 @@ public final class ScriptReplies {
       }
       if (code > 0) {
         var server = new Incarnation((String) list.get(1), Duration.ofMillis((Long) list.get(2)));
-        return new Reply(code, 0, null, Optional.of(server));
+        return new Reply(code, 0, List.of(), Optional.of(server));
       }
-      String blocker = list.size() > 2 ? (String) list.get(2) : null;
-      return new Reply(code, ((Long) list.get(1)).intValue() - 1, blocker, Optional.empty());
+      List<String> blockers = list.stream().skip(2).map(String.class::cast).toList();
+      return new Reply(code, ((Long) list.get(1)).intValue() - 1, blockers, Optional.empty());
     }
 
     public boolean isGranted() {
@@ -88,7 +88,7 @@ public final class ScriptReplies {
           (busy & SHARED) != 0);
     }
 
-    /** Omits the blocker's token. */
+    /** Omits the blockers' tokens. */
     @Override
     public String toString() {
       return "Reply[" + code + "]";

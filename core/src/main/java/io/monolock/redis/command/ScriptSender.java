@@ -105,10 +105,12 @@ public final class ScriptSender {
                     .toList());
   }
 
-  /** Tracks a ticket, and emits whether it exists. */
-  public Mono<Boolean> track(String ticket) {
+  /** Tracks tickets, and emits whether they all exist. */
+  public Mono<Boolean> track(List<String> tickets) {
     return transport.run(
-        new ScriptRequest(WATCH, INTEGER, new String[] {ticket}), true, ScriptSender::isOne);
+        new ScriptRequest(WATCH, INTEGER, tickets.toArray(String[]::new)),
+        true,
+        ScriptSender::isOne);
   }
 
   private static boolean isOne(Object reply) {

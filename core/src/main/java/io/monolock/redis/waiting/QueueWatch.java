@@ -5,12 +5,15 @@ import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.store.LockKeys;
+import java.util.List;
 import reactor.core.Disposable;
 
 /**
  * Arranges the wake-up of a waiter after a FIFO attempt. A waiter needs all its keys, so it is
  * enough to watch one obstacle: the ticket of a waiter that must leave the queue first, or else the
  * holders of a key. A release therefore wakes only waiters whose rank is below their limit.
+ *
+ * <p>Permit waiters can pass one that is stuck, so a permit waiter also watches its predecessor.
  *
  * @param queues whether a refusal queues the waiter
  * @param needsPermit whether the departure of a single holder can admit the waiter
@@ -31,17 +34,19 @@ record QueueWatch(
     KeyNames names = scripts.keyNames();
     String lock = names.name(keys.asList().get(reply.blockedAt()));
     Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
-    String blocker = reply.blocker();
-    if (blocker == null || blocker.isEmpty()) {
+    List<String> blockers = reply.blockers();
+    if (blockers.isEmpty() || blockers.contains("")) {
       listen(lock, wasTracked);
       if (needsPermit && wasTracked) {
         attempt.listen(names.auxiliary(lock, KeyNames.HOLDERS));
       }
-      if (blocker != null) {
+      if (!blockers.isEmpty()) {
         watchQueue.run(); // An earlier waiter may leave without taking its permit.
       }
     } else if (queues) {
-      watch(names.auxiliary(lock, KeyNames.ticket(blocker)), watchQueue);
+      watch(
+          blockers.stream().map(token -> names.auxiliary(lock, KeyNames.ticket(token))).toList(),
+          watchQueue);
     } else {
       watchQueue.run();
     }
@@ -56,17 +61,18 @@ record QueueWatch(
     }
   }
 
-  /** A script must declare its keys, so reading the ticket takes a call of its own. */
-  private void watch(String ticket, Runnable ifMissing) {
-    if (attempt.listenToUnread(ticket)) {
+  /** A script must declare its keys, so reading tickets takes a call of its own. */
+  private void watch(List<String> tickets, Runnable ifMissing) {
+    List<String> unread = tickets.stream().filter(attempt::listenToUnread).toList();
+    if (!unread.isEmpty()) {
       Runnable fallBack =
           () -> {
-            attempt.ignore(ticket);
+            unread.forEach(attempt::ignore);
             ifMissing.run();
           };
       Disposable unused =
           scripts
-              .track(ticket)
+              .track(unread)
               .filter(exists -> !exists)
               .subscribe(missing -> fallBack.run(), error -> fallBack.run());
     }
