@@ -358,7 +358,7 @@ public final class InMemoryLockStore implements LockStore {
     for (String key : changedKeys) {
       if (live(key, now) == null) {
         queues
-            .wake(key, sharers(key, now), now)
+            .wake(key, holderCount(key, now), now)
             .forEach(token -> toWake.addAll(waiters.of(key, token)));
         toWake.addAll(waiters.unqueued(key));
       }
@@ -426,7 +426,7 @@ public final class InMemoryLockStore implements LockStore {
     return shares;
   }
 
-  int sharers(String key, long now) {
+  int holderCount(String key, long now) {
     Shares shares = shares(key, now);
     return shares == null ? 0 : shares.count();
   }

@@ -115,7 +115,7 @@ final class KeyQueue {
     }
   }
 
-  /** Returns the position that a waiter has, or would have, while the key has so many sharers. */
+  /** Returns the position that a waiter has, or would have, while the key has so many holders. */
   Position position(Entry waiter, int holders, long now) {
     int ahead = 0;
     long until = 0;
@@ -147,7 +147,7 @@ final class KeyQueue {
 
   /**
    * Returns the tokens that would now be admitted and have not been woken yet. The key must be free
-   * or have the given number of sharers.
+   * or have the given number of shared holders.
    */
   List<String> wake(int holders) {
     NavigableSet<Entry> writers = of(byKind, Kind.EXCLUSIVE);

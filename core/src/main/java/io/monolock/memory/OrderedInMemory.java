@@ -83,7 +83,7 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         remaining = longer(remaining, busy(key, now));
       }
       if (turn != null) {
-        enqueue(key, waiter, position.ahead() == 0 && memory.sharers(key, now) >= permits, now);
+        enqueue(key, waiter, position.ahead() == 0 && memory.holderCount(key, now) >= permits, now);
       }
       memory.waiters.setQueued(key, token, turn != null);
     }
@@ -95,7 +95,7 @@ abstract class OrderedInMemory extends DelegatingLockStore {
   }
 
   private Position position(String key, Entry waiter, long now) {
-    return position(key, waiter, memory.sharers(key, now), now);
+    return position(key, waiter, memory.holderCount(key, now), now);
   }
 
   private Position position(String key, Entry waiter, int holders, long now) {

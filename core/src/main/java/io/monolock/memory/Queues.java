@@ -75,7 +75,8 @@ final class Queues {
   }
 
   boolean hasOthers(String key, String token, long now) {
-    return length(key, now) > (entry(key, token, now) == null ? 0 : 1);
+    KeyQueue queue = pruned(key, now);
+    return queue != null && queue.size() > (queue.get(token) == null ? 0 : 1);
   }
 
   /** Removes an entry, and returns whether there was one. */

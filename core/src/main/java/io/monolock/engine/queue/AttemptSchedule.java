@@ -150,15 +150,9 @@ final class AttemptSchedule {
    */
   void onRefused(long now, long maxDelay, int ahead) {
     inFlight = false;
-    long forgotten = refusedAt == Nanos.PAST ? 0 : (now - refusedAt) / QUIET_TIME_PER_WAKE_UP;
-    refusedAt = now;
     boolean movedUp = ahead != NOT_QUEUED && ahead < waitersAhead;
-    futileWakeUps =
-        movedUp
-            ? 0
-            : attemptWasWoken
-                ? Math.min(futileWakeUps + 1, 2 * MAX_FUTILE_WAKE_UPS)
-                : (int) Math.max(0, futileWakeUps - forgotten);
+    futileWakeUps = movedUp ? 0 : countFutileWakeUps(now);
+    refusedAt = now;
     long limit = futileWakeUps > MAX_FUTILE_WAKE_UPS ? MAX_FUTILE_GAP : MAX_WAKE_UP_GAP;
     long doubled = movedUp ? 0 : Math.min(2 * wakeUpGap, limit);
     wakeUpGap = Math.max(doubled, ahead == NOT_QUEUED ? MIN_WAKE_UP_GAP : gapAt(ahead, now));
@@ -168,6 +162,14 @@ final class AttemptSchedule {
       attemptBy(now);
     }
     attemptBy(Nanos.sum(now, woken ? Math.min(wakeUpGap, maxDelay) : maxDelay), woken && uncounted);
+  }
+
+  private int countFutileWakeUps(long now) {
+    if (attemptWasWoken) {
+      return Math.min(futileWakeUps + 1, 2 * MAX_FUTILE_WAKE_UPS);
+    }
+    long forgotten = refusedAt == Nanos.PAST ? 0 : (now - refusedAt) / QUIET_TIME_PER_WAKE_UP;
+    return (int) Math.max(0, futileWakeUps - forgotten);
   }
 
   /**
