@@ -191,6 +191,25 @@ class WaitingUnderLoadTest {
   }
 
   @Test
+  void crashedWaiterDelaysALockerThatHasJustHadItsTurnOnlyBriefly() {
+    ReactiveLocker locker = locker(100);
+    v.run(locker.withLock("a", OPTIONS, work(200)));
+    v.pass(ofMillis(10));
+    Turn turn = new Turn(Duration.ZERO, false);
+    LockStore fair = v.memory.in(new Mode(1, true));
+    v.get(fair.acquire(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false, turn));
+    v.pass(ofMillis(200));
+
+    SignalProbe<Lock> waiter =
+        v.run(locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, ofSeconds(60)))));
+    v.pass(ofMillis(100));
+    assertThat(waiter.isPending()).isTrue();
+    v.pass(ofMillis(155));
+
+    assertThat(waiter.value().isValid()).isTrue();
+  }
+
+  @Test
   void nestedDefaultLockDoesNotDeadlockWithFairWaitersForBothKeys() {
     ReactiveLocker locker = notifiedLocker();
     Lock held = v.get(v.another().acquire("a", OPTIONS));

@@ -23,7 +23,7 @@ final class RecentSlices {
   static final long NEW = Nanos.NEVER;
 
   /** A longer pause gives every waiter time to take the keys. */
-  private static final long MAX_PAUSE = MILLISECONDS.toNanos(250);
+  static final long MAX_PAUSE = MILLISECONDS.toNanos(250);
 
   private static final int SIZE = 1_024;
 
@@ -51,7 +51,7 @@ final class RecentSlices {
   long resume(LockKeys keys, TimeSlice slice, long now) {
     int hash = keys.hashCode();
     int slot = Math.floorMod(hash, SIZE);
-    if (hashes[slot] != hash || resumableUntil[slot] < now) {
+    if (hashes[slot] != hash || resumableUntil[slot] <= now) {
       return NEW;
     }
     if (startedAt[slot] == OVER || slice.isUsedUp(startedAt[slot], now)) {

@@ -283,6 +283,10 @@ final class WaitQueue {
     // The store replaces a silent connection only after a full command timeout.
     Duration timeout = canRetryConnection() ? engine.commandTimeout() : waiter.options().ttl();
     places.start(attempt, timeout, watches);
+    if (sliceIsOver && rival == null && choice.promoted() && !choice.joins()) {
+      // Those that it defers to may have crashed, in which case no wake-up comes.
+      place.schedule().attemptBy(now + RecentSlices.MAX_PAUSE);
+    }
   }
 
   private void setAttemptTimer() {
