@@ -359,7 +359,7 @@ public final class Checker implements Witness {
   }
 
   @Override
-  public void executed(Server server, Command command, @Nullable Object answer) {
+  public void tookEffect(Server server, Command command, @Nullable Object answer) {
     TokenFacts facts = facts(command.token());
     sometimes.executed(command, answer);
     if (answer instanceof Grant.Busy && server.data().overflows(command.keys().asList().get(0))) {
@@ -399,6 +399,10 @@ public final class Checker implements Witness {
       }
       default -> {}
     }
+  }
+
+  @Override
+  public void executed(Server server, Command command, @Nullable Object answer) {
     for (Rule rule : rules) {
       rule.executed(server, command, answer);
     }

@@ -65,7 +65,8 @@ final class FewCommands extends Rule {
 
       boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
       Moment moment = moment(call.instance.process(), call.keys);
-      moment.joined++;
+      // A single attempt is repeated if its locker was still giving up the keys.
+      moment.joined += single ? 2 : 1;
       moment.singleAttempts += single ? 1 : 0;
     }
   }

@@ -33,6 +33,9 @@ final class NoIdleWaiter extends Rule {
   /** Several who ask a quorum at once may take its members from each other for a while. */
   private static final long MEMBERS = 1_000_000_000;
 
+  /** How long a default waiter defers to a waiter that has crashed. */
+  private static final long LONGEST_STALL = 250_000_000;
+
   /** The last release of a set of keys. */
   private record Freed(Command command, long time, boolean wasAttached) {}
 
@@ -44,6 +47,9 @@ final class NoIdleWaiter extends Rule {
 
   /** After a grant that no replica confirmed, or that came too late, the retry spec decides. */
   private final Map<SimulatedProcess, Long> failedAt = new HashMap<>();
+
+  /** When each default waiter without an entry was last refused because others were queued. */
+  private final Map<Call, Long> deferredAt = new HashMap<>();
 
   NoIdleWaiter(Checker checker) {
     super(checker);
@@ -70,6 +76,12 @@ final class NoIdleWaiter extends Rule {
           command.keys(),
           (any, last) -> last.command.process().equals(command.process()) ? null : last);
     }
+    if (answer instanceof Grant.Busy busy && busy.ahead() > 0 && !isQueued(server, command)) {
+      waiting.stream()
+          .filter(call -> call.instance.process().equals(command.process()))
+          .filter(call -> call.keys.equals(command.keys()) && isDefault(call))
+          .forEach(call -> deferredAt.put(call, checker.world.now()));
+    }
     if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(answer)) {
       failedAt.put(command.process(), checker.world.now());
       for (Call call : waiting) {
@@ -94,6 +106,14 @@ final class NoIdleWaiter extends Rule {
       }
       freed.put(command.keys(), new Freed(command, checker.world.now(), attached));
     }
+  }
+
+  private static boolean isQueued(Server server, Command command) {
+    return server.data().waitersFor(command.keys().asList().get(0)).contains(command.token());
+  }
+
+  private static boolean isDefault(Call call) {
+    return !call.options.fair() && call.options.permits() == 1;
   }
 
   @Override
@@ -164,7 +184,8 @@ final class NoIdleWaiter extends Rule {
       }
       free += all && checker.isCalm(server, call.instance, checker.world.now()) ? 1 : 0;
     }
-    return free >= checker.losses.majority();
+    return free >= checker.losses.majority()
+        && deferredAt.getOrDefault(call, Long.MIN_VALUE) < checker.world.now() - LONGEST_STALL;
   }
 
   /**
@@ -188,7 +209,7 @@ final class NoIdleWaiter extends Rule {
 
   /** How long the servers know it to wait, at least. */
   private long ageOf(Call call) {
-    if (!call.options.fair() && call.options.permits() == 1) {
+    if (isDefault(call)) {
       return 0; // as a locker goes to the back of the queue for a default lock after each turn
     }
     if (call.options.token().isPresent() || !checker.isAwakeSince(call.instance, call.askedAt)) {

@@ -171,6 +171,10 @@ public final class Server {
       throw new StoreFailure(
           error.reason(), error.isTransient(), name + ": " + e.getMessage(), null);
     }
+    // The commands of a batch take effect together, so none is checked before all are known.
+    for (int i = 0; i < all.size(); i++) {
+      witness.tookEffect(this, all.get(i), request.answer(i, reply));
+    }
     for (int i = 0; i < all.size(); i++) {
       Command command = all.get(i);
       Object answer = request.answer(i, reply);

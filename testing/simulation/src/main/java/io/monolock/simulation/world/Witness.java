@@ -10,6 +10,9 @@ public interface Witness {
   /** A process has asked its store for this; it may wait for a connection yet. */
   default void sent(Command command) {}
 
+  /** Reports each command of a script before any of them is reported as {@link #executed}. */
+  default void tookEffect(Server server, Command command, @Nullable Object answer) {}
+
   /**
    * A server has carried out a command.
    *
