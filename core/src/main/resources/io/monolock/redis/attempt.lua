@@ -14,7 +14,7 @@
 --   {code, index, ''}        busy because the free permits of that key belong to earlier waiters
 -- Requires: request, lock, clock, reply, overflow, queue
 local Attempt = {
-  TICKET = 'monolock:ticket', EARLIER_WAITERS = '', REDIS_7_2 = 0x070200,
+  TICKET = 'monolock:ticket', MOVED_TICKET = 'monolock:moved', EARLIER_WAITERS = '', REDIS_7_2 = 0x070200,
   -- An entry keeps its arrival time unless the caller reports one that is this many microseconds later
   -- (the clock was changed) or earlier (the attempt that created the entry was delayed).
   MAX_LATER = 1000000, MAX_EARLIER = 5000,
@@ -130,8 +130,9 @@ function Attempt.enqueue(attempt, lock)
   -- A renewal notifies the successor, so it waits until half of the entry's TTL has passed.
   if not own or own.kind ~= entry.kind or own.arrival ~= entry.arrival
       or own.expiry < attempt.now + Queue.ENTRY_TTL / 2 then
+    local mayUnblock = own and (own.kind ~= entry.kind or own.arrival < entry.arrival)
     Queue.put(queue, entry, own)
-    redis.call('SET', KEYS[ticket], Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
+    redis.call('SET', KEYS[ticket], mayUnblock and Attempt.MOVED_TICKET or Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
   end
 end
 

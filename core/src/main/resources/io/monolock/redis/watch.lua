@@ -1,13 +1,19 @@
 -- SPDX-License-Identifier: Apache-2.0
--- Makes Redis notify this connection when one of some waiters leaves the queue or renews its entry.
+-- Makes Redis notify this connection when one of some waiters leaves the queue, moves or renews its
+-- entry.
 -- KEYS     the waiters' tickets
--- Returns  1, or 0 if a waiter has already left or runs a version without tickets
+-- Returns  0 if a waiter has already left or runs a version without tickets;
+--          2 if a waiter has moved back, perhaps since the caller's attempt; otherwise 1
+local MISSING, TRACKED, MOVED, MOVED_TICKET = 0, 1, 2, 'monolock:moved'
 
--- GETEX is not tracked. A missing ticket never changes, so Redis would track it indefinitely.
+local reply = TRACKED
 for ticket = 1, #KEYS do
-  if not redis.call('GETEX', KEYS[ticket]) then
-    return 0
+  -- GETEX is not tracked. A missing ticket never changes, so Redis would track it indefinitely.
+  local value = redis.call('GETEX', KEYS[ticket])
+  if not value then
+    return MISSING
   end
   redis.call('PTTL', KEYS[ticket])
+  reply = value == MOVED_TICKET and MOVED or reply
 end
-return 1
+return reply

@@ -10,8 +10,11 @@ import static io.monolock.redis.LockType.turn;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
@@ -21,12 +24,15 @@ import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.Turn;
 import io.monolock.store.WaiterToken;
+import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -259,6 +265,45 @@ class LongQueueTest extends StoreOnRedis {
           assertThat(attempt.apply(last)).isInstanceOf(Granted.class);
           waiter.dispose();
         });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 20})
+  void waiterIsWokenIfItsPredecessorMovesBackBeforeItsTicketIsTracked(int waiters) {
+    CompletableFuture<Void> passage = new CompletableFuture<>();
+    String ticket = "lock:a" + KeyNames.ticket(token(waiters - 1));
+    CommandProxy.Rule stallsTracking =
+        command -> {
+          if (command.contains(ticket)) {
+            passage.join();
+          }
+          return Optional.empty();
+        };
+    try (CommandProxy proxy = CommandProxy.before(server, () -> stallsTracking);
+        RedisClient client = RedisClient.create()) {
+      RedisLockStore waiting = RedisLockStore.create(client, RedisURI.create(proxy.uri()));
+      AtomicInteger wakeUps = new AtomicInteger();
+      waiting
+          .wakeUps(A)
+          .contextWrite(WaiterToken.context(token(waiters)))
+          .subscribe(keys -> wakeUps.incrementAndGet());
+      await().until(() -> wakeUps.get() > 0);
+      fill(FAIR, waiters);
+      FAIR.enqueue(waiting, A, waiters);
+      wakeUps.set(0);
+
+      Turn later = new Turn(Duration.ZERO, false);
+      result(FAIR.of(store).acquire(A, token(waiters - 1), "", LONG, false, later));
+      passage.complete(null);
+      // The first call of the script that tracks a ticket takes two round trips.
+      receivePushes(waiting);
+      receivePushes(waiting);
+
+      assertThat(wakeUps).hasPositiveValue();
+      result(waiting.close());
+    } finally {
+      passage.complete(null);
+    }
   }
 
   /** A round trip on the tracked connection, whose reply follows all earlier pushes. */

@@ -46,6 +46,13 @@ public final class ScriptSender {
     }
   }
 
+  /** The replies of watch.lua, in the order of their codes. */
+  public enum TicketState {
+    MISSING,
+    TRACKED,
+    MOVED
+  }
+
   /** Receives the reply to a waiter's attempt before the waiter does. */
   public interface Listener {
     void onReply(Reply reply, boolean wasTracked);
@@ -105,12 +112,12 @@ public final class ScriptSender {
                     .toList());
   }
 
-  /** Tracks tickets, and emits whether they all exist. */
-  public Mono<Boolean> track(List<String> tickets) {
+  /** Tracks tickets. */
+  public Mono<TicketState> track(List<String> tickets) {
     return transport.run(
         new ScriptRequest(WATCH, INTEGER, tickets.toArray(String[]::new)),
         true,
-        ScriptSender::isOne);
+        reply -> TicketState.values()[((Long) reply).intValue()]);
   }
 
   private static boolean isOne(Object reply) {

@@ -4,6 +4,7 @@ package io.monolock.redis.waiting;
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
+import io.monolock.redis.command.ScriptSender.TicketState;
 import io.monolock.store.LockKeys;
 import java.util.List;
 import reactor.core.Disposable;
@@ -65,16 +66,19 @@ record QueueWatch(
   private void watch(List<String> tickets, Runnable ifMissing) {
     List<String> unread = tickets.stream().filter(attempt::listenToUnread).toList();
     if (!unread.isEmpty()) {
-      Runnable fallBack =
-          () -> {
-            unread.forEach(attempt::ignore);
-            ifMissing.run();
-          };
       Disposable unused =
           scripts
               .track(unread)
-              .filter(exists -> !exists)
-              .subscribe(missing -> fallBack.run(), error -> fallBack.run());
+              .onErrorReturn(TicketState.MISSING)
+              .subscribe(
+                  state -> {
+                    if (state == TicketState.MISSING) {
+                      unread.forEach(attempt::ignore);
+                      ifMissing.run();
+                    } else if (state == TicketState.MOVED) {
+                      attempt.wake(); // The move may have come between the attempt and this call.
+                    }
+                  });
     }
   }
 }
