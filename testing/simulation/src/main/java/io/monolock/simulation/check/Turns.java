@@ -176,7 +176,7 @@ final class Turns extends Rule {
     long hops = 4 * checker.settings.longestHop();
     long roundTrip = 2 * handle.instance().usualDelay() + hops;
     long sentAt = handle.deliveredAt - roundTrip - Math.max(roundTrip, WITHOUT_PLACE);
-    return departures.subMap(sentAt, handle.deliveredAt + hops).values().stream()
+    return departures.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
         .flatMap(List::stream)
         .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
   }
