@@ -66,19 +66,23 @@ record QueueWatch(
   private void watch(List<String> tickets, Runnable ifMissing) {
     List<String> unread = tickets.stream().filter(attempt::listenToUnread).toList();
     if (!unread.isEmpty()) {
+      Runnable fallBack =
+          () -> {
+            unread.forEach(attempt::ignore);
+            ifMissing.run();
+          };
       Disposable unused =
           scripts
               .track(unread)
-              .onErrorReturn(TicketState.MISSING)
               .subscribe(
                   state -> {
                     if (state == TicketState.MISSING) {
-                      unread.forEach(attempt::ignore);
-                      ifMissing.run();
+                      fallBack.run();
                     } else if (state == TicketState.MOVED) {
                       attempt.wake(); // The move may have come between the attempt and this call.
                     }
-                  });
+                  },
+                  error -> fallBack.run());
     }
   }
 }
