@@ -248,7 +248,8 @@ class LongQueueTest extends StoreOnRedis {
           acquire(store, A, ALICE);
           IntFunction<Grant> attempt =
               i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
-          IntStream.rangeClosed(0, last).forEach(attempt::apply);
+          assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
+              .hasOnlyElementsOfType(Busy.class);
           // The first call of the script that tracks a ticket takes two round trips.
           receivePushes(waiting);
           receivePushes(waiting);
