@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.LockOptions;
 import io.monolock.engine.runtime.Nanos;
+import io.monolock.store.Grant;
 import java.util.SplittableRandom;
 
 /**
@@ -136,16 +137,20 @@ final class QueueingPolicy {
   /**
    * Records a refusal, and returns the time by which to attempt again, or {@link Nanos#NEVER}. The
    * patience grows with the position: if all bypassed early, they could starve a distant waiter.
+   *
+   * @param hasRival whether an older waiter takes the turns of this locker, and so watches the
+   *     queue
    */
-  long onRefused(Choice choice, int ahead, boolean shared, long now) {
-    blockedByReaders |= shared;
+  long onRefused(Choice choice, Grant.Busy busy, boolean hasRival, long now) {
+    blockedByReaders |= busy.shared();
     if (choice.promoted) {
       fairView.onAccepted();
     }
     if (!choice.promoted || !choice.joins) {
       bypassAt = Nanos.NEVER;
-      return bypassAt;
+      return choice.promoted && !hasRival ? now + RecentSlices.MAX_PAUSE : Nanos.NEVER;
     }
+    int ahead = busy.ahead();
     if (ahead > waitersAhead) {
       bypassAt = now;
     } else if (ahead < waitersAhead || bypassAt == Nanos.NEVER) {

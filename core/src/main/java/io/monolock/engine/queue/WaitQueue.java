@@ -283,10 +283,6 @@ final class WaitQueue {
     // The store replaces a silent connection only after a full command timeout.
     Duration timeout = canRetryConnection() ? engine.commandTimeout() : waiter.options().ttl();
     places.start(attempt, timeout, watches);
-    if (sliceIsOver && rival == null && choice.promoted() && !choice.joins()) {
-      // Those that it defers to may have crashed, in which case no wake-up comes.
-      place.schedule().attemptBy(now + RecentSlices.MAX_PAUSE);
-    }
   }
 
   private void setAttemptTimer() {
@@ -578,7 +574,7 @@ final class WaitQueue {
       place.onRefused(busy, now);
       place
           .schedule()
-          .attemptBy(queueing.onRefused(attempt.queueing(), busy.ahead(), busy.shared(), now));
+          .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));
       if (localHolder == null && !QueueingPolicy.isOrdered(attempt.options())) {
         timeSlice.onRefused(attempt.requestedAt(), now);
       }

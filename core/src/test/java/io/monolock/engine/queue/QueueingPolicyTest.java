@@ -9,8 +9,10 @@ import io.monolock.LockOptions;
 import io.monolock.engine.queue.QueueingPolicy.Choice;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.Grant.Busy;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class QueueingPolicyTest {
@@ -25,6 +27,20 @@ class QueueingPolicyTest {
     QueueingPolicy other = new QueueingPolicy(view, keys, false);
     other.onNotified(false);
     return other;
+  }
+
+  private static Busy busy(int ahead, boolean shared) {
+    return new Busy(Optional.empty(), ahead, shared);
+  }
+
+  @Test
+  void waiterThatDefersWithoutAnEntryAttemptsAgainUnlessItHasARival() {
+    Choice deferring = new Choice(true, false, 0);
+
+    assertThat(policy.onRefused(deferring, busy(1, false), false, 7))
+        .isEqualTo(7 + RecentSlices.MAX_PAUSE);
+    assertThat(policy.onRefused(deferring, busy(1, false), true, 7)).isEqualTo(Nanos.NEVER);
+    assertThat(policy.onRefused(Choice.PLAIN, busy(0, false), false, 7)).isEqualTo(Nanos.NEVER);
   }
 
   @Test
@@ -53,7 +69,7 @@ class QueueingPolicyTest {
 
   @Test
   void writerBlockedByReadersJoinsWithoutNotifications() {
-    policy.onRefused(Choice.PLAIN, 0, true, 0);
+    policy.onRefused(Choice.PLAIN, busy(0, true), false, 0);
 
     assertThat(policy.joins(WRITER, false, false, 0)).isTrue();
   }
@@ -61,10 +77,10 @@ class QueueingPolicyTest {
   @Test
   void waiterBypassesAQueueThatDoesNotMove() {
     long stall = MILLISECONDS.toNanos(250);
-    long third = policy.onRefused(JOINED, 3, false, 0);
+    long third = policy.onRefused(JOINED, busy(3, false), false, 0);
     assertThat(third).isBetween(2 * stall, 3 * stall);
-    assertThat(policy.onRefused(JOINED, 3, false, 1)).isEqualTo(third);
-    assertThat(policy.onRefused(JOINED, 1, false, 0)).isBetween(stall / 2, stall);
+    assertThat(policy.onRefused(JOINED, busy(3, false), false, 1)).isEqualTo(third);
+    assertThat(policy.onRefused(JOINED, busy(1, false), false, 0)).isBetween(stall / 2, stall);
 
     assertThat(policy.choose(WRITER, 0, true, false, stall)).isEqualTo(Choice.PLAIN);
     assertThat(policy.choose(WRITER, 0, true, false, stall).joins()).isTrue();
@@ -72,15 +88,15 @@ class QueueingPolicyTest {
 
   @Test
   void waiterThatIsOvertakenInTheQueueBypassesItAtOnce() {
-    assertThat(policy.onRefused(JOINED, 0, false, 0)).isEqualTo(Nanos.NEVER);
+    assertThat(policy.onRefused(JOINED, busy(0, false), false, 0)).isEqualTo(Nanos.NEVER);
 
-    assertThat(policy.onRefused(JOINED, 1, false, 7)).isEqualTo(7);
+    assertThat(policy.onRefused(JOINED, busy(1, false), false, 7)).isEqualTo(7);
   }
 
   @Test
   void rejectionSuspendsQueueingForAllKeysUnlessTheStoreHasAcceptedIt() {
     assertThat(policy.onRejected(JOINED, false, 0)).isTrue();
-    policy.onRefused(Choice.PLAIN, 0, true, 0);
+    policy.onRefused(Choice.PLAIN, busy(0, true), false, 0);
 
     assertThat(policy.joins(WRITER, false, false, MINUTES.toNanos(5))).isFalse();
     assertThat(notified(1).joins(WRITER, false, false, 0)).isFalse();
