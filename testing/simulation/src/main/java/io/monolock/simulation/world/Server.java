@@ -172,12 +172,14 @@ public final class Server {
           error.reason(), error.isTransient(), name + ": " + e.getMessage(), null);
     }
     // The commands of a batch take effect together, so none is checked before all are known.
+    List<@Nullable Object> answers = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
-      witness.tookEffect(this, all.get(i), request.answer(i, reply));
+      answers.add(request.answer(i, reply));
+      witness.tookEffect(this, all.get(i), answers.get(i));
     }
     for (int i = 0; i < all.size(); i++) {
       Command command = all.get(i);
-      Object answer = request.answer(i, reply);
+      Object answer = answers.get(i);
       world.tell(
           this,
           () -> command + " of " + command.process() + ": " + (answer == null ? "-" : answer));
