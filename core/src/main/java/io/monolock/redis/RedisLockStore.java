@@ -34,6 +34,7 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * A {@link LockStore} on Redis 6.2 or newer, Valkey or a compatible server.
@@ -83,7 +84,7 @@ public final class RedisLockStore implements LockStore {
   private final String prefix;
   private final boolean requiresReplicas;
 
-  private RedisLockStore(Builder builder) {
+  RedisLockStore(Builder builder, Scheduler scheduler) {
     Handshake.load();
     WakeUps wakeUps = new WakeUps();
     this.prefix = builder.keyPrefix;
@@ -95,7 +96,7 @@ public final class RedisLockStore implements LockStore {
             wakeUps,
             new KeyNames(
                 prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
-            SharedTimer.scheduler());
+            scheduler);
   }
 
   /**
@@ -329,7 +330,7 @@ public final class RedisLockStore implements LockStore {
      * @return a new store
      */
     public RedisLockStore build() {
-      return new RedisLockStore(this);
+      return new RedisLockStore(this, SharedTimer.scheduler());
     }
   }
 

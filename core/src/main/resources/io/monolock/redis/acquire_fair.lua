@@ -10,7 +10,7 @@ if Request.isUncontended and redis.call('SET', KEYS[1], token .. Request.metadat
   return {GRANTED}
 end
 
--- include lock clock reply share overflow queue attempt
+-- include lock clock reply share overflow queue ticket attempt
 if from and not Lock.ownsAll(count, from) then
   return {Reply.NOT_HELD}
 end

@@ -31,7 +31,7 @@ if Request.isUncontended and Clock.isTtl(Request.ttl) then
   end
 end
 
--- include overflow queue attempt
+-- include overflow queue ticket attempt
 local attempt, failure = Attempt.open()
 if failure then
   return failure

@@ -5,16 +5,15 @@
 -- it, and the holders plus the earlier permit waiters are fewer than its limit.
 --
 -- A queued waiter has a ticket key that lives as long as its entry. A waiter that cannot be admitted
--- before that entry is gone tracks the ticket (see watch.lua) instead of the holders.
+-- before that entry is gone tracks the ticket; see watch.lua.
 --
 -- The reply to an attempt is one of these; see reply.lua for the code.
---   {code}                   granted, or the previous holder of a transfer does not hold all keys
---   {code, index}            busy because of the holders of the lock key KEYS[index]
---   {code, index, token...}  busy until one of these waiters has left that key's queue
---   {code, index, ''}        busy because the free permits of that key belong to earlier waiters
--- Requires: request, lock, clock, reply, overflow, queue
+--   {code}                             granted, or the previous holder of a transfer does not hold all keys
+--   {code, index, reserved, token...}  busy because of the lock key KEYS[index]; reserved is 1 if its free
+--                                      permits belong to earlier waiters; the tokens are the waiters to track
+-- Requires: request, lock, clock, reply, overflow, queue, ticket
 local Attempt = {
-  TICKET = 'monolock:ticket', MOVED_TICKET = 'monolock:moved', EARLIER_WAITERS = '', REDIS_7_2 = 0x070200,
+  REDIS_7_2 = 0x070200,
   -- An entry keeps its arrival time unless the caller reports one that is this many microseconds later
   -- (the clock was changed) or earlier (the attempt that created the entry was delayed).
   MAX_LATER = 1000000, MAX_EARLIER = 5000,
@@ -68,7 +67,8 @@ function Attempt.check(attempt, lock, arrival, waitForHolders)
   local position = Queue.position(attempt.queues[lock],
     {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits})
   -- A waiter that is blocked anyway does not read the holders, and so is not notified of their changes.
-  if position.blocker and Request.isWaiter then
+  -- A permit waiter needs those notifications, because other waiters can leave in place of its blocker.
+  if position.blocker and Request.isWaiter and attempt.kind ~= Queue.PERMIT then
     return position
   end
   local wait, holders = waitForHolders(lock)
@@ -115,10 +115,10 @@ function Attempt.decide(attempt, needed, shared, waitForHolders)
       end
     end
   end
-  local cause = obstacle.blocker and obstacle.blocker.token or obstacle.isReserved and Attempt.EARLIER_WAITERS or nil
-  local last = obstacle.last and obstacle.blocker and obstacle.blocker.kind == Queue.PERMIT
-      and obstacle.last.token ~= Request.token and obstacle.last.token or nil
-  return {Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, cause, last}
+  return {
+    Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, obstacle.isReserved and 1 or 0,
+    obstacle.blocker and obstacle.blocker.token, obstacle.last and obstacle.last.token,
+  }
 end
 
 -- Creates, moves or renews the caller's entry for a key.
@@ -132,7 +132,7 @@ function Attempt.enqueue(attempt, lock)
       or own.expiry < attempt.now + Queue.ENTRY_TTL / 2 then
     local mayUnblock = own and (own.kind ~= entry.kind or own.arrival < entry.arrival)
     Queue.put(queue, entry, own)
-    redis.call('SET', KEYS[ticket], mayUnblock and Attempt.MOVED_TICKET or Attempt.TICKET, 'PX', Queue.ENTRY_TTL)
+    redis.call('SET', KEYS[ticket], mayUnblock and Ticket.MOVED or Ticket.IN_PLACE, 'PX', Queue.ENTRY_TTL)
   end
 end
 
@@ -145,7 +145,7 @@ function Attempt.untrack(attempt, lock)
   end
   for group = first, last do
     local key = group * Request.count + lock
-    if redis.call('SET', KEYS[key], Attempt.TICKET, 'NX', 'PX', Queue.ENTRY_TTL) then
+    if redis.call('SET', KEYS[key], Ticket.IN_PLACE, 'NX', 'PX', Queue.ENTRY_TTL) then
       redis.call('DEL', KEYS[key])
     end
   end

@@ -146,7 +146,7 @@ end
 --   rank     for a permit waiter, the number of earlier ones in the whole queue; otherwise 0
 --   permits  the limit that applies to it
 --   blocker  the last entry that must leave before it can be admitted, even if the key is free
---   last     for a blocked permit waiter, the one just before it, which may pass a blocker that is stuck
+--   last     if the blocker is a permit waiter, the one just before the waiter, which may pass the blocker
 function Queue.position(queue, waiter)
   local position, earlier = {ahead = 0, wait = 0, rank = 0, permits = waiter.permits}, {}
   local function blockBy(entry)
@@ -182,13 +182,16 @@ function Queue.position(queue, waiter)
 
   position.rank = #earlier + overflowed
   if position.rank > 0 and position.rank >= position.permits then
-    table.sort(earlier, function(entry, other) return Queue.isBefore(entry, other) end)
+    if position.permits > overflowed then
+      table.sort(earlier, function(entry, other) return Queue.isBefore(entry, other) end)
+    end
     local function nthAhead(nth)
       return nth <= overflowed and Overflow.before(queue.overflow, Queue.PERMIT, waiter.arrival, nth)
           or earlier[position.rank - nth + 1]
     end
     blockBy(nthAhead(position.permits))
-    position.last = nthAhead(1)
+    local last = position.blocker and position.blocker.kind == Queue.PERMIT and nthAhead(1)
+    position.last = last and last.token ~= waiter.token and last or nil
   end
   return position
 end

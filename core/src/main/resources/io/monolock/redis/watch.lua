@@ -4,7 +4,8 @@
 -- KEYS     the waiters' tickets
 -- Returns  0 if a waiter has already left or runs a version without tickets;
 --          2 if a waiter has moved back, perhaps since the caller's attempt; otherwise 1
-local MISSING, TRACKED, MOVED, MOVED_TICKET = 0, 1, 2, 'monolock:moved'
+-- include ticket
+local MISSING, TRACKED, MOVED = 0, 1, 2
 
 local reply = TRACKED
 for ticket = 1, #KEYS do
@@ -14,6 +15,6 @@ for ticket = 1, #KEYS do
     return MISSING
   end
   redis.call('PTTL', KEYS[ticket])
-  reply = value == MOVED_TICKET and MOVED or reply
+  reply = value == Ticket.MOVED and MOVED or reply
 end
 return reply

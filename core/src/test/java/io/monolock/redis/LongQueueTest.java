@@ -51,6 +51,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** The order and the cost of long queues, measured in commands and wake-ups. */
 @ExtendWith(RedisExtension.class)
@@ -58,6 +59,7 @@ class LongQueueTest extends StoreOnRedis {
 
   private final RedisServer server;
   private final RedisLockStore store;
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
 
   LongQueueTest(RedisServer server) {
     this.server = server;
@@ -66,6 +68,12 @@ class LongQueueTest extends StoreOnRedis {
 
   private static final String QUEUE = "lock:a:queue";
   private static final String OVERFLOW = "lock:a:queue:overflow";
+
+  /** Delayed wake-ups of this store happen only when a test advances the time. */
+  private RedisLockStore storeInVirtualTime() {
+    RedisURI uri = RedisURI.create(server.uri());
+    return closedAtTheEnd(new RedisLockStore(RedisLockStore.builder(client, uri), time));
+  }
 
   private void fill(LockType type, int waiters) {
     acquire(store, A, ALICE);
@@ -198,18 +206,9 @@ class LongQueueTest extends StoreOnRedis {
   void releaseWakesOnlyWaitersThatFitAndADepartureOnlyThoseThatItBlocked(LockType type) {
     withinEntryTtl(
         () -> {
-          RedisLockStore waiting = storeOn(server);
+          RedisLockStore waiting = storeInVirtualTime();
           Set<Integer> woken = ConcurrentHashMap.newKeySet();
-          Disposable waiters =
-              Flux.range(0, 30)
-                  .flatMap(
-                      i ->
-                          waiting
-                              .wakeUps(A)
-                              .contextWrite(WaiterToken.context(token(i)))
-                              .map(keys -> i))
-                  .subscribe(woken::add);
-          await().until(() -> woken.size() == 30);
+          Disposable waiters = subscribe(waiting, 30, woken);
           acquire(store, A, ALICE);
           // The first call of the script that tracks a ticket takes two round trips.
           receivePushes(waiting);
@@ -235,7 +234,7 @@ class LongQueueTest extends StoreOnRedis {
   void permitWaiterIsWokenAlthoughEarlierOnesAreStuck(int permits, int stuck) {
     withinEntryTtl(
         () -> {
-          RedisLockStore waiting = storeOn(server);
+          RedisLockStore waiting = storeInVirtualTime();
           LockStore semaphore = waiting.in(new Mode(permits, true));
           int last = permits + stuck - 1;
           AtomicInteger wakeUps = new AtomicInteger();
@@ -266,6 +265,99 @@ class LongQueueTest extends StoreOnRedis {
           assertThat(attempt.apply(last)).isInstanceOf(Granted.class);
           waiter.dispose();
         });
+  }
+
+  /** All earlier waiters are stuck, except the holders and those from one number to another. */
+  @ParameterizedTest
+  @CsvSource({
+    "3,  3,  0, 1,  1,  true",
+    "3,  3,  0, 1,  1,  false",
+    "4,  5,  0, 2,  3,  true",
+    "18, 20, 0, 4,  8,  true",
+    "18, 20, 0, 16, 18, false",
+    "19, 19, 1, 17, 17, false"
+  })
+  void permitWaiterIsWokenWhicheverEarlierOnesLeave(
+      int permits, int last, int holders, int from, int to, boolean takePermit) {
+    withinEntryTtl(
+        () -> {
+          RedisLockStore waiting = storeInVirtualTime();
+          LockStore semaphore = waiting.in(new Mode(permits, true));
+          AtomicInteger wakeUps = new AtomicInteger();
+          Disposable waiter =
+              waiting
+                  .wakeUps(A)
+                  .contextWrite(WaiterToken.context(token(last)))
+                  .subscribe(keys -> wakeUps.incrementAndGet());
+          await().until(() -> wakeUps.get() > 0);
+          acquire(store, A, ALICE);
+          IntFunction<Grant> attempt =
+              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
+              .allMatch(Busy.class::isInstance);
+          PLAIN.release(store, A, ALICE);
+          assertThat(IntStream.range(0, holders).mapToObj(attempt))
+              .allMatch(Granted.class::isInstance);
+          receivePushes(waiting);
+          assertThat(attempt.apply(last)).isInstanceOf(Busy.class);
+          receivePushes(waiting);
+          receivePushes(waiting);
+          wakeUps.set(0);
+
+          for (int i = from; i <= to; i++) {
+            if (takePermit) {
+              assertThat(attempt.apply(i)).isInstanceOf(Granted.class);
+              result(semaphore.release(A, token(i), Duration.ZERO));
+            } else {
+              result(semaphore.leave(A, token(i)));
+            }
+          }
+
+          receivePushes(waiting);
+          assertThat(wakeUps).hasValue(0);
+
+          time.advanceTimeBy(Duration.ofMillis(100));
+
+          assertThat(wakeUps).hasPositiveValue();
+          assertThat(attempt.apply(last)).isInstanceOf(Granted.class);
+          waiter.dispose();
+        });
+  }
+
+  @Test
+  void releaseWakesDistantPermitWaitersLaterAndAFullSemaphoreWakesNobody() {
+    withinEntryTtl(
+        () -> {
+          RedisLockStore waiting = storeInVirtualTime();
+          Set<Integer> woken = ConcurrentHashMap.newKeySet();
+          Disposable waiters = subscribe(waiting, 8, woken);
+          PERMIT.acquire(store, A, ALICE);
+          PERMIT.acquire(store, A, BOB);
+          IntStream.range(0, 8).forEach(i -> PERMIT.enqueue(waiting, A, i));
+          receivePushes(waiting);
+          receivePushes(waiting);
+          woken.clear();
+
+          time.advanceTimeBy(Duration.ofMillis(100));
+          assertThat(woken).isEmpty();
+          PERMIT.release(store, A, ALICE);
+          receivePushes(waiting);
+          assertThat(woken).containsExactlyInAnyOrder(0, 1, 2, 3);
+          time.advanceTimeBy(Duration.ofMillis(100));
+          assertThat(woken).containsExactlyInAnyOrder(0, 1, 2, 3, 4, 5);
+          waiters.dispose();
+        });
+  }
+
+  /** Subscribes the first waiters, and returns once each has had its initial wake-up. */
+  private static Disposable subscribe(RedisLockStore store, int waiters, Set<Integer> woken) {
+    Disposable subscriptions =
+        Flux.range(0, waiters)
+            .flatMap(
+                i -> store.wakeUps(A).contextWrite(WaiterToken.context(token(i))).map(keys -> i))
+            .subscribe(woken::add);
+    await().until(() -> woken.size() == waiters);
+    return subscriptions;
   }
 
   @ParameterizedTest

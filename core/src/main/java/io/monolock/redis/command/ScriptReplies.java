@@ -29,15 +29,19 @@ public final class ScriptReplies {
    *
    * @param code the result
    * @param blockedAt the index of the lock key that caused the refusal of a FIFO attempt
-   * @param blockers the tokens of waiters of which one must leave that key's queue first, or an
-   *     empty string if earlier waiters get the free permits
+   * @param isReserved whether the free permits of that key belong to earlier waiters
+   * @param blockers the tokens of the earlier waiters for that key whose departure to wait for
    * @param incarnation present if a quorum member granted the keys
    */
   public record Reply(
-      long code, int blockedAt, List<String> blockers, Optional<Incarnation> incarnation) {
+      long code,
+      int blockedAt,
+      boolean isReserved,
+      List<String> blockers,
+      Optional<Incarnation> incarnation) {
 
     public static Reply of(long code) {
-      return new Reply(code, 0, List.of(), Optional.empty());
+      return new Reply(code, 0, false, List.of(), Optional.empty());
     }
 
     /** Decodes a code, or a list as described in attempt.lua and acquire_as_member.lua. */
@@ -51,10 +55,11 @@ public final class ScriptReplies {
       }
       if (code > 0) {
         var server = new Incarnation((String) list.get(1), Duration.ofMillis((Long) list.get(2)));
-        return new Reply(code, 0, List.of(), Optional.of(server));
+        return new Reply(code, 0, false, List.of(), Optional.of(server));
       }
-      List<String> blockers = list.stream().skip(2).map(String.class::cast).toList();
-      return new Reply(code, ((Long) list.get(1)).intValue() - 1, blockers, Optional.empty());
+      int blockedAt = ((Long) list.get(1)).intValue() - 1;
+      List<String> blockers = list.stream().skip(3).map(String.class::cast).toList();
+      return new Reply(code, blockedAt, (Long) list.get(2) == 1, blockers, Optional.empty());
     }
 
     public boolean isGranted() {
@@ -71,6 +76,11 @@ public final class ScriptReplies {
       return code < 0 && ((-1 - code) & HOLDS_SOME) != 0;
     }
 
+    /** Returns the number of waiters ahead of a refused one. */
+    public int ahead() {
+      return (int) ((-1 - code) >> AHEAD_SHIFT) & MAX_AHEAD;
+    }
+
     public Grant grant(boolean fenced) {
       if (isGranted()) {
         long number = code / 2;
@@ -84,7 +94,7 @@ public final class ScriptReplies {
       long remaining = busy & FOREVER;
       return new Grant.Busy(
           remaining == FOREVER ? Optional.empty() : Optional.of(Duration.ofMillis(remaining)),
-          (int) (busy >> AHEAD_SHIFT) & MAX_AHEAD,
+          ahead(),
           (busy & SHARED) != 0);
     }
 

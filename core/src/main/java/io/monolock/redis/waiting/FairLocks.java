@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * The view of a {@link ScriptStore} that grants locks in FIFO order. A fair lock is stored,
@@ -56,7 +57,7 @@ class FairLocks extends DelegatingLockStore {
       @Nullable Turn turn) {}
 
   /** The local state of a store's FIFO queues, which all its views share. */
-  record Queues(WakeUps wakeUps, QueueGate fairGate, QueueGate permitGate) {}
+  record Queues(WakeUps wakeUps, Scheduler scheduler, QueueGate fairGate, QueueGate permitGate) {}
 
   private final Queues queues;
   private final GrantScripts grants;
@@ -183,7 +184,13 @@ class FairLocks extends DelegatingLockStore {
 
   private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
     return attempt != null && scripts.openTracked(request.keys)
-        ? new QueueWatch(scripts, request.keys, attempt, request.turn != null, isSemaphore())
+        ? new QueueWatch(
+            scripts,
+            queues.scheduler,
+            request.keys,
+            attempt,
+            request.turn != null,
+            isSemaphore() ? permits : 0)
         : null;
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.waiting;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
@@ -8,24 +10,35 @@ import io.monolock.redis.command.ScriptSender.TicketState;
 import io.monolock.store.LockKeys;
 import java.util.List;
 import reactor.core.Disposable;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * Arranges the wake-up of a waiter after a FIFO attempt. A waiter needs all its keys, so it is
  * enough to watch one obstacle: the ticket of a waiter that must leave the queue first, or else the
  * holders of a key. A release therefore wakes only waiters whose rank is below their limit.
  *
- * <p>Permit waiters can pass one that is stuck, so a permit waiter also watches its predecessor.
+ * <p>Permit waiters can pass one that is stuck, so no single ticket has to change before a permit
+ * waiter can enter. It therefore also watches its predecessor and, after a delay, every key on
+ * which its refusal depended. The delay grows with its position, which bounds the attempts that a
+ * busy semaphore causes in a queue of any length.
  *
  * @param queues whether a refusal queues the waiter
- * @param needsPermit whether the departure of a single holder can admit the waiter
+ * @param permits the waiter's limit if it needs a permit, or else 0
  */
 record QueueWatch(
     ScriptSender scripts,
+    Scheduler scheduler,
     LockKeys keys,
     WakeUps.Attempt attempt,
     boolean queues,
-    boolean needsPermit)
+    int permits)
     implements ScriptSender.Listener {
+
+  /** The delay for each group of earlier waiters that would take all permits. */
+  private static final long DELAY_MILLIS = 100;
+
+  /** A waiter renews its entry this often anyway. */
+  private static final long MAX_DELAY_MILLIS = 1_000;
 
   @Override
   public void onReply(Reply reply, boolean wasTracked) {
@@ -35,21 +48,41 @@ record QueueWatch(
     KeyNames names = scripts.keyNames();
     String lock = names.name(keys.asList().get(reply.blockedAt()));
     Runnable watchQueue = () -> listen(names.auxiliary(lock, KeyNames.QUEUE), wasTracked);
-    List<String> blockers = reply.blockers();
-    if (blockers.isEmpty() || blockers.contains("")) {
-      listen(lock, wasTracked);
-      if (needsPermit && wasTracked) {
-        attempt.listen(names.auxiliary(lock, KeyNames.HOLDERS));
-      }
-      if (!blockers.isEmpty()) {
-        watchQueue.run(); // An earlier waiter may leave without taking its permit.
-      }
+    if (reply.blockers().isEmpty()) {
+      watchHolders(lock, reply, wasTracked);
     } else if (queues) {
       watch(
-          blockers.stream().map(token -> names.auxiliary(lock, KeyNames.ticket(token))).toList(),
+          reply.blockers().stream()
+              .map(token -> names.auxiliary(lock, KeyNames.ticket(token)))
+              .toList(),
           watchQueue);
     } else {
       watchQueue.run();
+    }
+    if (permits > 0 && (reply.isReserved() || !reply.blockers().isEmpty())) {
+      long delay = Math.min(DELAY_MILLIS * Math.max(1, reply.ahead() / permits), MAX_DELAY_MILLIS);
+      Disposable unused =
+          scheduler.schedule(() -> watchEverything(lock, reply, wasTracked), delay, MILLISECONDS);
+    }
+  }
+
+  private void watchHolders(String lock, Reply reply, boolean wasTracked) {
+    listen(lock, wasTracked);
+    if (permits > 0 && wasTracked) {
+      attempt.listen(scripts.keyNames().auxiliary(lock, KeyNames.HOLDERS));
+    }
+    if (reply.isReserved()) {
+      // An earlier waiter may leave without taking its permit.
+      listen(scripts.keyNames().auxiliary(lock, KeyNames.QUEUE), wasTracked);
+    }
+  }
+
+  private void watchEverything(String lock, Reply reply, boolean wasTracked) {
+    if (attempt.isLatest()) {
+      watchHolders(lock, reply, wasTracked);
+      if (reply.isReserved()) {
+        listen(scripts.keyNames().auxiliary(lock, KeyNames.OVERFLOW), wasTracked);
+      }
     }
   }
 

@@ -66,7 +66,7 @@ public final class ScriptStore implements LockStore {
     this.wakeUps = wakeUps;
     this.queues =
         new FairLocks.Queues(
-            wakeUps, QueueGate.forWriters(nanoTime), QueueGate.forPermits(nanoTime));
+            wakeUps, scheduler, QueueGate.forWriters(nanoTime), QueueGate.forPermits(nanoTime));
     this.inspection = new Inspection(scripts);
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND);
     this.sharedBatches = new SharedBatches(scripts, scheduler);

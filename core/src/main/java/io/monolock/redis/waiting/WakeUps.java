@@ -93,7 +93,12 @@ public final class WakeUps implements InvalidationListener {
     synchronized (this) {
       Set<Waiter> own = bySet.get(new Owner(keys, token));
       Set<Waiter> waiters = own != null ? own : bySet.get(new Owner(keys, null));
-      return waiters == null ? null : new Attempt(List.copyOf(waiters), pushes);
+      if (waiters == null) {
+        return null;
+      }
+      Attempt attempt = new Attempt(List.copyOf(waiters), pushes);
+      waiters.forEach(waiter -> waiter.latest = attempt);
+      return attempt;
     }
   }
 
@@ -206,6 +211,13 @@ public final class WakeUps implements InvalidationListener {
       }
     }
 
+    /** Returns whether a waiter has made no attempt since this one. */
+    boolean isLatest() {
+      synchronized (WakeUps.this) {
+        return waiters.stream().anyMatch(waiter -> waiter.latest == this);
+      }
+    }
+
     void ignore(String name) {
       update(waiter -> waiter.ignore(name));
     }
@@ -238,6 +250,7 @@ public final class WakeUps implements InvalidationListener {
     private final FluxSink<LockKeys> sink;
     private final List<String> listening = new ArrayList<>(1);
     private State state = State.NEW;
+    private @Nullable Attempt latest;
 
     Waiter(Owner owner, String[] lockKeys, FluxSink<LockKeys> sink) {
       this.owner = owner;
@@ -302,6 +315,7 @@ public final class WakeUps implements InvalidationListener {
     public void dispose() {
       synchronized (WakeUps.this) {
         state = State.CANCELLED;
+        latest = null;
         remove(bySet, owner, this);
         hasWaiters = !bySet.isEmpty();
         ignoreAll();
