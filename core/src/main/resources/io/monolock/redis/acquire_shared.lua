@@ -8,7 +8,7 @@
 local LOCK = 1
 local token, count, from = Request.token, Request.count, Request.from
 
--- Returns the ms until the key has room for another holder, or nil and the number of holders.
+-- Returns the ms until the key has room for another holder; see Holders.waitForPermit.
 local function waitForHolders(lock, set)
   if not set then
     return Lock.ttl(lock)

@@ -8,9 +8,11 @@
 -- before that entry is gone tracks the ticket; see watch.lua.
 --
 -- The reply to an attempt is one of these; see reply.lua for the code.
---   {code}                             granted, or the previous holder of a transfer does not hold all keys
---   {code, index, reserved, token...}  busy because of the lock key KEYS[index]; reserved is 1 if its free
---                                      permits belong to earlier waiters; the tokens are the waiters to track
+--   {code}                                    granted, or the previous holder of a transfer lacks a key
+--   {code, index, reserved, delay, token...}  busy because of the lock key KEYS[index]
+--     reserved  1 if the free permits of that key belong to earlier waiters, otherwise 0
+--     delay     the ms after which to react to any change of the key or its queue; 0 if that is needless
+--     token     an earlier waiter whose ticket to track
 -- Requires: request, lock, clock, reply, overflow, queue, ticket
 local Attempt = {
   REDIS_7_2 = 0x070200,
@@ -19,6 +21,9 @@ local Attempt = {
   MAX_LATER = 1000000, MAX_EARLIER = 5000,
   -- After this many microseconds, the first waiter at a full semaphore imposes its limit on later ones.
   MAX_OVERTAKEN = 1000000,
+  -- The delay in ms for each group of earlier waiters that would take all permits, and its maximum: the
+  -- interval of a waiter's polls. It keeps a busy semaphore from causing an attempt per waiter and change.
+  DELAY_PER_ROUND = 100, MAX_DELAY = 1000,
 }
 
 -- Checks the request and reads the queues, or returns nil and an error reply. The caller gets one
@@ -62,24 +67,35 @@ function Attempt.inherited(attempt, lock)
 end
 
 -- Applies the admission rule to one key. Returns nil if the caller is admitted, or else its position
--- (see Queue.position) with the ms to wait.
+-- (see Queue.position) with the ms to wait and the fields of the busy reply.
 function Attempt.check(attempt, lock, arrival, waitForHolders)
   local position = Queue.position(attempt.queues[lock],
     {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits})
+  -- Other waiters can leave in place of any earlier permit waiter, so no single ticket has to change.
+  local mayPass = position.rank > 0 and (not position.blocker or position.blocker.kind == Queue.PERMIT)
   -- A waiter that is blocked anyway does not read the holders, and so is not notified of their changes.
-  -- A permit waiter needs those notifications, because other waiters can leave in place of its blocker.
-  if position.blocker and Request.isWaiter and attempt.kind ~= Queue.PERMIT then
+  if position.blocker and Request.isWaiter and not mayPass then
     return position
   end
-  local wait, holders = waitForHolders(lock)
+  local wait, holders, untilFirstExpiry = waitForHolders(lock)
   position.isReserved = not wait and position.rank + (holders or 0) >= position.permits
-  position.wait = math.max(position.wait, wait or 0)
-  return (wait or position.blocker or position.isReserved) and position or nil
+  if not (wait or position.blocker or position.isReserved) then
+    return nil
+  elseif mayPass then
+    local rounds = math.max(1, math.floor(position.rank / position.permits))
+    position.delay = math.min(rounds * Attempt.DELAY_PER_ROUND, Attempt.MAX_DELAY)
+    -- Nothing reports that an entry or a holder has expired.
+    wait = wait or math.min(position.expiry - attempt.now, untilFirstExpiry and untilFirstExpiry() or math.huge)
+    position.wait = math.max(wait, position.delay)
+  else
+    position.wait = math.max(position.wait, wait or 0)
+  end
+  return position
 end
 
 -- Returns nil if the caller is admitted to the needed keys. Otherwise queues it if it waits, and
 -- returns the busy reply. waitForHolders(lock) returns the ms until the key has room for another
--- holder, or nil and optionally the number of holders.
+-- holder, or else nil and optionally what Holders.waitForPermit returns.
 --
 -- An entry that is to move back is checked at its old position first. Otherwise, while waiters keep
 -- timing out, every process would land behind the entries that the others have yet to move.
@@ -116,7 +132,8 @@ function Attempt.decide(attempt, needed, shared, waitForHolders)
     end
   end
   return {
-    Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt, obstacle.isReserved and 1 or 0,
+    Reply.busy(wait, ahead, shared, #needed < Request.count), blockedAt,
+    obstacle.isReserved and 1 or 0, obstacle.delay or 0,
     obstacle.blocker and obstacle.blocker.token, obstacle.last and obstacle.last.token,
   }
 end

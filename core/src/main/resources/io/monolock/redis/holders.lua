@@ -44,20 +44,23 @@ function Holders.lastExpiry(set)
   return tonumber(last)
 end
 
--- Returns the ms until a permit may be free. If one is free now, returns nil and the number of
--- holders, unless there is no limit.
+-- Returns the ms until a permit may be free. If one is free now, returns nil and, unless there is no
+-- limit, the number of holders and a function that returns the ms until the first of them expires.
 function Holders.waitForPermit(set, permits)
   if set.isFree or permits == math.huge then
     return nil
   end
   local future = '(' .. Clock.format(set.now)
+  local function untilFirstExpiry()
+    return redis.call('ZRANGEBYSCORE', KEYS[set.key], future, '+inf', 'WITHSCORES', 'LIMIT', '0', '1')[2] - set.now
+  end
   local live = redis.call('ZCOUNT', KEYS[set.key], future, '+inf')
   if live >= permits then
-    return redis.call('ZRANGEBYSCORE', KEYS[set.key], future, '+inf', 'WITHSCORES', 'LIMIT', '0', '1')[2] - set.now
+    return untilFirstExpiry()
   end
   -- Unknown holders may have all permits.
   local unknownUntil = live == 0 and Holders.lastExpiry(set) or Holders.expiry(set, Share.UNKNOWN) or 0
-  return unknownUntil > set.now and unknownUntil - set.now or nil, live
+  return unknownUntil > set.now and unknownUntil - set.now or nil, live, live > 0 and untilFirstExpiry
 end
 
 -- Prepares a free key for its first holder by deleting what earlier holders left behind. Returns an

@@ -5,7 +5,7 @@
 -- Each prefix has its own band of scores, so a range query returns one kind in FIFO order. The four
 -- bands fill the range in which a score is an exact integer.
 -- Requires: lock, clock
-local Overflow = {EXPIRY = 'e', BAND_WIDTH = 2 ^ 52, BANDS = {x = -2, p = -1, s = 0, e = 1}}
+local Overflow = {EXPIRY = 'e', BAND_WIDTH = 2 ^ 52, MAX_PRUNED = 32, BANDS = {x = -2, p = -1, s = 0, e = 1}}
 
 function Overflow.score(band, time)
   return Clock.format(Overflow.BANDS[band] * Overflow.BAND_WIDTH + time)
@@ -38,6 +38,19 @@ end
 
 function Overflow.remove(key, entry)
   redis.call('ZREM', KEYS[key], entry.kind .. ':' .. entry.token, Overflow.EXPIRY .. ':' .. entry.token)
+end
+
+-- Removes some expired entries. Returns the earliest expiry of those that remain, or nil.
+function Overflow.prune(key, now)
+  local range = redis.call('ZRANGE', KEYS[key], Overflow.score(Overflow.EXPIRY, 0), '+inf',
+    'BYSCORE', 'LIMIT', '0', Overflow.MAX_PRUNED, 'WITHSCORES')
+  for i = 1, #range, 2 do
+    local token, expiry = Overflow.decode(range[i], range[i + 1])
+    if expiry > now or i == 2 * Overflow.MAX_PRUNED - 1 then
+      return expiry
+    end
+    redis.call('ZREM', KEYS[key], range[i], 'x:' .. token, 'p:' .. token, 's:' .. token)
+  end
 end
 
 function Overflow.toEntry(kind, range)

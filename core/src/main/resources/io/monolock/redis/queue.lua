@@ -83,6 +83,17 @@ function Queue.refill(queue, kind)
   Queue.setBoundary(queue, kind, entry and entry.arrival)
 end
 
+-- An expired entry in the overflow set is dropped when it reaches the hash. Until then it would count
+-- toward the rank of permit waiters, so it is dropped sooner if the front is old enough to cause that.
+function Queue.pruneOverflow(queue)
+  for _, entry in pairs(queue.entries) do
+    if entry.arrival / 1000 < queue.now - Queue.ENTRY_TTL / 2 then
+      queue.overflowExpiry = Overflow.prune(queue.overflow, queue.now)
+      return
+    end
+  end
+end
+
 -- Reads a queue and drops expired entries. If the hash contains application data, changes nothing
 -- and returns nil and an error reply.
 function Queue.open(key, overflow, now)
@@ -118,6 +129,9 @@ function Queue.open(key, overflow, now)
   for kind in pairs(queue.boundaries) do
     Queue.refill(queue, kind)
   end
+  if queue.boundaries[Queue.PERMIT] then
+    Queue.pruneOverflow(queue)
+  end
   return queue
 end
 
@@ -143,12 +157,14 @@ end
 -- Returns what is ahead of a waiter:
 --   ahead    the number of entries that come first
 --   wait     the ms until those in the hash have all expired
+--   expiry   for a permit waiter, the time before which no earlier one expires
 --   rank     for a permit waiter, the number of earlier ones in the whole queue; otherwise 0
 --   permits  the limit that applies to it
 --   blocker  the last entry that must leave before it can be admitted, even if the key is free
 --   last     if the blocker is a permit waiter, the one just before the waiter, which may pass the blocker
 function Queue.position(queue, waiter)
-  local position, earlier = {ahead = 0, wait = 0, rank = 0, permits = waiter.permits}, {}
+  local position = {ahead = 0, wait = 0, expiry = queue.overflowExpiry or math.huge, rank = 0, permits = waiter.permits}
+  local earlier = {}
   local function blockBy(entry)
     if entry and entry.token ~= waiter.token and (not position.blocker or Queue.isBefore(position.blocker, entry)) then
       position.blocker = entry
@@ -160,6 +176,7 @@ function Queue.position(queue, waiter)
       position.ahead, position.wait = position.ahead + 1, math.max(position.wait, entry.expiry - queue.now)
       if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then
         table.insert(earlier, entry)
+        position.expiry = math.min(position.expiry, entry.expiry)
         position.permits = math.min(position.permits, queue.limits[token] or math.huge)
       else
         blockBy(entry)

@@ -41,7 +41,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -346,6 +348,39 @@ class LongQueueTest extends StoreOnRedis {
           time.advanceTimeBy(Duration.ofMillis(100));
           assertThat(woken).containsExactlyInAnyOrder(0, 1, 2, 3, 4, 5);
           waiters.dispose();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"holder", "entry", "overflow entry"})
+  void permitWaiterIsToldOfTheFirstExpiryThatCouldAdmitIt(String expiring) {
+    withinEntryTtl(
+        () -> {
+          LockStore semaphore = store.in(new Mode(20, true));
+          IntFunction<Grant> attempt =
+              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          acquire(store, A, ALICE);
+          assertThat(IntStream.rangeClosed(0, 21).mapToObj(attempt))
+              .allMatch(Busy.class::isInstance);
+          PLAIN.release(store, A, ALICE);
+          assertThat(Stream.of(0, 1).map(attempt::apply)).allMatch(Granted.class::isInstance);
+          result(semaphore.leave(A, token(20)));
+          LongConsumer expireAt =
+              time -> {
+                switch (expiring) {
+                  case "holder" -> server.command("ZADD", "lock:a:shared", "" + time, token(0));
+                  case "entry" -> server.command("HSET", QUEUE, token(5), "1 " + time + " p");
+                  default ->
+                      server.command("ZADD", OVERFLOW, "" + ((1L << 52) + time), "e:" + token(18));
+                }
+              };
+
+          expireAt.accept(System.currentTimeMillis() + 1_200);
+          assertThat(((Busy) attempt.apply(21)).remaining().orElseThrow())
+              .isLessThanOrEqualTo(Duration.ofMillis(1_200));
+
+          expireAt.accept(System.currentTimeMillis() - 1);
+          assertThat(attempt.apply(21)).isInstanceOf(Granted.class);
         });
   }
 

@@ -30,6 +30,8 @@ public final class ScriptReplies {
    * @param code the result
    * @param blockedAt the index of the lock key that caused the refusal of a FIFO attempt
    * @param isReserved whether the free permits of that key belong to earlier waiters
+   * @param delayMillis if positive, the time after which to react to any change of that key or its
+   *     queue
    * @param blockers the tokens of the earlier waiters for that key whose departure to wait for
    * @param incarnation present if a quorum member granted the keys
    */
@@ -37,11 +39,12 @@ public final class ScriptReplies {
       long code,
       int blockedAt,
       boolean isReserved,
+      long delayMillis,
       List<String> blockers,
       Optional<Incarnation> incarnation) {
 
     public static Reply of(long code) {
-      return new Reply(code, 0, false, List.of(), Optional.empty());
+      return new Reply(code, 0, false, 0, List.of(), Optional.empty());
     }
 
     /** Decodes a code, or a list as described in attempt.lua and acquire_as_member.lua. */
@@ -55,11 +58,12 @@ public final class ScriptReplies {
       }
       if (code > 0) {
         var server = new Incarnation((String) list.get(1), Duration.ofMillis((Long) list.get(2)));
-        return new Reply(code, 0, false, List.of(), Optional.of(server));
+        return new Reply(code, 0, false, 0, List.of(), Optional.of(server));
       }
       int blockedAt = ((Long) list.get(1)).intValue() - 1;
-      List<String> blockers = list.stream().skip(3).map(String.class::cast).toList();
-      return new Reply(code, blockedAt, (Long) list.get(2) == 1, blockers, Optional.empty());
+      List<String> blockers = list.stream().skip(4).map(String.class::cast).toList();
+      return new Reply(
+          code, blockedAt, (Long) list.get(2) == 1, (Long) list.get(3), blockers, Optional.empty());
     }
 
     public boolean isGranted() {
@@ -76,11 +80,6 @@ public final class ScriptReplies {
       return code < 0 && ((-1 - code) & HOLDS_SOME) != 0;
     }
 
-    /** Returns the number of waiters ahead of a refused one. */
-    public int ahead() {
-      return (int) ((-1 - code) >> AHEAD_SHIFT) & MAX_AHEAD;
-    }
-
     public Grant grant(boolean fenced) {
       if (isGranted()) {
         long number = code / 2;
@@ -94,7 +93,7 @@ public final class ScriptReplies {
       long remaining = busy & FOREVER;
       return new Grant.Busy(
           remaining == FOREVER ? Optional.empty() : Optional.of(Duration.ofMillis(remaining)),
-          ahead(),
+          (int) (busy >> AHEAD_SHIFT) & MAX_AHEAD,
           (busy & SHARED) != 0);
     }
 

@@ -185,12 +185,7 @@ class FairLocks extends DelegatingLockStore {
   private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
     return attempt != null && scripts.openTracked(request.keys)
         ? new QueueWatch(
-            scripts,
-            queues.scheduler,
-            request.keys,
-            attempt,
-            request.turn != null,
-            isSemaphore() ? permits : 0)
+            scripts, queues.scheduler, request.keys, attempt, request.turn != null, isSemaphore())
         : null;
   }
 

@@ -15,15 +15,14 @@ import reactor.core.scheduler.Scheduler;
 /**
  * Arranges the wake-up of a waiter after a FIFO attempt. A waiter needs all its keys, so it is
  * enough to watch one obstacle: the ticket of a waiter that must leave the queue first, or else the
- * holders of a key. A release therefore wakes only waiters whose rank is below their limit.
+ * holders of a key. A release therefore wakes at once only waiters whose rank is below their limit.
  *
  * <p>Permit waiters can pass one that is stuck, so no single ticket has to change before a permit
- * waiter can enter. It therefore also watches its predecessor and, after a delay, every key on
- * which its refusal depended. The delay grows with its position, which bounds the attempts that a
- * busy semaphore causes in a queue of any length.
+ * waiter can enter. It therefore also watches its predecessor and, after a delay that grows with
+ * its position, every key on which its refusal depended.
  *
  * @param queues whether a refusal queues the waiter
- * @param permits the waiter's limit if it needs a permit, or else 0
+ * @param needsPermit whether the departure of a single holder can admit the waiter
  */
 record QueueWatch(
     ScriptSender scripts,
@@ -31,14 +30,8 @@ record QueueWatch(
     LockKeys keys,
     WakeUps.Attempt attempt,
     boolean queues,
-    int permits)
+    boolean needsPermit)
     implements ScriptSender.Listener {
-
-  /** The delay for each group of earlier waiters that would take all permits. */
-  private static final long DELAY_MILLIS = 100;
-
-  /** A waiter renews its entry this often anyway. */
-  private static final long MAX_DELAY_MILLIS = 1_000;
 
   @Override
   public void onReply(Reply reply, boolean wasTracked) {
@@ -59,16 +52,16 @@ record QueueWatch(
     } else {
       watchQueue.run();
     }
-    if (permits > 0 && (reply.isReserved() || !reply.blockers().isEmpty())) {
-      long delay = Math.min(DELAY_MILLIS * Math.max(1, reply.ahead() / permits), MAX_DELAY_MILLIS);
+    if (reply.delayMillis() > 0) {
       Disposable unused =
-          scheduler.schedule(() -> watchEverything(lock, reply, wasTracked), delay, MILLISECONDS);
+          scheduler.schedule(
+              () -> watchEverything(lock, reply, wasTracked), reply.delayMillis(), MILLISECONDS);
     }
   }
 
   private void watchHolders(String lock, Reply reply, boolean wasTracked) {
     listen(lock, wasTracked);
-    if (permits > 0 && wasTracked) {
+    if (needsPermit && wasTracked) {
       attempt.listen(scripts.keyNames().auxiliary(lock, KeyNames.HOLDERS));
     }
     if (reply.isReserved()) {
