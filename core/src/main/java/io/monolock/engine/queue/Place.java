@@ -102,6 +102,11 @@ final class Place {
     return entryConfirmed;
   }
 
+  /** Makes the next attempt position the entry anew, from the waiter's age. */
+  void restateEntry() {
+    entryConfirmed = false;
+  }
+
   /** Returns the lease for the next attempt, which is a new one if the lock mode has changed. */
   Lease nextLease() {
     if (latest != null && HandOffPolicy.isSameMode(latest.options(), waiter.options())) {

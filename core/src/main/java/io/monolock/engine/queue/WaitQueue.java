@@ -532,6 +532,9 @@ final class WaitQueue {
       place.keepLease();
     } else if (attempt.lease().isExclusive()) {
       localHolder = attempt.lease();
+    } else if (!places.isEmpty()) {
+      // If the store has the head behind this place, it would refuse the transfer every time.
+      places.first().restateEntry();
     }
     advance();
     // A lease that no waiter took now transfers the keys to the head, with the head's options.
