@@ -42,15 +42,19 @@ end
 
 -- Removes some expired entries. Returns the earliest expiry of those that remain, or nil.
 function Overflow.prune(key, now)
-  local range = redis.call('ZRANGE', KEYS[key], Overflow.score(Overflow.EXPIRY, 0), '+inf',
-    'BYSCORE', 'LIMIT', '0', Overflow.MAX_PRUNED, 'WITHSCORES')
-  for i = 1, #range, 2 do
-    local token, expiry = Overflow.decode(range[i], range[i + 1])
-    if expiry > now or i == 2 * Overflow.MAX_PRUNED - 1 then
+  for _ = 1, Overflow.MAX_PRUNED do
+    local first = redis.call('ZRANGE', KEYS[key], Overflow.score(Overflow.EXPIRY, 0), '+inf',
+      'BYSCORE', 'LIMIT', '0', '1', 'WITHSCORES')
+    if not first[1] then
+      return nil
+    end
+    local token, expiry = Overflow.decode(first[1], first[2])
+    if expiry > now then
       return expiry
     end
-    redis.call('ZREM', KEYS[key], range[i], 'x:' .. token, 'p:' .. token, 's:' .. token)
+    redis.call('ZREM', KEYS[key], 'x:' .. token, 'p:' .. token, 's:' .. token, first[1])
   end
+  return now
 end
 
 function Overflow.toEntry(kind, range)
