@@ -468,6 +468,31 @@ class LongQueueTest extends StoreOnRedis {
   }
 
   @ParameterizedTest
+  @ValueSource(ints = {1, 5})
+  void callerBehindManyKeySetsOfItsLockerMakesNoFirstAttempt(int permits) {
+    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(TIMEOUT).build();
+    LockOptions options = LockOptions.of(LONG).waitAtMost(LONG).permits(permits).fair(true);
+    IntFunction<CompletableFuture<Integer>> call =
+        i -> locker.withLock(List.of("lock:a", "user:" + i), options, Mono.just(i)).toFuture();
+    acquire(store, A, ALICE);
+    long before = calls(server, "evalsha");
+    List<CompletableFuture<Integer>> first = IntStream.range(0, 40).mapToObj(call).toList();
+    // This many calls take several rounds of retries, so all of these waiters have been refused.
+    await().atMost(LONG).until(() -> calls(server, "evalsha") - before > 150);
+    server.command("SET", "user:40:queue", "an attempt would fail on this");
+
+    CompletableFuture<Integer> late = call.apply(40);
+    // A round trip on the connection that a first attempt uses.
+    acquire(store, B, BOB);
+    server.command("DEL", "user:40:queue");
+    PLAIN.release(store, A, ALICE);
+
+    assertThat(late).succeedsWithin(LONG).isEqualTo(40);
+    assertThat(first).allSatisfy(one -> assertThat(one).succeedsWithin(LONG));
+    result(locker.close());
+  }
+
+  @ParameterizedTest
   @EnumSource(names = {"FAIR", "PERMIT"})
   void holderThatAddsAKeyDoesNotWaitBehindItsOwnWaiters(LockType type) {
     Disposable waiters = Flux.merge(store.wakeUps(A), store.wakeUps(AB)).subscribe();

@@ -154,6 +154,19 @@ final class OverlapArbiter {
     return oldest == null || oldest == contender ? null : oldest.queue;
   }
 
+  /** Returns whether this many older queues for one of the queue's keys wait in the store. */
+  boolean isBehindQueuesInStore(WaitQueue queue, int count) {
+    Contender contender = contenderOf(queue);
+    return contender != null
+        && contender.keys.stream()
+            .filter(key -> key.waiting.size() > count)
+            .anyMatch(
+                key ->
+                    key.waiting.values().stream()
+                        .limit(count)
+                        .allMatch(older -> older != contender && older.queue.isInStoreQueue()));
+  }
+
   // Starvation
 
   boolean hasStarvingWaiter(LockKeys keys) {

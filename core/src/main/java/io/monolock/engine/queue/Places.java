@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Places {
 
-  private static final int MAX_PLACES = 32;
+  static final int MAX_PLACES = 32;
   private static final Comparator<Place> BY_RANK = Comparator.comparingLong(Place::rank);
 
   private final WaitQueues queues;

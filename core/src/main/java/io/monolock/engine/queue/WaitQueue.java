@@ -263,8 +263,9 @@ final class WaitQueue {
     WaitQueue rival = rival();
     boolean isOutOfTurn = sliceIsOver || (rival != null && rival.isInStoreQueue());
     // A key can have any number of other queues, which the store limits once they have subscribed.
+    boolean expectsRefusal = !place.hasAttempted() && isFarBack(waiter);
     boolean joins =
-        (isContended() || source != null || (token == null && keys.size() == 1))
+        (isContended() || expectsRefusal || source != null || (token == null && keys.size() == 1))
             && queueing.joins(waiter.options(), heldLocally, rival != null, now);
     QueueingPolicy.Choice choice =
         queueing.choose(waiter.options(), waiter.startedAt(), joins, isOutOfTurn, now);
@@ -279,10 +280,21 @@ final class WaitQueue {
             isFirst,
             sliceIsOver ? RecentSlices.NEW : resumed);
     // Subscribing first saves repeating the attempt once the subscription is active.
-    boolean watches = source == null && queueing.isNotified() && (isFirst || !waiter.isReader());
+    boolean watches =
+        source == null
+            && (queueing.isNotified() || expectsRefusal)
+            && (isFirst || !waiter.isReader());
     // The store replaces a silent connection only after a full command timeout.
     Duration timeout = canRetryConnection() ? engine.commandTimeout() : waiter.options().ttl();
     places.start(attempt, timeout, watches);
+  }
+
+  /** Returns whether earlier waiters of this locker alone will take all room on one of the keys. */
+  private boolean isFarBack(AcquireRequest waiter) {
+    return !isPrivate()
+        && QueueingPolicy.isOrdered(waiter.options())
+        && waiter.permits() <= Places.MAX_PLACES
+        && arbiter.isBehindQueuesInStore(this, Places.MAX_PLACES);
   }
 
   private void setAttemptTimer() {
