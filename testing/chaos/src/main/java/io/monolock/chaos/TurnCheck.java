@@ -26,6 +26,7 @@ final class TurnCheck {
   static final long UNDER_WAY = 100_000_000;
 
   private final Map<String, Long> began = new HashMap<>();
+  private final Map<String, String> plans = new HashMap<>();
   private final Map<String, Long> waits = new HashMap<>();
   private final List<CallEnded> inVain = new ArrayList<>();
   private final List<CommandWasSlow> slow;
@@ -34,6 +35,7 @@ final class TurnCheck {
     slow = history.slow();
     for (CallBegan one : history.began()) {
       began.put(one.call(), one.at());
+      plans.put(one.call(), one.what());
     }
     for (CallWaits one : history.waiting()) {
       waits.putIfAbsent(one.call(), one.at());
@@ -87,11 +89,23 @@ final class TurnCheck {
       if (began.getOrDefault(other.call(), 0L) > waited + UNDER_WAY
           && other.sent() > first + UNDER_WAY
           && other.at() < late.sent()
-          && other.standsBehind(late)) {
+          && other.standsBehind(late)
+          && !inheritsTurn(other, waited + UNDER_WAY)) {
         found.add(new Violation(Checker.TURN, List.of(other, late)));
         return;
       }
     }
+  }
+
+  /** Whether a caller of its client that began by that time has just given up on the same keys. */
+  private boolean inheritsTurn(HandleHeld holder, long beganBy) {
+    return inVain.stream()
+        .anyMatch(
+            gone ->
+                isBefore(gone, holder)
+                    && began.getOrDefault(gone.call(), 0L) <= beganBy
+                    && plans.getOrDefault(gone.call(), "").contains(holder.keys().toString())
+                    && Math.abs(holder.sent() - gone.at()) <= UNDER_WAY);
   }
 
   /** Whether it may have stood before the other one in the line of their client. */

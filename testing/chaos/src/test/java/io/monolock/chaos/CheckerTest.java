@@ -148,6 +148,25 @@ class CheckerTest {
   }
 
   @Test
+  void latecomerMayInheritOnlyTheTurnOfAnOlderCallerThatHasJustGivenUpOnItsKeys() {
+    String keys = sharing(3, "2-1", 0, 0, 0).keys().toString();
+
+    assertThat(rulesIfOneGivesUp("2-0", 0, keys, 3 * WAY - 1)).isEmpty();
+    assertThat(rulesIfOneGivesUp("3-0", 0, keys, 3 * WAY - 1)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneGivesUp("2-0", 0, "[other]", 3 * WAY - 1)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneGivesUp("2-0", 0, keys, WAY)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneGivesUp("2-0", 2 * WAY - 1, keys, 3 * WAY - 1))
+        .containsExactly(Checker.TURN);
+  }
+
+  private static List<String> rulesIfOneGivesUp(String call, long began, String keys, long ended) {
+    History history = History.of(overtaking("2-1", 2 * WAY));
+    history.add(new CallBegan(began, call, "SCOPE of " + keys));
+    history.add(new CallEnded(ended, call, "cancelled"));
+    return soFar(history).stream().map(Violation::rule).toList();
+  }
+
+  @Test
   void theOrderOfArrivalCountsOnlyAsLongAsNothingFails() {
     History history = History.of(overtaking("2-1", 2 * WAY));
     assertThat(new Checker(List.of(), TTL, 5 * WAY).soFar(history).violations()).isEmpty();
