@@ -55,6 +55,24 @@ enum Mutation {
     this.replacement = replacement;
   }
 
+  /** Where the search starts, which only saves time: a seed that is known to show the fault. */
+  int firstSeed() {
+    return switch (this) {
+      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 175;
+      case SHARED_EXTENSION_OMITS_LOCK_KEY -> 37;
+      case READERS_PASS_WRITERS -> 34;
+      case GRANT_KEEPS_TICKET -> 67;
+      case FENCING_TOKEN_IS_REUSED -> 18;
+      case WAITER_STOPS_LISTENING -> 29;
+      case TRANSFER_IGNORES_QUEUE -> 34;
+      case WAITING_TIME_IS_NOT_REPORTED -> 17;
+      case PERMITS_ARE_GRANTED_ONE_BY_ONE -> 160;
+      case DEFAULT_WAITERS_DO_NOT_QUEUE -> 67;
+      case INHERITED_ENTRY_STAYS -> 529;
+      default -> 1;
+    };
+  }
+
   /** Whether a load shows the fault so much sooner that random scenarios are not worth running. */
   boolean needsLoad() {
     return switch (this) {

@@ -24,14 +24,17 @@ class MutationTest {
   /** Returns the first seed that violates an invariant, and the violation. */
   public static final class Search implements Supplier<Optional<String>> {
     private final boolean needsLoad;
+    private final int firstSeed;
 
-    public Search(boolean needsLoad) {
+    public Search(boolean needsLoad, int firstSeed) {
+      this.firstSeed = firstSeed;
       this.needsLoad = needsLoad;
     }
 
     @Override
     public Optional<String> get() {
-      return LongStream.rangeClosed(1, MAX_SEEDS)
+      return LongStream.range(0, MAX_SEEDS)
+          .map(i -> 1 + (firstSeed - 1 + i) % MAX_SEEDS)
           .filter(seed -> !needsLoad || Plan.of(seed).load() != null)
           .mapToObj(seed -> signature(seed).map(found -> seed + " " + found))
           .flatMap(Optional::stream)
@@ -55,8 +58,8 @@ class MutationTest {
           (Supplier<?>)
               loader
                   .loadClass(Search.class.getName())
-                  .getConstructor(boolean.class)
-                  .newInstance(mutation.needsLoad());
+                  .getConstructor(boolean.class, int.class)
+                  .newInstance(mutation.needsLoad(), mutation.firstSeed());
       Optional<?> found = (Optional<?>) search.get();
 
       assertThat(found).as("A violation within %d seeds", MAX_SEEDS).isPresent();
