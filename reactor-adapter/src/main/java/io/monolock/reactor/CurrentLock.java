@@ -50,11 +50,8 @@ public final class CurrentLock {
    */
   public static Mono<Lock> require(String key) {
     return requireShared(key)
-        .flatMap(
-            lock ->
-                NestedLock.holder(lock, key).mode() == LockMode.EXCLUSIVE
-                    ? Mono.just(lock)
-                    : Mono.error(() -> onlyShared(key)));
+        .filter(lock -> NestedLock.holder(lock, key).mode() == LockMode.EXCLUSIVE)
+        .switchIfEmpty(Mono.error(() -> onlyShared(key)));
   }
 
   /**

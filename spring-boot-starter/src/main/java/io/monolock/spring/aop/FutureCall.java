@@ -28,8 +28,11 @@ final class FutureCall {
   }
 
   static Mono<Object> run(LockedCall call) {
-    // flatMap subscribes to the scope even if the lock arrives after a cancellation.
-    return call.locker().acquire(call.keys(), call.options()).flatMap(new FutureCall(call)::scope);
+    // flatMapMany subscribes to the scope even if the lock arrives after a cancellation.
+    return Mono.fromDirect(
+        call.locker()
+            .acquire(call.keys(), call.options())
+            .flatMapMany(new FutureCall(call)::scope));
   }
 
   private Mono<Object> scope(Lock lock) {

@@ -74,11 +74,12 @@ final class TransactionCall {
   <T> T run(BlockingLocker blocking, BlockingLocker.Body<T, Throwable> body) throws Throwable {
     Mono<Lock> acquisition =
         prepare()
-            .flatMap(
+            .flatMapMany(
                 held ->
                     lockerFor(held)
                         .acquire(call.keys(), withRemainingWait())
-                        .contextWrite(context -> withLocks(context, held)));
+                        .contextWrite(context -> withLocks(context, held)))
+            .as(Mono::fromDirect);
     try {
       return blocking.withLockFrom(call.keys(), acquisition, body);
     } catch (Throwable failure) {

@@ -65,7 +65,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void methodAndTheCallersStagesRunOnThreadsThatMayBlock() {
+  void methodAndTheCallersStagesRunOnThreadsThatMayBlock() throws Exception {
     CompletableFuture<Void> proceed = new CompletableFuture<>();
     CompletableFuture<Boolean> inMethod =
         reports.write(
@@ -78,12 +78,12 @@ class BlockingFutureTest {
 
     proceed.complete(null);
 
-    assertThat(inStage.join()).isFalse();
-    assertThat(inMethod.join()).isFalse();
+    assertThat(inStage.get()).isFalse();
+    assertThat(inMethod.get()).isFalse();
   }
 
   @Test
-  void cancelledCallKeepsTheLockUntilTheMethodReturns() {
+  void cancelledCallKeepsTheLockUntilTheMethodReturns() throws Exception {
     CompletableFuture<Void> entered = new CompletableFuture<>();
     CompletableFuture<Void> proceed = new CompletableFuture<>();
     CompletableFuture<String> result = new CompletableFuture<>();
@@ -94,7 +94,7 @@ class BlockingFutureTest {
               proceed.join();
               return result;
             });
-    entered.join();
+    entered.get();
 
     call.cancel(true);
 
@@ -128,11 +128,11 @@ class BlockingFutureTest {
               return result;
             });
 
-    assertThat(thread.join()).startsWith("SimpleAsyncTaskExecutor");
+    assertThat(thread.get()).startsWith("SimpleAsyncTaskExecutor");
     assertThat(async.writeUnlessBusy().get()).isNull();
     result.complete("written");
 
-    assertThat(call.join()).isEqualTo("written");
+    assertThat(call.get()).isEqualTo("written");
     assertThat(async.writeUnlessBusy().get()).isTrue();
   }
 
@@ -140,6 +140,6 @@ class BlockingFutureTest {
   void asyncMethodPassesOnTheErrorOfItsFuture() {
     var call = async.write(() -> CompletableFuture.failedFuture(new ArithmeticException()));
 
-    assertThatThrownBy(call::join).hasCauseInstanceOf(ArithmeticException.class);
+    assertThatThrownBy(call::get).hasCauseInstanceOf(ArithmeticException.class);
   }
 }

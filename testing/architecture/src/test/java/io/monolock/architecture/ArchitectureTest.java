@@ -45,6 +45,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -375,6 +376,18 @@ class ArchitectureTest {
               target(nameMatching("runBlocking.*"))
                   .and(
                       JavaAccess.Predicates.targetOwner(resideInAPackage("kotlinx.coroutines.."))));
+
+  @ArchTest
+  static final ArchRule cancellationReachesEveryWaitAndScope =
+      noClasses()
+          .that()
+          .resideInAnyPackage(
+              API, WHOLE_ENGINE, REACTOR, BLOCKING, COROUTINES, "io.monolock.spring.aop")
+          .should()
+          .callMethod(Mono.class, "flatMap", Function.class)
+          .because(
+              "Mono.flatMap drops a cancellation that races with its inner subscription, which"
+                  + " flatMapMany and usingWhen do not");
 
   @ArchTest
   static final ArchRule everySubscriptionHandlesErrors =
