@@ -1,10 +1,10 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Share: looks up one holder in a :shared key, a sorted set of owner token -> expiry in ms.
 -- Requires: lock
-local Share = {}
-
--- The member that stands in for the holders of a :shared key that was lost. It is not a valid token.
-Share.UNKNOWN = 'monolock:unknown-owner'
+local Share = {
+  -- The member that stands in for the holders of a :shared key that was lost. It is not a valid token.
+  UNKNOWN = 'monolock:unknown-owner',
+}
 
 -- Returns the token's expiry, or nil if it is absent or has expired.
 function Share.expiry(key, token, now)

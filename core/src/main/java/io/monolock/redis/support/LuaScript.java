@@ -31,9 +31,6 @@ public final class LuaScript {
 
   private static final Pattern INCLUDE = Pattern.compile("(?m)^ *-- include (.+)$");
 
-  private static final Pattern MODULE_FUNCTION =
-      Pattern.compile("(?ms)^function (\\w+\\.\\w+\\().*?^end$");
-
   private static final Pattern DECLARATION = Pattern.compile("(?m)^-- arg (\\w+)");
   private static final Pattern ARGUMENT = Pattern.compile("\\bARG\\.(\\w+)");
 
@@ -46,7 +43,7 @@ public final class LuaScript {
     this.name = name;
     String whole = withIncludes(source);
     this.parameters = DECLARATION.matcher(whole).results().map(line -> line.group(1)).toList();
-    String text = withPositions(withoutUnusedFunctions(whole));
+    String text = withPositions(ScriptLinker.link(whole));
     this.text = text.getBytes(UTF_8);
     this.hash = sha1(text);
   }
@@ -86,17 +83,6 @@ public final class LuaScript {
     return ARGUMENT
         .matcher(source.replaceAll("#ARG\\b", Integer.toString(parameters.size())))
         .replaceAll(argument -> Integer.toString(indexOf(argument.group(1)) + 1));
-  }
-
-  /** Redis allocates every function of a script on each call, whether or not it is used. */
-  private static String withoutUnusedFunctions(String source) {
-    return MODULE_FUNCTION
-        .matcher(source)
-        .replaceAll(
-            function -> {
-              String call = function.group(1);
-              return source.indexOf(call) == source.lastIndexOf(call) ? "" : "$0";
-            });
   }
 
   private static String resource(String name) {
