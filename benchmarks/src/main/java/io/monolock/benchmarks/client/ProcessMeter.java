@@ -7,7 +7,7 @@ import java.lang.management.ManagementFactory;
 import java.util.Arrays;
 
 /** The resources that this process has used so far. */
-record ProcessMeter(long nanos, long cpuNanos, long allocatedBytes) {
+record ProcessMeter(long nanos, long cpuNanos, long allocatedBytes, long compilerMillis) {
 
   private static final OperatingSystemMXBean SYSTEM =
       ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
@@ -15,12 +15,19 @@ record ProcessMeter(long nanos, long cpuNanos, long allocatedBytes) {
       ManagementFactory.getPlatformMXBean(ThreadMXBean.class);
 
   static ProcessMeter read() {
-    return new ProcessMeter(System.nanoTime(), SYSTEM.getProcessCpuTime(), allocated());
+    return new ProcessMeter(
+        System.nanoTime(),
+        SYSTEM.getProcessCpuTime(),
+        allocated(),
+        ManagementFactory.getCompilationMXBean().getTotalCompilationTime());
   }
 
   ProcessMeter since(ProcessMeter before) {
     return new ProcessMeter(
-        nanos - before.nanos, cpuNanos - before.cpuNanos, allocatedBytes - before.allocatedBytes);
+        nanos - before.nanos,
+        cpuNanos - before.cpuNanos,
+        allocatedBytes - before.allocatedBytes,
+        compilerMillis - before.compilerMillis);
   }
 
   /** Counts live threads only: the threads that allocate here live as long as the process. */

@@ -57,6 +57,7 @@ final class WindowStatistics {
             .with(Metric.OPERATIONS, count)
             .with(Metric.RATE, count * 1e9 / used.nanos())
             .with(Metric.CLIENT_CORES, (double) used.cpuNanos() / used.nanos())
+            .with(Metric.COMPILING, used.compilerMillis() * 1e8 / used.nanos())
             .with(Metric.FAILURES, failures.sum());
     if (count > 0) {
       sample

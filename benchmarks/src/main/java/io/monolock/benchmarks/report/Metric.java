@@ -43,6 +43,8 @@ public enum Metric {
   SERVER_CORES("Server CPU, cores", 3),
   /** Client CPU load. */
   CLIENT_CORES("Client CPU, cores", 3),
+  /** The time that the client's JIT compiler was busy, as a share of the window. */
+  COMPILING("Compiling, %", 0),
   /** Held locks or waiting callers. */
   HELD("Held or waiting", 0),
   /** Locks that were lost. */
@@ -67,6 +69,10 @@ public enum Metric {
    */
   public String title() {
     return title;
+  }
+
+  int digits() {
+    return digits;
   }
 
   /**

@@ -5,6 +5,7 @@ import io.monolock.benchmarks.contender.Contenders;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -27,13 +28,27 @@ public record Results(String environment, List<Round> rounds) {
 
   /** Returns the median over all rounds, or NaN if the metric was not measured. */
   public double median(Contenders contender, String setting, Metric metric) {
-    double[] values =
-        values(rounds(setting).filter(round -> round.contender() == contender), metric)
-            .sorted()
-            .toArray();
-    return values.length == 0
-        ? Double.NaN
-        : (values[(values.length - 1) / 2] + values[values.length / 2]) / 2;
+    return Estimate.of(series(contender, setting, metric)).median();
+  }
+
+  /** Returns the median with its spread, in as many digits as the spread supports. */
+  public String withSpread(Contenders contender, String setting, Metric metric) {
+    return Estimate.of(series(contender, setting, metric)).format(metric.digits());
+  }
+
+  /** Compares two contenders round by round, so that drift of the machine cancels out. */
+  public Estimate ratio(Contenders one, Contenders other, String setting, Metric metric) {
+    double[] dividends = series(one, setting, metric);
+    double[] divisors = series(other, setting, metric);
+    return Estimate.of(
+        IntStream.range(0, Math.min(dividends.length, divisors.length))
+            .mapToDouble(round -> dividends[round] / divisors[round])
+            .toArray());
+  }
+
+  private double[] series(Contenders contender, String setting, Metric metric) {
+    return values(rounds(setting).filter(round -> round.contender() == contender), metric)
+        .toArray();
   }
 
   /** Returns the sum of a counter over all rounds and contenders. */
@@ -41,7 +56,7 @@ public record Results(String environment, List<Round> rounds) {
     return Math.round(values(rounds.stream(), metric).sum());
   }
 
-  /** Returns a Markdown table with the medians of each contender in a setting. */
+  /** Returns a Markdown table with the medians of each contender, and the first metric's spread. */
   public String table(String setting, Metric... metrics) {
     Table table = new Table(row(setting, metrics, Metric::title));
     for (Contenders contender : contenders(setting)) {
@@ -49,7 +64,10 @@ public record Results(String environment, List<Round> rounds) {
           row(
               contender.title(),
               metrics,
-              metric -> metric.format(median(contender, setting, metric))));
+              metric ->
+                  metric == metrics[0]
+                      ? withSpread(contender, setting, metric)
+                      : metric.format(median(contender, setting, metric))));
     }
     return table.markdown();
   }

@@ -17,8 +17,7 @@ import java.util.stream.Stream;
 /** Provides a scenario with a Redis server and client processes, and collects its rounds. */
 final class Bench implements AutoCloseable {
 
-  /** How long a new JVM runs at full load before it is measured. */
-  static final Duration JIT_WARM_UP = Duration.ofSeconds(25);
+  private static final Duration WARM_UP_ROUND = Duration.ofSeconds(1);
 
   /** How long callers run before each window, so that queues reach their steady state. */
   static final Duration RAMP_UP = Duration.ofMillis(400);
@@ -69,6 +68,36 @@ final class Bench implements AutoCloseable {
       client.start(workload, arguments);
       pause(settings.scaled(time));
       client.stop();
+    }
+  }
+
+  /** Records all rounds of a workload, once its rounds agree. */
+  void warmUpAndMeasure(
+      List<Client> clients,
+      String setting,
+      Duration window,
+      Workloads workload,
+      Object... arguments) {
+    warmUpUntilSteady(clients, setting, workload, arguments);
+    measure(clients, setting, window, workload, arguments);
+  }
+
+  /** Runs a workload on each client in turn until its rounds agree, without recording them. */
+  void warmUpUntilSteady(
+      List<Client> clients, String setting, Workloads workload, Object... arguments) {
+    for (Client client : settings.quick() ? List.<Client>of() : clients) {
+      List<Sample> samples = new ArrayList<>();
+      while (!WarmUp.isOver(samples) && samples.size() < WarmUp.MAX_ROUNDS) {
+        // Each round starts again, as the measured ones do, because that too changes compiled code.
+        client.start(workload, arguments);
+        client.begin();
+        pause(WARM_UP_ROUND);
+        client.end();
+        samples.add(client.sample());
+        client.stop();
+      }
+      out.printf(
+          "%s, %s: %d rounds of warm-up%n", setting, client.contender().title(), samples.size());
     }
   }
 

@@ -8,6 +8,7 @@ import static io.monolock.benchmarks.contender.Contenders.WITH_LOCK;
 import io.monolock.benchmarks.client.ContentionPattern;
 import io.monolock.benchmarks.client.Workloads;
 import io.monolock.benchmarks.report.BarChart;
+import io.monolock.benchmarks.report.Estimate;
 import io.monolock.benchmarks.report.Metric;
 import io.monolock.benchmarks.report.Results;
 import io.monolock.benchmarks.report.Section;
@@ -39,6 +40,7 @@ final class Contention implements Scenario {
       }
       proxy.addDelay(ONE_WAY_DELAY);
       for (ContentionPattern row : bench.settings().rows()) {
+        bench.warmUpUntilSteady(libraries, row.title(), Workloads.CONTENTION, row, row.holdTime());
         bench.measure(
             libraries, row.title(), rampUp(row), WINDOW, Workloads.CONTENTION, row, row.holdTime());
       }
@@ -67,6 +69,7 @@ final class Contention implements Scenario {
                 Metric.RATE.title(),
                 Metric.IN_USE.title(),
                 Metric.COMMANDS.title(),
+                Metric.SERVER_CPU.title(),
                 "p99 wait, ms",
                 Metric.SMALLEST_SHARE.title()));
     List<BarChart.Bar> bars = new ArrayList<>();
@@ -75,16 +78,16 @@ final class Contention implements Scenario {
       if (row.equals(ROUND_TRIP)) {
         continue;
       }
-      double ratio =
-          results.median(WITH_LOCK, row, Metric.RATE) / results.median(REDISSON, row, Metric.RATE);
-      bars.add(new BarChart.Bar(row, WITH_LOCK, ratio));
+      Estimate ratio = results.ratio(WITH_LOCK, REDISSON, row, Metric.RATE);
+      bars.add(new BarChart.Bar(row, WITH_LOCK, ratio.median()));
       table.row(
           List.of(
               row,
-              format("%.2f", ratio),
+              ratio.format(2),
               both(results, row, Metric.RATE),
               both(results, row, Metric.IN_USE),
               both(results, row, Metric.COMMANDS),
+              both(results, row, Metric.SERVER_CPU, micros -> format("%,.0f", micros)),
               both(results, row, Metric.P99, micros -> format("%,.0f", micros / 1_000)),
               both(results, row, Metric.SMALLEST_SHARE)));
     }
@@ -92,7 +95,7 @@ final class Contention implements Scenario {
         "Monolock's throughput relative to Redisson: 0.5 ms each way, held for 2 ms (permits 10 ms)";
     double roundTrip = results.median(PING, ROUND_TRIP, Metric.P50) / 1_000;
     return new Section(
-        List.of(new BarChart("contention", title, "%.2f", bars)),
+        List.of(new BarChart("contention", title, "%.1f", bars)),
         List.of(
             table.markdown(), format("A `PING` through the proxy took %.2f ms (p50).", roundTrip)));
   }

@@ -6,6 +6,7 @@ import static io.monolock.benchmarks.contender.Contenders.FENCED;
 import static io.monolock.benchmarks.contender.Contenders.IMMEDIATE;
 import static io.monolock.benchmarks.contender.Contenders.RAW;
 import static io.monolock.benchmarks.contender.Contenders.REDISSON;
+import static io.monolock.benchmarks.contender.Contenders.SHARED;
 import static io.monolock.benchmarks.contender.Contenders.WITH_LOCK;
 
 import io.monolock.benchmarks.client.Workloads;
@@ -23,26 +24,29 @@ final class Overhead implements Scenario {
   private static final String ONE_CALLER = "Free key, 1 caller";
   private static final String FREE_KEYS = "Free keys, 512 callers";
   private static final String HOT_KEY = "Hot key, 64 callers";
+  private static final String CROWDED_KEY = "Hot key, 1,024 callers";
   private static final Duration WINDOW = Duration.ofSeconds(1);
-  private static final Duration HOT_KEY_WARM_UP = Duration.ofSeconds(4);
 
   @Override
   public void run(Bench bench) {
     List<Client> all =
-        bench.clients(bench.server().uri(), RAW, ACQUIRE, WITH_LOCK, IMMEDIATE, FENCED, REDISSON);
-    bench.warmUp(all, Bench.JIT_WARM_UP, Workloads.FREE_KEYS, 64);
-    bench.measure(
-        only(all, RAW, ACQUIRE, WITH_LOCK, REDISSON), FREE_KEYS, WINDOW, Workloads.FREE_KEYS, 512);
-    bench.measure(
+        bench.clients(
+            bench.server().uri(), RAW, ACQUIRE, WITH_LOCK, IMMEDIATE, FENCED, SHARED, REDISSON);
+    bench.warmUpAndMeasure(
+        only(all, RAW, ACQUIRE, WITH_LOCK, FENCED, SHARED, REDISSON),
+        FREE_KEYS,
+        WINDOW,
+        Workloads.FREE_KEYS,
+        512);
+    bench.warmUpAndMeasure(
         only(all, RAW, ACQUIRE, WITH_LOCK, IMMEDIATE, REDISSON),
         ONE_CALLER,
         WINDOW,
         Workloads.FREE_KEYS,
         1);
-
-    List<Client> waiting = only(all, ACQUIRE, FENCED, REDISSON);
-    bench.warmUp(waiting, HOT_KEY_WARM_UP, Workloads.HOT_KEY, 64);
-    bench.measure(waiting, HOT_KEY, WINDOW, Workloads.HOT_KEY, 64);
+    bench.warmUpAndMeasure(
+        only(all, ACQUIRE, FENCED, REDISSON), HOT_KEY, WINDOW, Workloads.HOT_KEY, 64);
+    bench.warmUpAndMeasure(only(all, ACQUIRE), CROWDED_KEY, WINDOW, Workloads.HOT_KEY, 1_024);
   }
 
   private static List<Client> only(List<Client> clients, Contenders... contenders) {
@@ -78,6 +82,8 @@ final class Overhead implements Scenario {
                 Metric.COMMANDS,
                 Metric.BYTES),
             results.table(ONE_CALLER, Metric.P50, Metric.P99),
-            results.table(HOT_KEY, Metric.RATE, Metric.COMMANDS, Metric.P99, Metric.OVERTAKEN)));
+            results.table(HOT_KEY, Metric.RATE, Metric.COMMANDS, Metric.P99, Metric.OVERTAKEN),
+            results.table(
+                CROWDED_KEY, Metric.RATE, Metric.COMMANDS, Metric.P99, Metric.OVERTAKEN)));
   }
 }

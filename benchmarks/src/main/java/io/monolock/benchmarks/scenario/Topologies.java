@@ -39,9 +39,8 @@ final class Topologies implements Scenario {
       clients.addAll(bench.clients(String.join(",", cluster.uris()), CLUSTER));
       clients.addAll(bench.clients(pair.primary().uri(), REPLICATED));
       clients.addAll(bench.clients(String.join(",", members.uris()), QUORUM));
-      bench.warmUp(clients, Bench.JIT_WARM_UP, Workloads.FREE_KEYS, 64);
-      bench.measure(clients, MANY_CALLERS, WINDOW, Workloads.FREE_KEYS, 64);
-      bench.measure(clients, ONE_CALLER, WINDOW, Workloads.FREE_KEYS, 1);
+      bench.warmUpAndMeasure(clients, MANY_CALLERS, WINDOW, Workloads.FREE_KEYS, 64);
+      bench.warmUpAndMeasure(clients, ONE_CALLER, WINDOW, Workloads.FREE_KEYS, 1);
       bench.closeClients();
     }
   }
@@ -59,8 +58,8 @@ final class Topologies implements Scenario {
       table.row(
           List.of(
               contender == ACQUIRE ? "Monolock, single server" : contender.title(),
-              Metric.P50.format(results.median(contender, ONE_CALLER, Metric.P50)),
-              Metric.RATE.format(results.median(contender, MANY_CALLERS, Metric.RATE)),
+              results.withSpread(contender, ONE_CALLER, Metric.P50),
+              results.withSpread(contender, MANY_CALLERS, Metric.RATE),
               Metric.CLIENT_CPU.format(
                   results.median(contender, MANY_CALLERS, Metric.CLIENT_CPU))));
     }

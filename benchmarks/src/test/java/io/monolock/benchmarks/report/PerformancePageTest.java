@@ -60,7 +60,7 @@ class PerformancePageTest {
     assertThat(page(results("Monday", Metric.RATE, 9_000, 1_000, 2_000)))
         .containsSubsequence(
             "Costs $1.",
-            "| raw Lettuce | 2,000 |",
+            "| raw Lettuce | 2,000 ± 4,000 |",
             "Medians of 3 rounds of 2.0 s.\n",
             "Prose.",
             "`a`: Monday")
