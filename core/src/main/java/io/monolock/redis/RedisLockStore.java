@@ -96,7 +96,8 @@ public final class RedisLockStore implements LockStore {
             wakeUps,
             new KeyNames(
                 prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
-            scheduler);
+            scheduler,
+            builder.parkAttempts);
   }
 
   /**
@@ -245,6 +246,7 @@ public final class RedisLockStore implements LockStore {
     private String keyPrefix = "";
     private boolean trustsReplicas;
     private boolean hashTagAuxiliaryKeys;
+    private boolean parkAttempts = true;
 
     private Builder(BiFunction<Builder, InvalidationListener, Topology> topology) {
       this.topology = topology;
@@ -284,6 +286,22 @@ public final class RedisLockStore implements LockStore {
      */
     public Builder hashTagAuxiliaryKeys(boolean enabled) {
       hashTagAuxiliaryKeys = enabled;
+      return this;
+    }
+
+    /**
+     * Sets whether a fair waiter that is next sends its attempt ahead of the release, behind a
+     * {@code BLPOP}. That halves the time for which a contended lock is idle.
+     *
+     * <p>It uses up to four more connections per primary. If a host dies without closing them
+     * within 200 ms of such an attempt, it can still be granted the lock, which then lasts for its
+     * TTL. Where Redis rejects {@code BLPOP} or {@code LPUSH}, waiters do without.
+     *
+     * @param enabled whether to park attempts; {@code true} by default
+     * @return this builder
+     */
+    public Builder parkAttempts(boolean enabled) {
+      parkAttempts = enabled;
       return this;
     }
 

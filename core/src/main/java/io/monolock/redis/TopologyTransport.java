@@ -2,13 +2,16 @@
 package io.monolock.redis;
 
 import io.monolock.redis.command.ScriptTransport;
+import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReplicaRequirement;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
+import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -49,6 +52,15 @@ final class TopologyTransport implements ScriptTransport {
                   : Mono.just(result);
             })
         .flatMap(Function.identity());
+  }
+
+  @Override
+  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request) {
+    return Mono.defer(
+        () -> {
+          ParkingConnections pool = topology.parking(request.keys()[0]);
+          return pool == null ? Mono.empty() : pool.run(lists, timeout, request);
+        });
   }
 
   @Override

@@ -111,6 +111,27 @@ public interface LockStore {
   }
 
   /**
+   * Leaves an attempt with the store, to be made as soon as a holder releases the key. This saves a
+   * queued waiter the round trip between a notification and its next attempt.
+   *
+   * <p>This is only an optimization. The waiter keeps making ordinary attempts with the same token,
+   * so the store may make the parked attempt too early or too late. It must make it within about
+   * 200 ms, and should do so as soon as the token is granted the key or {@linkplain #leave leaves}.
+   * The attempt uses the token's queue entry as it is; without one, it is busy and changes nothing.
+   *
+   * @param keys one key
+   * @param token the owner token of a queued waiter
+   * @param metadata text stored with the token; may be empty
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token
+   * @return granted or busy; empty if the attempt was not parked, which is the default
+   */
+  default Mono<Grant> park(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return Mono.empty();
+  }
+
+  /**
    * Removes a token from the wait queues of the keys. Locks that it holds are unaffected.
    *
    * @param keys the keys

@@ -26,7 +26,7 @@ local Attempt = {
   DELAY_PER_ROUND = 100, MAX_DELAY = 1000,
 }
 
--- Checks the request and reads the queues, or returns nil and an error reply. The caller gets one
+-- Checks the request and reads the queues, or returns nil and the final reply. The caller gets one
 -- arrival time for all keys; otherwise two waiters could each be first for a different key and block
 -- each other.
 function Attempt.open()
@@ -50,7 +50,12 @@ function Attempt.open()
     end
     local own = Queue.find(queue, Request.token)
     attempt.queues[lock], attempt.own[lock] = queue, own
-    if own and (Request.keepsEntry or not Request.isWaiter)
+    if Request.isParked then
+      if not own then
+        return nil, {Reply.busy(0, math.huge), lock, 0, 0}
+      end
+      kept = own.arrival
+    elseif own and (Request.keepsEntry or not Request.isWaiter)
         and reported < own.arrival + Attempt.MAX_LATER and reported > own.arrival - Attempt.MAX_EARLIER then
       kept = math.min(kept or math.huge, own.arrival)
     end
@@ -113,7 +118,7 @@ function Attempt.decide(attempt, needed, shared, waitForHolders)
   local wait, ahead, blockedAt, obstacle = 0, 0, nil, nil
   for _, lock in ipairs(needed) do
     local position = positions[lock]
-    if Request.isWaiter then
+    if Request.isWaiter and not Request.isParked then
       Attempt.enqueue(attempt, lock)
     end
     if Attempt.inherited(attempt, lock) then

@@ -9,7 +9,8 @@
 -- arg style     '1' if tracked, '2' for a tracked dry run that queues the caller but takes nothing
 -- arg permits   the maximum number of holders; '0' for unlimited
 -- arg waited    time waited in microseconds
--- arg entry     if refused: '0' do not queue, '1' keep the queue entry, '2' create or move it
+-- arg entry     if refused: '0' do not queue, '1' keep the queue entry, '2' create or move it;
+--               '3' for a parked attempt, which needs an entry and never changes it
 -- arg from      owner token of a holder to release first (optional)
 local Request = {
   -- The order of the groups in KEYS, and the index of the :queue key if there is one lock key.
@@ -17,7 +18,8 @@ local Request = {
   token = ARGV[ARG.token], metadata = ARGV[ARG.metadata], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
   isTracked = ARGV[ARG.style] == '1' or ARGV[ARG.style] == '2', isDryRun = ARGV[ARG.style] == '2',
   permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
-  isWaiter = ARGV[ARG.entry] ~= '0', keepsEntry = ARGV[ARG.entry] == '1', from = ARGV[ARG.from],
+  isWaiter = ARGV[ARG.entry] ~= '0', isParked = ARGV[ARG.entry] == '3',
+  keepsEntry = ARGV[ARG.entry] == '1' or ARGV[ARG.entry] == '3', from = ARGV[ARG.from],
 }
 Request.count = #KEYS / (Request.TICKETS + (Request.isWaiter and 1 or 0) + (Request.fenced and 1 or 0))
 

@@ -26,6 +26,7 @@ class ApplicationStoreConfiguration {
     if (properties.store() == MonolockProperties.Store.REDIS) {
       rejectIf(!properties.keyPrefix().isEmpty(), "monolock.key-prefix");
       rejectIf(properties.hashTagAuxiliaryKeys(), "monolock.hash-tag-auxiliary-keys");
+      rejectIf(!properties.parkAttempts(), "monolock.park-attempts");
       // The application may read this name itself to build its store.
       if (Binder.get(environment).bind("monolock.replicas.count", String.class).isBound()) {
         LOG.warn(

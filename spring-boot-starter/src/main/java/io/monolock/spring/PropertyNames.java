@@ -36,6 +36,7 @@ final class PropertyNames {
           "monolock.max-request-bytes",
           "monolock.key-prefix",
           "monolock.hash-tag-auxiliary-keys",
+          "monolock.park-attempts",
           "monolock.replicas.count",
           "monolock.replicas.timeout",
           "monolock.store",

@@ -51,6 +51,12 @@ final class SharedStore extends DelegatingLockStore {
   }
 
   @Override
+  public Mono<Grant> park(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return store.park(keys, token, metadata, ttl, fenced);
+  }
+
+  @Override
   public Mono<Void> close() {
     return Mono.empty();
   }

@@ -174,7 +174,7 @@ public final class Lease {
   }
 
   void onCommandFinished(LeaseCommand<?> command, boolean outcomeUnknown) {
-    if (outcomeUnknown && command.kind() == Kind.ACQUIRE) {
+    if (outcomeUnknown && command.acquires()) {
       inDoubt = true;
       if (!tokenExposed) {
         acquiredKeys.add(command.keys());

@@ -13,6 +13,8 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
   /** Determines which commands wait for each other; see {@link PendingCommands}. */
   public enum Kind {
     ACQUIRE,
+    /** An attempt that can take effect only while its token is in the store's queue. */
+    PARKED,
     EXTEND,
     RELEASE,
     LEAVE_QUEUE
@@ -40,6 +42,10 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
 
   final Kind kind() {
     return kind;
+  }
+
+  final boolean acquires() {
+    return kind == Kind.ACQUIRE || kind == Kind.PARKED;
   }
 
   /** Returns whether a release of some of the keys has started since this command was submitted. */

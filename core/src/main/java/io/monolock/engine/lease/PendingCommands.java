@@ -20,6 +20,8 @@ import java.util.stream.Stream;
  *   <li>Leaving the store's queue waits for acquisitions in flight, which could join it again.
  *   <li>All other commands wait for a release, including its retries.
  * </ul>
+ *
+ * <p>Nothing waits for a parked attempt, which a grant or leaving the queue makes ineffective.
  */
 final class PendingCommands {
 
@@ -66,7 +68,7 @@ final class PendingCommands {
       case RELEASE ->
           inFlight.anyMatch(other -> blocksRelease(other) && other.keys().overlaps(keys));
       case LEAVE_QUEUE -> hasRelease(keys) || hasAcquisitionInFlight(keys);
-      case ACQUIRE, EXTEND -> hasRelease(keys);
+      case ACQUIRE, PARKED, EXTEND -> hasRelease(keys);
     };
   }
 
@@ -117,7 +119,7 @@ final class PendingCommands {
   }
 
   private static boolean isAttempt(LeaseCommand<?> command) {
-    return command.kind() == Kind.ACQUIRE || command.kind() == Kind.LEAVE_QUEUE;
+    return command.acquires() || command.kind() == Kind.LEAVE_QUEUE;
   }
 
   private Stream<LeaseCommand<?>> all() {

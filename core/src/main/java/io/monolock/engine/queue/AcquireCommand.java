@@ -18,6 +18,7 @@ import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,10 @@ import reactor.util.context.Context;
 final class AcquireCommand extends LeaseCommand<Grant> {
 
   private static final Logger LOG = LoggerFactory.getLogger(AcquireCommand.class);
+
+  /** Stands for the empty result of a store that did not park the attempt. */
+  private static final Grant.Busy NOT_PARKED =
+      new Grant.Busy(Optional.empty(), Integer.MAX_VALUE, false);
 
   private final EngineContext engine;
   private final Place place;
@@ -65,7 +70,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       long sliceStartedAt) {
     super(
         place.nextLease(),
-        Kind.ACQUIRE,
+        queueing.parked() ? Kind.PARKED : Kind.ACQUIRE,
         place.waiter().keys(),
         place.waiter().acquisition().context());
     this.engine = queues.engine();
@@ -75,7 +80,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     this.store = queueing.promoted() ? queues.fairView().store() : request.store();
     this.source = source;
     this.throttle = throttle;
-    this.throttleNumber = throttle.onAttemptStarted();
+    this.throttleNumber = queueing.parked() ? 0 : throttle.onAttemptStarted();
     this.wasFirst = wasFirst;
     this.sliceStartedAt = sliceStartedAt;
     this.sequence = queues.nextSequence();
@@ -111,6 +116,10 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   boolean isTransfer() {
     return source != null;
+  }
+
+  boolean isParked() {
+    return queueing.parked();
   }
 
   boolean wasFirst() {
@@ -200,6 +209,11 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     }
     String token = lease().token();
     LockOptions options = options();
+    if (isParked()) {
+      return store
+          .park(keys(), token, options.metadata(), options.ttl(), options.fenced())
+          .defaultIfEmpty(NOT_PARKED);
+    }
     return turn == null
         ? store.acquire(keys(), token, options.metadata(), options.ttl(), options.fenced())
         : store.acquire(keys(), token, options.metadata(), options.ttl(), options.fenced(), turn);
@@ -234,9 +248,15 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
-    throttle.acknowledge(throttleNumber, true);
     WaitQueue queue = place.queue();
-    if (response instanceof Grant.Busy busy) {
+    if (isParked()) {
+      place.onUnparked(this, response instanceof Grant.Busy busy ? busy : null);
+    } else {
+      throttle.acknowledge(throttleNumber, true);
+    }
+    if (response instanceof Grant.Busy && isParked()) {
+      queue.advance(); // Waiters learn only of the refusals of ordinary attempts.
+    } else if (response instanceof Grant.Busy busy) {
       if (!place.hasLease(lease())) {
         leaveStoreQueue(); // This late refusal has created an entry that no waiter needs.
       }
@@ -255,8 +275,13 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onFailure(StoreFailure failure) {
-    throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
-    place.queue().onFailure(this, failure);
+    if (isParked()) {
+      place.onUnparked(this, null);
+      place.queue().advance();
+    } else {
+      throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
+      place.queue().onFailure(this, failure);
+    }
   }
 
   /** A transfer continues the time slice, except for permits, which the store keeps fair. */

@@ -16,7 +16,11 @@ import io.monolock.engine.runtime.Nanos;
  * <p>A wake-up is never dropped, but it causes an attempt only after a minimum gap since the last
  * refusal. The gap follows the position in the store's queue, and doubles with each refusal that
  * shows no progress, so that a lock that circulates among other processes does not keep this one
- * busy. Its limit is a few milliseconds, and higher after many useless wake-ups in a row.
+ * busy. It is a few milliseconds, and up to 100 ms far back in the queue or after many useless
+ * wake-ups in a row.
+ *
+ * <p>A waiter that is next keeps an attempt parked in the store for a short time after it has moved
+ * up. That attempt usually makes a wake-up unnecessary, and so gets a head start.
  */
 final class AttemptSchedule {
 
@@ -46,7 +50,15 @@ final class AttemptSchedule {
   private static final long MAX_POSITION_GAP = MILLISECONDS.toNanos(100);
   private static final long MIN_RETRY_GAP = MILLISECONDS.toNanos(1);
 
+  /** A handoff after a longer hold gains too little from a parked attempt. */
+  private static final long PARKING_TIME = MILLISECONDS.toNanos(100);
+
+  /** How long a wake-up waits for the grant of a parked attempt, which the same release causes. */
+  private static final long PARKED_HEAD_START = MICROSECONDS.toNanos(500);
+
   private boolean inFlight;
+  private boolean mayPark;
+  private boolean parked;
   private long dueAt = Nanos.NEVER;
   private long yieldingUntil = Nanos.PAST;
   private long refusedAt = Nanos.PAST;
@@ -130,8 +142,39 @@ final class AttemptSchedule {
     if (inFlight) {
       uncounted = initial;
     } else {
-      attemptBy(afterRefusal(wakeUpGap, now), initial);
+      attemptBy(afterWakeUp(now), initial);
     }
+  }
+
+  private long afterWakeUp(long now) {
+    long time = afterRefusal(wakeUpGap, now);
+    return parked || shouldPark(now) ? Math.max(time, now + PARKED_HEAD_START) : time;
+  }
+
+  void allowParking(boolean allowed) {
+    mayPark = allowed;
+  }
+
+  boolean shouldPark(long now) {
+    return mayPark && !parked && now - positionChangedAt < PARKING_TIME && now >= yieldingUntil;
+  }
+
+  void onParked() {
+    parked = true;
+  }
+
+  /** Without another parked attempt, whatever has waited for this one takes effect. */
+  void onUnparked(long now, boolean mayParkAgain) {
+    parked = false;
+    mayPark = mayParkAgain;
+    if (!inFlight && !shouldPark(now) && (woken || spinsLeft > 0)) {
+      attemptBy(afterWakeUp(now), uncounted);
+    }
+  }
+
+  void stopParking() {
+    parked = false;
+    mayPark = false;
   }
 
   void onAttemptStarted() {
@@ -159,9 +202,13 @@ final class AttemptSchedule {
     spinsLeft = ahead == 0 ? nextSpins(movedUp, now) : 0;
     if (spinsLeft > 0) {
       wakeUpGap = 0;
-      attemptBy(now);
+      if (!parked && !shouldPark(now)) {
+        attemptBy(now);
+      }
     }
-    attemptBy(Nanos.sum(now, woken ? Math.min(wakeUpGap, maxDelay) : maxDelay), woken && uncounted);
+    attemptBy(
+        Math.min(Nanos.sum(now, maxDelay), woken ? afterWakeUp(now) : Nanos.NEVER),
+        woken && uncounted);
   }
 
   private int countFutileWakeUps(long now) {
@@ -173,7 +220,7 @@ final class AttemptSchedule {
   }
 
   /**
-   * Returns how many attempts the first waiter sends back to back. One that is already on its way
+   * Returns how many attempts the first waiter sends back to back. One that is already in flight
    * when the holder releases arrives before any attempt that a notification causes. That shortens
    * the switch in a fast queue, and beats clients that keep overtaking because they ignore it.
    */

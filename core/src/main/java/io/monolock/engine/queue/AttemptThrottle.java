@@ -22,7 +22,7 @@ final class AttemptThrottle {
   private static final int MAX_QUEUES_PER_TRANSITION = 64;
 
   private final TimerWheel timers;
-  private final Set<WaitQueue> parked = new LinkedHashSet<>();
+  private final Set<WaitQueue> deferred = new LinkedHashSet<>();
 
   private long sent;
   private long acknowledged;
@@ -35,21 +35,21 @@ final class AttemptThrottle {
   }
 
   /** Returns whether the queue may attempt now. Otherwise it is resumed when there is room. */
-  boolean admitOrPark(WaitQueue queue) {
-    boolean admitted = hasRoom() && (parked.isEmpty() || queue == resuming);
+  boolean admitOrDefer(WaitQueue queue) {
+    boolean admitted = hasRoom() && (deferred.isEmpty() || queue == resuming);
     if (!admitted) {
-      parked.add(queue);
+      deferred.add(queue);
     }
     return admitted;
   }
 
-  boolean isParked(WaitQueue queue) {
-    return parked.contains(queue);
+  boolean isDeferred(WaitQueue queue) {
+    return deferred.contains(queue);
   }
 
   void remove(WaitQueue queue) {
-    if (!parked.isEmpty()) {
-      parked.remove(queue);
+    if (!deferred.isEmpty()) {
+      deferred.remove(queue);
     }
   }
 
@@ -75,7 +75,7 @@ final class AttemptThrottle {
   }
 
   private boolean canResume() {
-    return hasRoom() && !parked.isEmpty();
+    return hasRoom() && !deferred.isEmpty();
   }
 
   private void scheduleResume() {
@@ -88,8 +88,8 @@ final class AttemptThrottle {
   private void resume() {
     resumeScheduled = false;
     for (int i = 0; i < MAX_QUEUES_PER_TRANSITION && canResume(); i++) {
-      WaitQueue queue = parked.iterator().next();
-      parked.remove(queue);
+      WaitQueue queue = deferred.iterator().next();
+      deferred.remove(queue);
       resuming = queue;
       queue.advance();
       resuming = null;

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One lease of a {@link WaitQueue}, with at most one entry in the store's queue and one attempt
- * whose outcome it awaits.
+ * whose outcome it awaits. Beside that attempt, one may be parked in the store.
  *
  * <p>A place outlives its waiter: the next waiter takes over the lease, the entry and the attempt
  * in flight. Waiters that leave therefore cause no commands of their own. A grant ends the place.
@@ -34,10 +34,10 @@ final class Place {
   /** The latest attempt that joined the store's queue, until the entry is gone. */
   private @Nullable AcquireCommand entry;
 
+  private @Nullable AcquireCommand parked;
   private @Nullable WakeUpSubscription wakeUps;
   private boolean wasRefused;
   private boolean entryConfirmed;
-  private boolean leaseKept;
 
   Place(WaitQueues queues, WaitQueue queue, AcquireRequest waiter) {
     this.queues = queues;
@@ -128,6 +128,8 @@ final class Place {
     if (newLease) {
       leaveStoreQueue();
       stopWatching();
+      parked = null;
+      schedule.stopParking();
     }
     latest = attempt;
     entry = attempt.queueing().joins() ? attempt : entry;
@@ -144,13 +146,42 @@ final class Place {
     }
   }
 
+  void park(AcquireCommand attempt) {
+    parked = attempt;
+    schedule.onParked();
+    attempt.start(attempt.options().ttl());
+  }
+
+  /**
+   * Handles the end of a parked attempt.
+   *
+   * @param refusal null after a grant or a failure, which may hide a grant
+   */
+  void onUnparked(AcquireCommand attempt, Grant.@Nullable Busy refusal) {
+    if (attempt == parked) {
+      parked = null;
+      long now = queues.engine().now();
+      schedule.onUnparked(now, refusal != null && mayPark(attempt, refusal));
+      if (refusal == null) {
+        schedule.attemptBy(now);
+      }
+    }
+  }
+
+  private boolean mayPark(AcquireCommand attempt, Grant.Busy refusal) {
+    return entry != null
+        && !queue.hasLocalHolder()
+        && ParkingPolicy.allows(
+            attempt.keys(), attempt.options(), refusal, queues.engine().commandTimeout());
+  }
+
   void onGranted(AcquireCommand attempt) {
-    if (attempt == entry) {
+    if (attempt == entry || attempt.isParked()) {
       entry = null;
     }
   }
 
-  void onRefused(Grant.Busy busy, long now) {
+  void onRefused(AcquireCommand attempt, Grant.Busy busy, long now) {
     long untilExpiry =
         busy.remaining()
             .map(remaining -> Nanos.sum(Math.max(0, Nanos.of(remaining)), EXPIRY_MARGIN))
@@ -158,10 +189,12 @@ final class Place {
     wasRefused = true;
     entryConfirmed |= latest == entry;
     int ahead = latest == entry ? busy.ahead() : AttemptSchedule.NOT_QUEUED;
+    schedule.allowParking(mayPark(attempt, busy));
     schedule.onRefused(now, Math.min(untilExpiry, maxDelay(now)), ahead);
   }
 
   void onFailed(long now) {
+    schedule.allowParking(false);
     schedule.onRefused(now, maxDelay(now), AttemptSchedule.NOT_QUEUED);
   }
 
@@ -204,19 +237,20 @@ final class Place {
     }
   }
 
-  /** Records that the lease has become a hold. */
-  void keepLease() {
-    leaseKept = true;
-  }
-
   /** Gives up the entry, the attempt and the lease, which releases whatever it has acquired. */
   void close() {
+    close(true);
+  }
+
+  /** Closes the place, but keeps a lease that has become a hold. */
+  void close(boolean withLease) {
     AcquireCommand last = latest;
     latest = null;
+    parked = null;
     stopWatching();
     leaveStoreQueue();
     if (last != null) {
-      last.abandon(!leaseKept);
+      last.abandon(withLease);
     }
   }
 }

@@ -38,10 +38,16 @@ final class QueueingPolicy {
    * @param promoted whether a default lock uses the fair view
    * @param joins whether a refusal creates or keeps an entry
    * @param waitingSince the time that determines the position of the entry
+   * @param parked whether the store holds the attempt back until the next release
    */
-  record Choice(boolean promoted, boolean joins, long waitingSince) {
+  record Choice(boolean promoted, boolean joins, long waitingSince, boolean parked) {
 
     static final Choice PLAIN = new Choice(false, false, 0);
+    static final Choice PARKED = new Choice(false, false, 0, true);
+
+    Choice(boolean promoted, boolean joins, long waitingSince) {
+      this(promoted, joins, waitingSince, false);
+    }
   }
 
   private final FairView fairView;

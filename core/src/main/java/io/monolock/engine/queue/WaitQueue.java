@@ -122,7 +122,11 @@ final class WaitQueue {
 
   /** Returns whether an attempt is in flight, or delayed by other attempts in flight. */
   boolean isAwaitingStore() {
-    return (!places.isEmpty() && places.first().isInFlight()) || throttle().isParked(this);
+    return (!places.isEmpty() && places.first().isInFlight()) || throttle().isDeferred(this);
+  }
+
+  boolean hasLocalHolder() {
+    return localHolder != null;
   }
 
   boolean isInStoreQueue() {
@@ -237,7 +241,7 @@ final class WaitQueue {
       return true;
     }
     for (Place place = places.firstDue(now); place != null; place = places.firstDue(now)) {
-      if (!singleAttempt && !throttle().admitOrPark(this)) {
+      if (!singleAttempt && !throttle().admitOrDefer(this)) {
         if (throttle().isStoreUnreachable()) {
           head.startWaiting();
         }
@@ -247,6 +251,19 @@ final class WaitQueue {
         place.waiter().countAttempt();
       }
       startAttempt(place, null);
+    }
+    for (Place place : places.all()) {
+      if (place.schedule().shouldPark(now) && hasCurrentEntry(place)) {
+        place.park(
+            new AcquireCommand(
+                queues,
+                place,
+                QueueingPolicy.Choice.PARKED,
+                null,
+                throttle(),
+                false,
+                RecentSlices.NEW));
+      }
     }
     return true;
   }
@@ -538,10 +555,10 @@ final class WaitQueue {
     if (!attempt.isTransfer()) {
       timeSlice.onGranted();
     }
-    if (attempt.canServe(recipient, grant)) {
+    boolean served = attempt.canServe(recipient, grant);
+    if (served) {
       dequeue(recipient, attempt.lease(), attempt.isTransfer() && !grant.awaited());
       serve(recipient, attempt, grant.fencingToken());
-      place.keepLease();
     } else if (attempt.lease().isExclusive()) {
       localHolder = attempt.lease();
     } else if (!places.isEmpty()) {
@@ -550,7 +567,7 @@ final class WaitQueue {
     }
     advance();
     // A lease that no waiter took now transfers the keys to the head, with the head's options.
-    place.close();
+    place.close(!served);
     return true;
   }
 
@@ -586,7 +603,7 @@ final class WaitQueue {
     Duration holderTtl = busy.remaining().orElse(null);
     lastResponse = LastResponse.busy(now, holderTtl);
     if (place.awaits(attempt)) {
-      place.onRefused(busy, now);
+      place.onRefused(attempt, busy, now);
       place
           .schedule()
           .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));

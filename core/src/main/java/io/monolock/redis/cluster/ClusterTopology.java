@@ -5,6 +5,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
+import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
@@ -65,6 +66,12 @@ public final class ClusterTopology implements Topology {
   public boolean openWait(String key) {
     ClusterMonitor.Master master = view.owner(HashSlots.of(key));
     return master != null && master.node().openWait();
+  }
+
+  @Override
+  public @Nullable ParkingConnections parking(String key) {
+    ClusterMonitor.Master master = view.owner(HashSlots.of(key));
+    return master == null ? null : master.node().parking(key);
   }
 
   /**

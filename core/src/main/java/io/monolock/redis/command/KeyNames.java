@@ -15,6 +15,9 @@ public final class KeyNames {
   public static final String QUEUE = ":queue";
   public static final String OVERFLOW = QUEUE + ":overflow";
 
+  /** Popping from a list of the application would lose data, so the name is an unlikely one. */
+  public static final String SIGNAL = QUEUE + ":monolock:signal";
+
   private static final int TICKET_ID_LENGTH = 16;
 
   private final String prefix;

@@ -48,7 +48,7 @@ public final class ScriptReplies {
     }
 
     /** Decodes a code, or a list as described in attempt.lua and acquire_as_member.lua. */
-    static Reply decode(Object reply) {
+    public static Reply decode(Object reply) {
       if (!(reply instanceof List<?> list)) {
         return of((Long) reply);
       }

@@ -6,12 +6,14 @@ import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Transfer;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -161,6 +163,15 @@ public final class ScriptSender {
     return transport
         .run(new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode)
         .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
+  }
+
+  /** Sends an acquisition that waits for a signal; see {@link ScriptTransport#runParked}. */
+  public Mono<ParkedReply> park(
+      String[] lists, Duration timeout, GrantScripts scripts, String[] names, ScriptArgs args) {
+    // The waiter's other attempts were tracked, and this style cleans up after them.
+    String[] values = args.with("style", TRACKED).toArray();
+    return transport.runParked(
+        lists, timeout, new ScriptRequest(scripts.acquire, scripts.type, names, values));
   }
 
   private static Reply report(Reply reply, @Nullable Listener waiter, boolean wasTracked) {

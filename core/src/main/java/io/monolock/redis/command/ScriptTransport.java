@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.command;
 
+import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
+import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -31,6 +33,14 @@ public interface ScriptTransport {
    */
   <T> Mono<T> runReplicated(
       ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant);
+
+  /**
+   * Runs a script behind a blocking pop from the first of the lists that has an element, on a
+   * connection of its own. The script also runs if the pop times out or is rejected.
+   *
+   * @return empty if nothing was sent, because no such connection is free
+   */
+  Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request);
 
   /** Returns whether grants must be made with {@link #runReplicated}. */
   boolean requiresReplicas();

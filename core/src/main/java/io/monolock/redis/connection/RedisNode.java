@@ -19,8 +19,9 @@ import reactor.core.publisher.Mono;
 
 /**
  * One server, which has all keys or is a master of a cluster, and the connections to it: one for
- * all calls; a tracked one for the attempts of waiters; one for grants that wait for replicas; and
- * two for calls, and such grants, that a cluster redirected with {@code ASK}.
+ * all calls; a tracked one for the attempts of waiters; one for grants that wait for replicas; a
+ * few for parked attempts; and two for calls, and such grants, that a cluster redirected with
+ * {@code ASK}.
  */
 public final class RedisNode implements Topology {
 
@@ -36,6 +37,7 @@ public final class RedisNode implements Topology {
   private final ReconnectingConnection asking;
   private final ReconnectingConnection grants;
   private final ReconnectingConnection askingGrants;
+  private final ParkingConnections parking;
 
   private final AtomicBoolean isOpeningWait = new AtomicBoolean();
 
@@ -60,6 +62,7 @@ public final class RedisNode implements Topology {
     this.asking = connection(opened -> tracking.prepare(opened));
     this.grants = connection(ReplicaRequirement::permitted);
     this.askingGrants = connection(ReplicaRequirement::permitted);
+    this.parking = new ParkingConnections(this::connection);
   }
 
   private ReconnectingConnection connection(SetUp setUp) {
@@ -145,6 +148,11 @@ public final class RedisNode implements Topology {
   }
 
   @Override
+  public ParkingConnections parking(String key) {
+    return parking;
+  }
+
+  @Override
   public Mono<Void> warmUp(boolean replicated) {
     Mono<PipelinedConnection> first = Commands.opened(work);
     return replicated ? Mono.when(first, Commands.opened(grants)) : first.then();
@@ -208,6 +216,6 @@ public final class RedisNode implements Topology {
   }
 
   private Stream<ReconnectingConnection> all() {
-    return Stream.of(work, wait, asking, grants, askingGrants);
+    return Stream.concat(Stream.of(work, wait, asking, grants, askingGrants), parking.all());
   }
 }

@@ -3,6 +3,7 @@ package io.monolock.redis.connection;
 
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -27,6 +28,9 @@ public interface Topology {
 
   /** Whether the tracked connection to the server of a key is open; starts to open it if not. */
   boolean openWait(String key);
+
+  /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
+  @Nullable ParkingConnections parking(String key);
 
   /**
    * Opens the connections that calls need first.

@@ -8,6 +8,7 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
+import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.ReconnectingConnection;
@@ -103,6 +104,11 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   @Override
   public boolean openWait(String key) {
     return node.openWait();
+  }
+
+  @Override
+  public ParkingConnections parking(String key) {
+    return node.parking(key);
   }
 
   @Override

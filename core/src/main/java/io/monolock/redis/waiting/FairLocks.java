@@ -46,6 +46,7 @@ class FairLocks extends DelegatingLockStore {
   private static final String NO_ENTRY = "0";
   private static final String KEEP_ENTRY = "1";
   private static final String NEW_ENTRY = "2";
+  private static final String PARKED = "3";
 
   /** The parameters of an acquisition; without a turn, a refusal does not queue the caller. */
   record Request(
@@ -57,7 +58,12 @@ class FairLocks extends DelegatingLockStore {
       @Nullable Turn turn) {}
 
   /** The local state of a store's FIFO queues, which all its views share. */
-  record Queues(WakeUps wakeUps, Scheduler scheduler, QueueGate fairGate, QueueGate permitGate) {}
+  record Queues(
+      WakeUps wakeUps,
+      Scheduler scheduler,
+      QueueGate fairGate,
+      QueueGate permitGate,
+      ParkedAttempts parked) {}
 
   private final Queues queues;
   private final GrantScripts grants;
@@ -105,6 +111,29 @@ class FairLocks extends DelegatingLockStore {
   }
 
   @Override
+  public final Mono<Grant> park(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return Mono.defer(
+        () -> {
+          if (permits > 1 || keys.size() > 1 || !queues.parked.isAvailable()) {
+            return Mono.empty();
+          }
+          Request request =
+              new Request(keys, token, metadata, ttl, fenced, new Turn(Duration.ZERO, true));
+          return queues
+              .parked
+              .park(keys, token, grants, names(request), args(request).with("entry", PARKED))
+              .map(reply -> onReply(request, reply));
+        });
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    Mono<Boolean> release = store.release(keys, token, keepFor);
+    return keepFor.isZero() ? queues.parked.signalAfter(release, keys) : release;
+  }
+
+  @Override
   public final Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
     return transfersAtomically(fenced)
@@ -130,15 +159,18 @@ class FairLocks extends DelegatingLockStore {
     return Mono.defer(
         () -> {
           boolean unused = admit(next, null);
-          return scripts
-              .transfer(
-                  watch(next, register(next)),
-                  grants,
-                  names(next),
-                  next.fenced,
-                  () -> acquire(next),
-                  args(next).with("from", from))
-              .doOnNext(transfer -> onAnswer(next, transfer.grant()));
+          Mono<Transfer> call =
+              scripts
+                  .transfer(
+                      watch(next, register(next)),
+                      grants,
+                      names(next),
+                      next.fenced,
+                      () -> acquire(next),
+                      args(next).with("from", from))
+                  .doOnNext(transfer -> onAnswer(next, transfer.grant()));
+          // If another waiter is first, the transfer is only a release.
+          return permits == 1 ? queues.parked.signalAfter(call, next.keys) : call;
         });
   }
 
@@ -179,6 +211,7 @@ class FairLocks extends DelegatingLockStore {
   private void onAnswer(Request request, Grant grant) {
     if (gate != null && request.turn != null && grant instanceof Grant.Granted) {
       gate.granted(request.keys, request.token);
+      queues.parked.unpark(request.keys, request.token);
     }
   }
 
@@ -214,6 +247,8 @@ class FairLocks extends DelegatingLockStore {
     String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
         .isDone(LEAVE, names, ScriptStore.tokenArg(LEAVE, token))
+        // Behind the removal of the entry, so that the attempt has no effect.
+        .mergeWith(Mono.fromRunnable(() -> queues.parked.unpark(keys, token)))
         .doFirst(
             () -> {
               queues.fairGate.leave(keys, token);

@@ -57,16 +57,26 @@ public final class ScriptStore implements LockStore {
    *
    * @param wakeUps the listener to which the transport reports invalidations
    * @param scheduler the only source of time
+   * @param parks whether waiters may park their attempts
    */
   public ScriptStore(
-      ScriptTransport transport, WakeUps wakeUps, KeyNames keyNames, Scheduler scheduler) {
+      ScriptTransport transport,
+      WakeUps wakeUps,
+      KeyNames keyNames,
+      Scheduler scheduler,
+      boolean parks) {
     LongSupplier nanoTime = () -> scheduler.now(TimeUnit.NANOSECONDS);
     this.keyNames = keyNames;
     this.scripts = new ScriptSender(transport, keyNames);
     this.wakeUps = wakeUps;
+    ParkedAttempts parked = new ParkedAttempts(scripts, nanoTime, parks);
     this.queues =
         new FairLocks.Queues(
-            wakeUps, scheduler, QueueGate.forWriters(nanoTime), QueueGate.forPermits(nanoTime));
+            wakeUps,
+            scheduler,
+            QueueGate.forWriters(nanoTime),
+            QueueGate.forPermits(nanoTime),
+            parked);
     this.inspection = new Inspection(scripts);
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND);
     this.sharedBatches = new SharedBatches(scripts, scheduler);

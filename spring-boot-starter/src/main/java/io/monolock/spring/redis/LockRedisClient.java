@@ -69,9 +69,15 @@ final class LockRedisClient {
         Binder.get(environment)
             .bind("monolock.hash-tag-auxiliary-keys", Boolean.class)
             .orElseGet(() -> false);
+    boolean parks =
+        Binder.get(environment).bind("monolock.park-attempts", Boolean.class).orElseGet(() -> true);
     LOG.info("Locks are stored in {}, key prefix '{}'", access, LockKeys.escaped(keyPrefix));
     try {
-      return builder.keyPrefix(keyPrefix).hashTagAuxiliaryKeys(hashTags).build();
+      return builder
+          .keyPrefix(keyPrefix)
+          .hashTagAuxiliaryKeys(hashTags)
+          .parkAttempts(parks)
+          .build();
     } catch (IllegalArgumentException e) {
       throw new InvalidConfigurationPropertyValueException(
           "monolock.key-prefix", keyPrefix, e.getMessage());

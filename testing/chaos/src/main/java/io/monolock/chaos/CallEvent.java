@@ -107,6 +107,24 @@ sealed interface CallEvent {
   }
 
   /**
+   * A parked attempt has ended.
+   *
+   * @param call of the client that parked it
+   * @param outcome granted, refused or failed
+   */
+  record AttemptWasUnparked(long at, String call, String outcome) implements CallEvent {
+    @Override
+    public String line() {
+      return String.join("\t", "unparked", "" + at, call, outcome);
+    }
+
+    @Override
+    public String text(long origin) {
+      return "%s ms: %s was %s".formatted(millis(origin, at), call, outcome);
+    }
+  }
+
+  /**
    * A handle was held. A handle that was seen invalid never becomes valid again, so one that is
    * seen valid has been valid since it was received.
    *
@@ -214,6 +232,7 @@ sealed interface CallEvent {
       case "began" -> new CallBegan(at, call, words.get(3));
       case "waits" -> new CallWaits(at, call);
       case "slow" -> new CommandWasSlow(at, call, Long.parseLong(words.get(3)));
+      case "unparked" -> new AttemptWasUnparked(at, call, words.get(3));
       case "ended" -> new CallEnded(at, call, words.get(3));
       case "held" ->
           new HandleHeld(

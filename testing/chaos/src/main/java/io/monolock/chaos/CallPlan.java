@@ -130,9 +130,11 @@ record CallPlan(
     if (outlastsIt) {
       return Duration.ofMillis(between(random, 250, 500));
     }
-    return random.nextInt(6) == 0
-        ? topology.longestTtl()
-        : Duration.ofMillis(between(random, 250, 1_200));
+    return switch (random.nextInt(6)) {
+      case 0 -> topology.longestTtl();
+      case 1, 2 -> Duration.ofSeconds(2); // the shortest with which attempts are parked
+      default -> Duration.ofMillis(between(random, 250, 1_200));
+    };
   }
 
   /** Mostly short; sometimes so long that many a lease has to be prolonged. */

@@ -38,6 +38,7 @@ final class ChaosReport {
     row(
         "locks seen lost while held",
         history.held().stream().filter(held -> held.invalidSince() != HandleHeld.NEVER).count());
+    history.parkedAttempts().forEach((outcome, count) -> row("parked attempts " + outcome, count));
     out.println("Outcomes");
     outcomes(history).forEach((outcome, count) -> row("  " + outcome, count));
     out.println("Faults");

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.chaos;
 
+import io.monolock.chaos.CallEvent.AttemptWasUnparked;
 import io.monolock.chaos.CallEvent.CommandWasSlow;
+import io.monolock.store.Grant;
 import io.monolock.store.LockStore;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
@@ -41,7 +43,21 @@ final class CommandWatch implements InvocationHandler {
     if (answer instanceof LockStore inMode) {
       return of(inMode, client, journal);
     }
-    return answer instanceof Mono<?> command ? watched(command) : answer;
+    if (answer instanceof Mono<?> command) {
+      return method.getName().equals("park") ? counted(command) : watched(command);
+    }
+    return answer;
+  }
+
+  /** A parked attempt is slow by design, and excuses nothing. */
+  private Mono<?> counted(Mono<?> attempt) {
+    return attempt
+        .doOnNext(grant -> unparked(grant instanceof Grant.Granted ? "granted" : "refused"))
+        .doOnError(e -> unparked("failed"));
+  }
+
+  private void unparked(String outcome) {
+    journal.add(new AttemptWasUnparked(System.nanoTime(), client + "-parked", outcome));
   }
 
   private Mono<?> watched(Mono<?> command) {

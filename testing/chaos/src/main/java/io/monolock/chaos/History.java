@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.chaos;
 
+import io.monolock.chaos.CallEvent.AttemptWasUnparked;
 import io.monolock.chaos.CallEvent.CallBegan;
 import io.monolock.chaos.CallEvent.CallEnded;
 import io.monolock.chaos.CallEvent.CallWaits;
@@ -10,7 +11,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -22,6 +25,7 @@ final class History {
   private final List<CallEnded> ended = new ArrayList<>();
   private final List<HandleHeld> held = new ArrayList<>();
   private final List<CommandWasSlow> slow = new ArrayList<>();
+  private final Map<String, Long> parkedAttempts = new TreeMap<>();
 
   static History of(CallEvent... events) {
     History history = new History();
@@ -40,6 +44,8 @@ final class History {
       held.add(e);
     } else if (event instanceof CommandWasSlow e) {
       slow.add(e);
+    } else if (event instanceof AttemptWasUnparked e) {
+      parkedAttempts.merge(e.outcome(), 1L, Long::sum);
     }
   }
 
@@ -68,6 +74,11 @@ final class History {
 
   synchronized List<HandleHeld> held() {
     return List.copyOf(held);
+  }
+
+  /** Returns the number of parked attempts by outcome. */
+  synchronized Map<String, Long> parkedAttempts() {
+    return new TreeMap<>(parkedAttempts);
   }
 
   synchronized List<CommandWasSlow> slow() {

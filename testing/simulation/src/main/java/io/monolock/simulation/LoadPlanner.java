@@ -181,7 +181,11 @@ final class LoadPlanner {
     long farthest = Collections.max(latencies);
     Swarm swarm =
         Swarm.forLoad(
-            catalog, latencies.size(), new Link.Speed(farthest, farthest, 0, 1, false), turn);
+            catalog,
+            latencies.size(),
+            new Link.Speed(farthest, farthest, 0, 1, false),
+            turn,
+            catalog.pick(Parking.OFF, random));
     Load load =
         new Load(latencies, isUniform ? mode : null, hold, turn.toNanos(), duration, clearsBy);
     return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles), load);

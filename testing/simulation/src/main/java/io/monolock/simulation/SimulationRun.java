@@ -163,7 +163,8 @@ final class SimulationRun {
     for (Server server : servers) {
       Link link = new Link(world, process, server, checker, speedAt(place), random.split());
       links.add(link);
-      SimulatedStore store = SimulatedStore.on(link, swarm.abilities());
+      SimulatedStore store =
+          SimulatedStore.on(link, swarm.abilities(), swarm.parking() == Parking.ON);
       stores.add(
           plant == Plant.NONE
               ? store

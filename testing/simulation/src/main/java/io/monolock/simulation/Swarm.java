@@ -39,6 +39,7 @@ record Swarm(
     Link.Speed speed,
     List<Mode> modes,
     TokenAccess tokenAccess,
+    Parking parking,
     List<Settings> settings,
     List<Operation> operations,
     List<Use> uses,
@@ -64,7 +65,7 @@ record Swarm(
   /**
    * Draws one.
    *
-   * @param ofModes decides the modes of locks and the access to tokens, and nothing else
+   * @param ofModes decides the modes of locks, the access to tokens and parking, and nothing else
    */
   static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
     boolean quorum = random.oneIn(3);
@@ -86,6 +87,7 @@ record Swarm(
         speed,
         modes(quorum, ofModes),
         catalog.pick(TokenAccess.READ, ofModes),
+        catalog.pick(Parking.OFF, ofModes),
         settings(tight, longestCommand(speed, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
@@ -102,7 +104,8 @@ record Swarm(
   /**
    * Returns one server with notifications and one key, for callers that bring their own options.
    */
-  static Swarm forLoad(Catalog catalog, int processes, Link.Speed speed, Duration turn) {
+  static Swarm forLoad(
+      Catalog catalog, int processes, Link.Speed speed, Duration turn, Parking parking) {
     return new Swarm(
         catalog,
         1,
@@ -118,6 +121,7 @@ record Swarm(
         speed,
         List.of(Mode.EXCLUSIVE),
         TokenAccess.UNREAD,
+        parking,
         List.of(new Settings(millis(2_000), turn)),
         List.of(),
         List.of(),

@@ -32,6 +32,8 @@ enum Mutation {
       "engine/queue/WaitQueue.java", "advance();\n    unneeded.close();", "unneeded.close();"),
   INHERITED_ENTRY_STAYS(
       "engine/queue/WaitQueue.java", "&& !hasCurrentEntry(place)", "&& !place.hasEntry()"),
+  PARKED_ATTEMPT_NEEDS_NO_ENTRY(
+      "redis/request.lua", "isParked = ARGV[ARG.entry] == '3'", "isParked = false"),
   PERMITS_ARE_GRANTED_ONE_BY_ONE(
       "redis/queue.lua",
       "if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then",
@@ -85,6 +87,7 @@ enum Mutation {
           WAITER_STOPS_LISTENING,
           HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE,
           INHERITED_ENTRY_STAYS,
+          PARKED_ATTEMPT_NEEDS_NO_ENTRY,
           PERMITS_ARE_GRANTED_ONE_BY_ONE,
           DEFAULT_WAITERS_DO_NOT_QUEUE,
           WAKE_UPS_ARE_DEFERRED ->

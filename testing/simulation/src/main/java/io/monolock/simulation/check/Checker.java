@@ -422,6 +422,16 @@ public final class Checker implements Witness {
   }
 
   @Override
+  public void unparked(boolean granted) {
+    sometimes.reached(granted ? State.PARKED_ATTEMPT_GRANTED : State.PARKED_ATTEMPT_REFUSED);
+  }
+
+  @Override
+  public void cutWhileParked() {
+    sometimes.reached(State.CUT_WHILE_PARKED);
+  }
+
+  @Override
   public void taken(String key) {
     for (Rule rule : rules) {
       rule.taken(key);

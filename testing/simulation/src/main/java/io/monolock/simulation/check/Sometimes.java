@@ -55,6 +55,11 @@ public final class Sometimes {
     PERMIT_HANDED_OVER,
     LOCAL_HANDOFF,
     QUEUE_OVERFLOWED,
+    PARKED_ATTEMPT_GRANTED,
+    PARKED_ATTEMPT_REFUSED,
+
+    /** By a crash, a failover, a network fault or closing the store. */
+    CUT_WHILE_PARKED,
 
     /** A token has asked for what it has in another way. */
     OTHER_MODE

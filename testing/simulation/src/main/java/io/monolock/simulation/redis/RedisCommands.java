@@ -28,7 +28,7 @@ public final class RedisCommands {
           "ZRANGE",
           "ZRANGEBYSCORE",
           "ZREVRANGEBYSCORE");
-  private static final Set<String> NEED_MEMORY = Set.of("SET", "SETRANGE", "HSET", "ZADD");
+  private static final Set<String> NEED_MEMORY = Set.of("SET", "SETRANGE", "HSET", "ZADD", "LPUSH");
 
   /** Which writes the server accepts. */
   public enum Writes {
@@ -133,6 +133,11 @@ public final class RedisCommands {
       case "DEL" -> delete(key) + args.stream().mapToLong(this::delete).sum();
       case "PEXPIRE" -> expire(key, keyspace.millis() + integer(args.get(0)));
       case "PEXPIREAT" -> expire(key, integer(args.get(0)));
+      case "LPUSH" -> {
+        Value list = typed(key, Value.Type.LIST).pushed();
+        keyspace.put(key, list);
+        yield (long) list.text().length();
+      }
       case "HSET" -> setFields(key, args);
       case "HDEL", "ZREM" ->
           remove(key, name.equals("HDEL") ? Value.Type.HASH : Value.Type.ZSET, args);

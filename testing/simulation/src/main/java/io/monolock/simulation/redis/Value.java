@@ -2,11 +2,12 @@
 package io.monolock.simulation.redis;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable content of a key.
  *
- * @param text of a string; otherwise empty
+ * @param text of a string; for a list, one character per element; otherwise empty
  * @param fields of a hash, in the order of insertion; otherwise empty
  * @param scores of a sorted set, in no order; otherwise empty
  * @param expiresAt the last millisecond in which the key exists, or {@link #NO_EXPIRY}
@@ -23,6 +24,7 @@ public record Value(
   public enum Type {
     STRING,
     HASH,
+    LIST,
     ZSET
   }
 
@@ -32,6 +34,17 @@ public record Value(
 
   static Value empty(Type type) {
     return new Value(type, "", Map.of(), Map.of(), NO_EXPIRY);
+  }
+
+  Value pushed() {
+    return new Value(type, text + "1", fields, scores, expiresAt);
+  }
+
+  /** Returns this list without one element, or null if that was the last. */
+  public @Nullable Value popped() {
+    return text.length() == 1
+        ? null
+        : new Value(type, text.substring(1), fields, scores, expiresAt);
   }
 
   Value withFields(Map<String, String> changed) {

@@ -36,7 +36,8 @@ public record Command(
     LEAVE,
     DECLARE_NEW,
     WAIT,
-    WATCH
+    WATCH,
+    SIGNAL
   }
 
   /** Of a token that the story is to tell apart. */

@@ -36,6 +36,7 @@ public final class Connection implements Keyspace.Tracker {
     long sentAt;
     boolean executed;
     boolean survives;
+    boolean hasPopped;
     boolean over;
 
     Call(Request request, MonoSink<Object> sink) {
@@ -143,6 +144,11 @@ public final class Connection implements Keyspace.Tracker {
 
   private void execute(Call call, int sending) {
     if (sending != generation && !call.survives) {
+      return;
+    }
+    if (call.request.isParked() && !call.hasPopped) {
+      call.hasPopped = true;
+      link.server.blocked.pop(call.request.parkedOn(), () -> execute(call, sending));
       return;
     }
     if (!link.server.knowsScript(call.request)) {
@@ -267,6 +273,9 @@ public final class Connection implements Keyspace.Tracker {
   }
 
   private void decideFate(Call call) {
+    if (call.hasPopped && !call.executed) {
+      link.witness.cutWhileParked();
+    }
     int fate = link.random.nextInt(10);
     if (!call.executed && fate < 3) {
       call.survives = true;

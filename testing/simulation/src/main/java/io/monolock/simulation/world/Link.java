@@ -3,6 +3,7 @@ package io.monolock.simulation.world;
 
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.Stream;
 
 /** The way between one process and one server, and its connections. */
 public final class Link {
@@ -25,6 +26,7 @@ public final class Link {
   final Connection work;
   final Connection wait;
   final Connection grants;
+  final List<Connection> parking;
   final SplittableRandom random;
   private final Speed speed;
   private long mutedUntil;
@@ -51,10 +53,11 @@ public final class Link {
     this.work = new Connection(this, "work");
     this.wait = new Connection(this, "wait");
     this.grants = new Connection(this, "grants");
+    this.parking = List.of(new Connection(this, "parking1"), new Connection(this, "parking2"));
   }
 
   List<Connection> connections() {
-    return List.of(work, wait, grants);
+    return Stream.concat(Stream.of(work, wait, grants), parking.stream()).toList();
   }
 
   boolean isInstant() {

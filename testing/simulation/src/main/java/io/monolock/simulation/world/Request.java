@@ -19,8 +19,21 @@ import org.jspecify.annotations.Nullable;
  * see. A batched script stands for several.
  *
  * @param script null for {@code WAIT}
+ * @param parkedOn the lists of the {@code BLPOP} in front of the script; empty if there is none
  */
-record Request(@Nullable ScriptRequest script, List<Command> commands) {
+record Request(@Nullable ScriptRequest script, List<Command> commands, List<String> parkedOn) {
+
+  Request(@Nullable ScriptRequest script, List<Command> commands) {
+    this(script, commands, List.of());
+  }
+
+  Request behindPop(String[] lists) {
+    return new Request(script, commands, List.of(lists));
+  }
+
+  boolean isParked() {
+    return !parkedOn.isEmpty();
+  }
 
   /** Returns the {@code WAIT} that follows this request. */
   Request thenWait() {
@@ -103,6 +116,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands) {
       case "leave" -> Kind.LEAVE;
       case "incarnation" -> Kind.DECLARE_NEW;
       case "watch" -> Kind.WATCH;
+      case "signal" -> Kind.SIGNAL;
       default -> throw new IllegalArgumentException("Add the script " + script + " to Request");
     };
   }

@@ -12,6 +12,7 @@ import io.monolock.simulation.redis.RedisCommands;
 import io.monolock.simulation.redis.RedisCommands.Writes;
 import io.monolock.simulation.redis.Value;
 import io.monolock.simulation.world.Command.Kind;
+import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.ArrayList;
@@ -51,6 +52,7 @@ public final class Server {
   private final SplittableRandom random;
   private final Keyspace keyspace = new Keyspace(new Clock());
   private final LockState data = new LockState(keyspace);
+  final BlockedClients blocked;
   private final List<Connection> connections = new ArrayList<>();
   private final List<Ambush> ambushes = new ArrayList<>();
   private final Map<Kind, Long> executed = new EnumMap<>(Kind.class);
@@ -76,6 +78,7 @@ public final class Server {
     this.name = name;
     this.rate = rate;
     this.random = random;
+    this.blocked = new BlockedClients(world, keyspace, random);
   }
 
   /** How many commands it has been sent. */
@@ -184,6 +187,12 @@ public final class Server {
           this,
           () -> command + " of " + command.process() + ": " + (answer == null ? "-" : answer));
       witness.executed(this, command, answer);
+      if (request.isParked()) {
+        witness.unparked(answer instanceof Grant.Granted);
+      }
+    }
+    if (kind == Kind.SIGNAL) {
+      var unused = world.after(0, blocked::serve);
     }
     spring(kind, nth, false);
     return reply;
@@ -235,6 +244,7 @@ public final class Server {
   public void goDown(long until) {
     world.tell(this, () -> "is down until " + until);
     downUntil = until;
+    blocked.clear();
     connections.forEach(Connection::cut);
     witness.disturbed(this, null, until);
   }

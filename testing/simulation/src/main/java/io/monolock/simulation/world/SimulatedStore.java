@@ -41,11 +41,11 @@ public final class SimulatedStore extends DelegatingLockStore {
   }
 
   /** Creates a store that has sent nothing yet. */
-  public static SimulatedStore on(Link link, Abilities abilities) {
+  public static SimulatedStore on(Link link, Abilities abilities, boolean parks) {
     WakeUps wakeUps = new WakeUps();
     SimulatedTransport transport = new SimulatedTransport(link, abilities, wakeUps);
     LockStore store =
-        new ScriptStore(transport, wakeUps, new KeyNames("", false), link.process.timer());
+        new ScriptStore(transport, wakeUps, new KeyNames("", false), link.process.timer(), parks);
     return new SimulatedStore(store, transport, abilities.transfers, Mode.EXCLUSIVE);
   }
 
@@ -87,6 +87,12 @@ public final class SimulatedStore extends DelegatingLockStore {
     return transfers
         ? store.transfer(keys, from, to, metadata, ttl, fenced, next)
         : super.transfer(keys, from, to, metadata, ttl, fenced, next);
+  }
+
+  @Override
+  public Mono<Grant> park(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return store.park(keys, token, metadata, ttl, fenced);
   }
 
   @Override

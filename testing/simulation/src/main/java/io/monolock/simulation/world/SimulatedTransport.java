@@ -3,12 +3,14 @@ package io.monolock.simulation.world;
 
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -57,6 +59,21 @@ final class SimulatedTransport implements ScriptTransport {
     return send(link.grants, request)
         .map(decoder)
         .delayUntil(result -> isGrant.test(result) ? awaitReplica(request) : Mono.empty());
+  }
+
+  @Override
+  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest script) {
+    for (Connection connection : isClosed ? List.<Connection>of() : link.parking) {
+      if (!connection.isOpen()) {
+        connection.open();
+        break;
+      }
+      if (connection.isIdle()) {
+        return send(connection, Request.of(script, link.process).behindPop(lists))
+            .map(reply -> new ParkedReply(reply, true));
+      }
+    }
+    return Mono.empty();
   }
 
   private Mono<Object> awaitReplica(Request grant) {

@@ -26,6 +26,12 @@ public interface Witness {
   /** A server does not know the script of a command, which is sent again. */
   default void sentAgain(Command command) {}
 
+  /** A server has run a parked attempt. */
+  default void unparked(boolean granted) {}
+
+  /** A connection has ended with an attempt still parked on it. */
+  default void cutWhileParked() {}
+
   /** A client of another kind has taken this key. */
   default void taken(String key) {}
 

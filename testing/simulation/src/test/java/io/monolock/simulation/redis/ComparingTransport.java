@@ -7,10 +7,12 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -57,10 +59,19 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
             .replaceAll("(?s).*master_replid:(\\w+).*", "$1");
   }
 
+  /** Runs the script at once, as if a signal had been waiting. */
+  @Override
+  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request) {
+    return run(request, false, reply -> new ParkedReply(reply, true));
+  }
+
   @Override
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     return Mono.fromSupplier(
         () -> {
+          if (request.script().name().equals("signal")) {
+            return decoder.apply(1L); // Its list expires before it could be compared.
+          }
           int from = request.script().parameters().indexOf("from");
           boolean transfers = from >= 0 && from < request.args().length;
           scripts.add(request.script().name() + (transfers ? " from" : ""));

@@ -44,7 +44,8 @@ class DifferentialTest {
       server.command("FLUSHALL");
       ComparingTransport transport = new ComparingTransport(server);
       LockStore store =
-          new ScriptStore(transport, new WakeUps(), new KeyNames("", false), Schedulers.parallel());
+          new ScriptStore(
+              transport, new WakeUps(), new KeyNames("", false), Schedulers.parallel(), true);
       if (seed % 5 == 0) {
         store.becomeMember();
       }
@@ -87,6 +88,7 @@ class DifferentialTest {
       case 10 -> view.raiseFence(keys, token, random.nextLong(1L << 52));
       case 11 -> view.holders(key).collectList();
       case 12 -> view.forceRelease(key);
+      case 13 -> view.park(keys, token, "", ttl, fenced);
       default -> view.acquire(keys, token, "", ttl, fenced, turn);
     };
   }

@@ -45,7 +45,7 @@ class SimulatedStoreTest
     Witness witness = new Witness() {};
     Server server = new Server(world, witness, "server1", 1, random.split());
     Link link = new Link(world, process, server, witness, SPEED, random.split());
-    return SimulatedStore.on(link, new SimulatedStore.Abilities(true, true, false, false));
+    return SimulatedStore.on(link, new SimulatedStore.Abilities(true, true, false, false), true);
   }
 
   @Override

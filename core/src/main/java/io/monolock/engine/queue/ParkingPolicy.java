@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.queue;
+
+import io.monolock.LockOptions;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import java.time.Duration;
+
+/**
+ * Decides which waiters may leave an attempt with the store; see {@link
+ * io.monolock.store.LockStore#park}.
+ *
+ * <p>Default locks do not park, because a key that is never free would starve the clients that
+ * ignore the queue. A caller-supplied token does not, because another caller could queue it again
+ * and so revive an attempt that was given up. Permit waiters do not, because Redis would wake them
+ * in the order in which they parked, which soon differs from their order in the queue.
+ */
+final class ParkingPolicy {
+
+  // The time spent parked counts toward both limits, and must be a small part of them.
+  private static final Duration MIN_TTL = Duration.ofSeconds(2);
+  private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofSeconds(1);
+
+  private ParkingPolicy() {}
+
+  /** Returns whether a refused fair waiter is next after an exclusive holder. */
+  static boolean allows(
+      LockKeys keys, LockOptions options, Grant.Busy refusal, Duration commandTimeout) {
+    return options.fair()
+        && options.permits() == 1
+        && refusal.ahead() == 0
+        && !refusal.shared()
+        && keys.size() == 1
+        && options.token().isEmpty()
+        && options.ttl().compareTo(MIN_TTL) >= 0
+        && commandTimeout.compareTo(MIN_COMMAND_TIMEOUT) >= 0;
+  }
+}

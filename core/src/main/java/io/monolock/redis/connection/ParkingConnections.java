@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.lettuce.core.RedisException;
+import io.monolock.redis.connection.ReconnectingConnection.SetUp;
+import io.monolock.redis.support.Awaited;
+import io.monolock.redis.support.ParkedReply;
+import io.monolock.redis.support.ScriptRequest;
+import io.monolock.redis.support.SharedTimer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+
+/**
+ * The connections to one server on which scripts wait behind {@code BLPOP}, one script each.
+ *
+ * <p>A call never waits for a connection and follows no redirection. If no connection is free, the
+ * call is not made, and one is opened for later calls. Idle connections are closed.
+ */
+public final class ParkingConnections {
+
+  private static final int SIZE = 4;
+
+  /** Shorter than the interval of {@link KeepAlive}, whose pings would count as use. */
+  private static final Duration IDLE_CHECK = Duration.ofSeconds(4);
+
+  /** The pause after a connection could not be opened; the server may have too many clients. */
+  private static final long REOPEN_PAUSE = Duration.ofSeconds(10).toNanos();
+
+  private final List<Slot> slots;
+  private volatile long pausedUntil = System.nanoTime();
+
+  ParkingConnections(Function<SetUp, ReconnectingConnection> factory) {
+    this.slots = Stream.generate(() -> new Slot(factory)).limit(SIZE).toList();
+  }
+
+  Stream<ReconnectingConnection> all() {
+    return slots.stream().map(slot -> slot.reconnecting);
+  }
+
+  /**
+   * Reserves a connection for a script behind a pop from the lists. The result must be subscribed
+   * to once, and is empty if no connection is free.
+   */
+  public Mono<ParkedReply> run(String[] lists, Duration timeout, ScriptRequest request) {
+    for (Slot slot : slots) {
+      PipelinedConnection connection = slot.reconnecting.usable();
+      if (connection != null && connection.isIdle() && slot.reserve()) {
+        BehindPop route = new BehindPop(connection, lists, timeout);
+        return Mono.using(
+            () -> slot,
+            reserved ->
+                new ScriptCall<>(
+                    route, request, (reply, any) -> new ParkedReply(reply, !route.wasRejected)),
+            Slot::free);
+      }
+    }
+    openAnother();
+    return Mono.empty();
+  }
+
+  private void openAnother() {
+    for (Slot slot : System.nanoTime() - pausedUntil < 0 ? List.<Slot>of() : slots) {
+      if (slot.reconnecting.usable() == null && slot.reserve()) {
+        slot.open();
+        return;
+      }
+    }
+  }
+
+  /** A connection, which is reserved while it is being opened, used or closed. */
+  private final class Slot implements SetUp {
+
+    private final ReconnectingConnection reconnecting;
+    private final AtomicBoolean reserved = new AtomicBoolean();
+
+    Slot(Function<SetUp, ReconnectingConnection> factory) {
+      this.reconnecting = factory.apply(this);
+    }
+
+    boolean reserve() {
+      return reserved.compareAndSet(false, true);
+    }
+
+    void free() {
+      reserved.set(false);
+    }
+
+    void open() {
+      reconnecting
+          .awaited()
+          .whenDone(
+              (connection, failure) -> {
+                if (connection == null) {
+                  pausedUntil = System.nanoTime() + REOPEN_PAUSE;
+                } else {
+                  new IdleCheck(this, connection).start();
+                }
+                free();
+              });
+    }
+
+    @Override
+    public CompletionStage<?> prepare(PipelinedConnection connection) {
+      return CompletableFuture.completedFuture(connection);
+    }
+  }
+
+  /** Confined to the thread of {@link SharedTimer}. */
+  private static final class IdleCheck {
+
+    private final Slot slot;
+    private final PipelinedConnection connection;
+    private Future<?> timer = CompletableFuture.completedFuture(null);
+
+    IdleCheck(Slot slot, PipelinedConnection connection) {
+      this.slot = slot;
+      this.connection = connection;
+    }
+
+    void start() {
+      SharedTimer.now(this::schedule);
+      connection.whenEnded(() -> SharedTimer.now(() -> timer.cancel(false)));
+    }
+
+    private void schedule() {
+      long since = System.nanoTime();
+      if (connection.isOpen()) {
+        timer = SharedTimer.after(IDLE_CHECK, () -> check(since));
+      }
+    }
+
+    private void check(long since) {
+      if (connection.isIdleSince(since) && slot.reserve()) {
+        connection.retire();
+        slot.free();
+      }
+      schedule();
+    }
+  }
+
+  private static final class BehindPop implements Route {
+
+    private final PipelinedConnection reserved;
+    private final String[] lists;
+    private final Duration timeout;
+    private volatile boolean wasSent;
+    private volatile boolean wasRejected;
+
+    BehindPop(PipelinedConnection reserved, String[] lists, Duration timeout) {
+      this.reserved = reserved;
+      this.lists = lists;
+      this.timeout = timeout;
+    }
+
+    @Override
+    public @Nullable PipelinedConnection usable() {
+      return reserved.isOpen() ? reserved : null;
+    }
+
+    @Override
+    public void open(long since, Awaited.Listener<PipelinedConnection> call) {
+      call.answered(null, new RedisException("Connection closed"));
+    }
+
+    /**
+     * A script that the server did not know has had its signal, and is sent again without a pop.
+     */
+    @Override
+    public void precede(PipelinedConnection connection) {
+      if (!wasSent) {
+        wasSent = true;
+        CompletableFuture<?> unused =
+            connection
+                .send(redis -> redis.blpop(timeout.toMillis() / 1_000.0, lists))
+                .whenComplete((signal, e) -> wasRejected = e != null);
+        connection.expectSilence(timeout.multipliedBy(2));
+      }
+    }
+  }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.support;
+
+/**
+ * The reply of a script that was sent behind a blocking pop.
+ *
+ * @param wasParked false if the server rejected the pop, and so ran the script at once
+ */
+public record ParkedReply(Object reply, boolean wasParked) {
+
+  /** Omits the reply, which can contain an owner token. */
+  @Override
+  public String toString() {
+    return "ParkedReply[" + wasParked + "]";
+  }
+}

@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.Lockers.LIMIT;
+import static io.monolock.redis.Lockers.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.lettuce.core.RedisURI;
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.test.CommandProxy;
+import io.monolock.test.FaultProxy;
+import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisServer;
+import io.monolock.test.ReplicaPair;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** Attempts that wait in Redis for the next release. */
+class ParkedAttemptsTest {
+
+  private static final String KEY = "lock:a";
+  private static final LockKeys KEYS = LockKeys.of(KEY);
+  private static final Duration TTL = Duration.ofMinutes(10);
+  private static final LockOptions PLAIN = LockOptions.of(TTL).waitAtMost(LIMIT);
+  private static final LockOptions FAIR = PLAIN.fair(true);
+
+  @RegisterExtension private final Lockers lockers = new Lockers();
+  private final RedisServer server = lockers.closing(RedisServer.start());
+  private final AtomicInteger parkedGrants = new AtomicInteger();
+  private final AtomicInteger served = new AtomicInteger();
+
+  private RedisLockStore.Builder store(String uri) {
+    return RedisLockStore.builder(lockers.client(), RedisURI.create(uri));
+  }
+
+  private LockStore counting(LockStore store) {
+    return (LockStore)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {LockStore.class},
+            (proxy, method, args) -> {
+              Object result = method.invoke(store, args);
+              if (method.getName().equals("park")) {
+                return ((Mono<?>) result)
+                    .doOnNext(grant -> parkedGrants.addAndGet(isFreshGrant(grant) ? 1 : 0));
+              }
+              return result instanceof LockStore view ? counting(view) : result;
+            });
+  }
+
+  private static boolean isFreshGrant(Object grant) {
+    return grant instanceof Grant.Granted granted && granted.fresh();
+  }
+
+  /** Lets four lockers loop on the key until the condition holds, and checks the holder limit. */
+  private void contend(Supplier<LockStore> stores, LockOptions options, BooleanSupplier until) {
+    List<ReactiveLocker> all =
+        Stream.generate(() -> lockers.over(counting(stores.get()))).limit(4).toList();
+    AtomicInteger holders = new AtomicInteger();
+    Mono<Integer> body =
+        Mono.fromSupplier(holders::incrementAndGet)
+            .delayElement(Duration.ofMillis(5))
+            .doOnNext(count -> holders.decrementAndGet())
+            .doOnNext(count -> served.incrementAndGet());
+    Integer most =
+        get(
+            Flux.fromIterable(all)
+                .flatMap(
+                    locker ->
+                        locker.withLock(KEY, options, body).repeat(() -> !until.getAsBoolean()))
+                .reduce(Math::max));
+
+    assertThat(most).isBetween(1, options.permits());
+  }
+
+  private String commandStatistics() {
+    return server.commandAsString("INFO", "commandstats");
+  }
+
+  private void awaitNoKeys() {
+    await().atMost(LIMIT).until(() -> server.commandAsLong("DBSIZE") == 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void contendedLockIsGrantedToParkedAttempts(boolean fenced) {
+    LockOptions options = FAIR.fenced(fenced);
+
+    contend(() -> store(server.uri()).build(), options, () -> parkedGrants.get() >= 50);
+
+    assertThat(commandStatistics()).contains("cmdstat_lpush");
+    server.command("DEL", KEY + ":fence");
+    awaitNoKeys();
+  }
+
+  @Test
+  @Tag("thorough")
+  void attemptsAreParkedOnACluster() {
+    RedisCluster cluster = lockers.closing(RedisCluster.start());
+
+    contend(
+        () -> RedisLockStore.create(lockers.client(cluster)), FAIR, () -> parkedGrants.get() >= 50);
+
+    assertThat(cluster.masters())
+        .anyMatch(node -> node.server().commandAsString("INFO", "commandstats").contains("lpush"));
+  }
+
+  @Test
+  void parkingCanBeTurnedOff() {
+    contend(() -> store(server.uri()).parkAttempts(false).build(), FAIR, () -> served.get() >= 100);
+
+    assertThat(commandStatistics()).doesNotContain("blpop", "lpush");
+  }
+
+  @Test
+  void defaultLocksAndShortTtlsDoNotPark() {
+    contend(() -> store(server.uri()).build(), PLAIN, () -> served.get() >= 100);
+    LockOptions brief = LockOptions.of(Duration.ofMillis(1_900)).waitAtMost(LIMIT).fair(true);
+    contend(() -> store(server.uri()).build(), brief, () -> served.get() >= 200);
+
+    assertThat(commandStatistics()).doesNotContain("blpop", "lpush");
+  }
+
+  @Test
+  void uncontendedReleaseSendsNoSignal() {
+    get(lockers.on(server.uri()).withLock(KEY, FAIR, Mono.just(1)).repeat(9).last());
+
+    assertThat(commandStatistics()).contains("cmdstat_evalsha").doesNotContain("lpush");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " +blpop", " +lpush", " +blpop +lpush"})
+  void userThatLacksAPermissionKeepsWorking(String added) {
+    DocumentedUser user = new DocumentedUser(PreviousVersion.user("fair").line() + added);
+    user.createOn(server);
+
+    contend(
+        () -> RedisLockStore.create(lockers.client(), user.at(server.uri())),
+        FAIR,
+        () -> served.get() >= 100);
+
+    awaitNoKeys();
+  }
+
+  @Test
+  void documentedOptionalPermissionsSuffice() {
+    DocumentedUser user = new DocumentedUser(DocumentedUser.named("app").line() + " +blpop +lpush");
+    user.createOn(server);
+
+    contend(
+        () -> RedisLockStore.create(lockers.client(), user.at(server.uri())),
+        FAIR,
+        () -> parkedGrants.get() >= 50);
+
+    assertThat(String.valueOf(server.command("ACL", "LOG"))).doesNotContain("blpop", "lpush");
+  }
+
+  @Test
+  void rejectedPopIsNotRepeatedForEveryWait() {
+    AtomicInteger pops = new AtomicInteger();
+    CommandProxy.Rule rule =
+        command ->
+            Optional.of("-ERR unsupported command")
+                .filter(reply -> command.get(0).equals("BLPOP") && pops.incrementAndGet() > 0);
+    CommandProxy proxy = lockers.closing(CommandProxy.before(server, () -> rule));
+
+    contend(() -> store(proxy.uri()).build(), FAIR, () -> pops.get() > 0 && served.get() >= 200);
+
+    assertThat(pops.get()).as("one for each store").isBetween(1, 4);
+    assertThat(commandStatistics()).doesNotContain("lpush");
+  }
+
+  @Test
+  void parkedAttemptTakesEffectOnlyWhileItsTokenIsQueued() {
+    LockType type = LockType.FAIR;
+    LockStore store = lockers.store(store(server.uri()).build());
+
+    assertThat(get(park(type.of(store), 1))).isInstanceOf(Grant.Busy.class);
+    assertThat(server.commandAsLong("DBSIZE")).isZero();
+
+    server.command("SET", KEY, "another client", "PX", "60000");
+    assertThat(type.enqueue(store, KEYS, 1)).isInstanceOf(Grant.Busy.class);
+    server.command("DEL", KEY);
+
+    assertThat(get(park(type.of(store), 1))).isInstanceOf(Grant.Granted.class);
+    assertThat(server.commandAsLong("EXISTS", KEY + ":queue")).isZero();
+  }
+
+  /** The store declines until it has opened a connection. */
+  private static Mono<Grant> park(LockStore view, int waiter) {
+    return view.park(KEYS, LockType.token(waiter), "", TTL, false)
+        .repeatWhenEmpty(declined -> declined.delayElements(Duration.ofMillis(5)));
+  }
+
+  private static void keepParked(LockStore store, RedisServer on) {
+    assertThat(LockType.FAIR.enqueue(store, KEYS, 1)).isInstanceOf(Grant.Busy.class);
+    var unused = park(LockType.FAIR.of(store), 1).repeat().onErrorComplete().subscribe();
+    await()
+        .atMost(LIMIT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(() -> on.commandAsString("INFO", "clients").contains("blocked_clients:1"));
+  }
+
+  @Test
+  void attemptOfADisconnectedProcessDoesNotRun() {
+    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+    server.command("SET", KEY, "another client", "PX", "60000");
+    keepParked(lockers.store(store(proxy.uri()).build()), server);
+
+    proxy.refuse();
+    await()
+        .atMost(LIMIT)
+        .until(() -> server.commandAsString("INFO", "clients").contains("blocked_clients:0"));
+    server.command("DEL", KEY);
+    server.command("LPUSH", KEY + ":queue:monolock:signal", "1");
+
+    assertThat(server.commandAsLong("EXISTS", KEY)).isZero();
+  }
+
+  @Test
+  void parkingResumesAfterAFailover() {
+    ReplicaPair pair = lockers.closing(ReplicaPair.start());
+    List<RedisURI> uris =
+        Stream.of(pair.primary(), pair.replica()).map(one -> RedisURI.create(one.uri())).toList();
+    CompletableFuture<Integer> grantsBefore =
+        CompletableFuture.supplyAsync(
+            () -> {
+              await().atMost(LIMIT).until(() -> parkedGrants.get() >= 20);
+              pair.failOver();
+              return parkedGrants.get();
+            });
+
+    contend(
+        () -> RedisLockStore.create(lockers.client(), uris),
+        FAIR,
+        () -> grantsBefore.isDone() && parkedGrants.get() >= grantsBefore.join() + 20);
+  }
+
+  @Test
+  @Tag("thorough")
+  void idleConnectionsAreClosed() {
+    contend(() -> store(server.uri()).build(), FAIR, () -> parkedGrants.get() >= 20);
+    long busy = connections();
+
+    await().atMost(LIMIT).until(() -> connections() < busy && connections() <= 4 * 2 + 1);
+  }
+
+  private long connections() {
+    return server.commandAsString("CLIENT", "LIST").lines().count();
+  }
+
+  /** A waiter whose parked attempt is stuck in the network until the test lets it through. */
+  private final class StuckWaiter implements AutoCloseable {
+
+    private final CompletableFuture<Void> passage = new CompletableFuture<>();
+    private final AtomicBoolean isStuck = new AtomicBoolean();
+    final ReactiveLocker locker;
+    CompletableFuture<Lock> result = new CompletableFuture<>();
+
+    StuckWaiter() {
+      CommandProxy proxy = lockers.closing(CommandProxy.before(server, () -> this::stall));
+      locker = lockers.over(store(proxy.uri()).build(), LIMIT.multipliedBy(2));
+      server.command("SET", KEY, "another client", "PX", "600000");
+      // The first waiter only makes the store open a connection.
+      await()
+          .atMost(LIMIT)
+          .until(
+              () -> {
+                if (!isStuck.get()) {
+                  result.cancel(false);
+                  result = locker.acquire(KEY, FAIR).toFuture();
+                }
+                return isStuck.get();
+              });
+    }
+
+    private Optional<String> stall(List<String> command) {
+      if (command.get(0).equals("BLPOP")) {
+        isStuck.set(true);
+        passage.join();
+      }
+      return Optional.empty();
+    }
+
+    @Override
+    public void close() {
+      passage.complete(null);
+    }
+
+    void letThrough() {
+      close();
+      await().atMost(LIMIT).until(() -> commandStatistics().contains("blpop"));
+    }
+  }
+
+  @Test
+  void stuckParkedAttemptDelaysNeitherTheGrantNorTheRelease() {
+    try (StuckWaiter waiter = new StuckWaiter()) {
+      server.command("DEL", KEY);
+
+      assertThat(waiter.result).succeedsWithin(LIMIT);
+      assertThat(get(waiter.result.join().release())).isTrue();
+      assertThat(server.commandAsLong("EXISTS", KEY)).isZero();
+
+      waiter.letThrough();
+      get(waiter.locker.close());
+      assertThat(server.commandAsLong("EXISTS", KEY, KEY + ":queue")).isZero();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void waiterThatIsCancelledOrClosedLeavesNothingBehind(boolean closes) {
+    try (StuckWaiter waiter = new StuckWaiter()) {
+      if (closes) {
+        var unused = waiter.locker.close().subscribe();
+      } else {
+        waiter.result.cancel(false);
+      }
+      await().atMost(LIMIT).until(() -> server.commandAsLong("EXISTS", KEY + ":queue") == 0);
+      server.command("DEL", KEY);
+
+      waiter.letThrough();
+      get(waiter.locker.close());
+
+      assertThat(server.commandAsLong("EXISTS", KEY, KEY + ":queue")).isZero();
+    }
+  }
+}
