@@ -13,7 +13,9 @@ elseif not Lock.ownsAll(#KEYS, token) then
   return 0
 end
 for key = 1, #KEYS do
-  if redis.call('PTTL', KEYS[key]) < tonumber(ttl) then
+  -- GT usually saves a command, but requires Redis 7 and leaves a key without a TTL alone.
+  local isExtended = redis.REDIS_VERSION_NUM and redis.call('PEXPIRE', KEYS[key], ttl, 'GT') == 1
+  if not isExtended and redis.call('PTTL', KEYS[key]) < tonumber(ttl) then
     redis.call('PEXPIRE', KEYS[key], ttl)
   end
 end

@@ -54,6 +54,18 @@ class TimerWheelTest {
     assertThat(runs).hasValue(1);
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {1, 9_000, 200_000})
+  void postponedTaskRunsOnlyAtItsNewTime(long millisLater) {
+    Duration delay = Duration.ofSeconds(1).plusMillis(millisLater);
+    wheel.afterPostponing(Duration.ofSeconds(1), delay, runs::incrementAndGet);
+
+    time.advanceTimeBy(delay.minusNanos(1));
+    assertThat(runs).hasValue(0);
+    time.advanceTimeBy(Duration.ofNanos(1));
+    assertThat(runs).hasValue(1);
+  }
+
   @Test
   void taskOfThePastRunsAtOnce() {
     wheel.at(time.now(TimeUnit.NANOSECONDS) - 1, runs::incrementAndGet);
@@ -218,6 +230,10 @@ class TimerWheelTest {
     Disposable after(Duration delay, Runnable task) {
       TimerWheel.Timeout timeout = lock.call(() -> wheel.after(delay, task));
       return () -> lock.run(() -> wheel.cancel(timeout));
+    }
+
+    void afterPostponing(Duration first, Duration then, Runnable task) {
+      lock.run(() -> wheel.postpone(wheel.after(first, task), now() + then.toNanos()));
     }
 
     void at(long time, Runnable task) {

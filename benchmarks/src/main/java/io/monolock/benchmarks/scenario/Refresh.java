@@ -22,8 +22,8 @@ final class Refresh implements Scenario {
   private static final int LOCKS = 100_000;
   private static final int READERS_PER_KEY = 100;
 
-  /** Both libraries refresh every 10 s. This covers the first refresh of every lock. */
-  private static final Duration WARM_UP = Duration.ofSeconds(12);
+  /** Both libraries refresh every 10 s, and the compiler is busy for the first few periods. */
+  private static final Duration WARM_UP = Duration.ofSeconds(42);
 
   /** A multiple of the refresh period, because refreshes come in bursts. */
   private static final Duration WINDOW = Duration.ofSeconds(20);

@@ -223,6 +223,7 @@ public final class Hold {
     long newDeadline = deadline(command.requestedAt(), command.ttl());
     if (newDeadline > deadline) {
       deadline = newDeadline;
+      engine.timers().postpone(deadlineTimer, newDeadline);
     }
     confirmedAt = Math.max(confirmedAt, command.requestedAt());
     lease.verifyIfPrimaryChanged(this, command.requestedAt());

@@ -99,6 +99,17 @@ public final class TimerWheel {
     }
   }
 
+  /**
+   * Moves a task to a later time. It stays in its bucket until that is due, so this costs almost
+   * nothing. A task that is about to run may still run at its former time.
+   */
+  public void postpone(@Nullable Timeout timeout, long time) {
+    lock.assertHeld();
+    if (timeout != null) {
+      timeout.time = Math.max(timeout.time, time);
+    }
+  }
+
   /** Runs the tasks of {@link #afterOrOnStop} after this transition, and drops all other tasks. */
   public void stop() {
     stopped = true;
@@ -223,7 +234,7 @@ public final class TimerWheel {
   /** A scheduled task. */
   public static final class Timeout {
 
-    private final long time;
+    private long time;
     private final Runnable task;
     private final boolean runsOnStop;
     private @Nullable Bucket bucket;
