@@ -290,8 +290,8 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Sets whether a fair waiter that is next sends its attempt ahead of the release, behind a
-     * {@code BLPOP}. That halves the time for which a contended lock is idle.
+     * Sets whether a fair or permit waiter that is next sends its attempt ahead of the release,
+     * behind a {@code BLPOP}. That halves the time for which a contended lock is idle.
      *
      * <p>It uses up to four more connections per primary. If a host dies without closing them
      * within 200 ms of such an attempt, it can still be granted the lock, which then lasts for its

@@ -154,6 +154,18 @@ function Queue.hasOthers(queue, token)
   return first ~= nil and (first ~= token or next(queue.entries, first) ~= nil)
 end
 
+-- Returns the entries of a kind that are in the hash, oldest first.
+function Queue.inOrder(queue, kind)
+  local entries = {}
+  for _, entry in pairs(queue.entries) do
+    if entry.kind == kind then
+      table.insert(entries, entry)
+    end
+  end
+  table.sort(entries, function(entry, other) return Queue.isBefore(entry, other) end)
+  return entries
+end
+
 -- Returns what is ahead of a waiter:
 --   ahead    the number of entries that come first
 --   wait     the ms until those in the hash have all expired

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -103,9 +104,9 @@ class ParkedAttemptsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void contendedLockIsGrantedToParkedAttempts(boolean fenced) {
-    LockOptions options = FAIR.fenced(fenced);
+  @CsvSource({"1, false", "1, true", "2, false"})
+  void contendedLockIsGrantedToParkedAttempts(int permits, boolean fenced) {
+    LockOptions options = FAIR.permits(permits).fenced(fenced);
 
     contend(() -> store(server.uri()).build(), options, () -> parkedGrants.get() >= 50);
 
@@ -205,6 +206,46 @@ class ParkedAttemptsTest {
 
     assertThat(get(park(type.of(store), 1))).isInstanceOf(Grant.Granted.class);
     assertThat(server.commandAsLong("EXISTS", KEY + ":queue")).isZero();
+  }
+
+  @Test
+  void releaseSignalsThePermitWaiterThatIsNextRatherThanTheFirstToPark() {
+    LockStore store = lockers.store(store(server.uri()).build());
+    LockStore permits = LockType.PERMIT.of(store);
+    List<String> waiters = List.of("b".repeat(22), "a".repeat(22));
+    // Makes the store signal this key.
+    assertThat(get(park(permits, 9))).isInstanceOf(Grant.Busy.class);
+    LockType.PERMIT.acquire(store, KEYS, LockType.token(0));
+    LockType.PERMIT.acquire(store, KEYS, LockType.token(1));
+    for (int i = 0; i < waiters.size(); i++) {
+      get(permits.acquire(KEYS, waiters.get(i), "", TTL, false, LockType.turn(i)));
+    }
+    String firstList = KEY + ":queue:monolock:signal:" + 'b' % 16;
+    String secondList = KEY + ":queue:monolock:signal:" + 'a' % 16;
+    var first = popFrom(firstList, 1);
+    var second = popFrom(secondList, 2);
+
+    get(permits.release(KEYS, LockType.token(0), Duration.ZERO));
+    assertThat(first).succeedsWithin(LIMIT);
+    assertThat(server.commandAsString("INFO", "clients")).contains("blocked_clients:1");
+
+    get(permits.release(KEYS, LockType.token(1), Duration.ZERO));
+    assertThat(second).succeedsWithin(LIMIT);
+    assertThat(commandStatistics()).contains("cmdstat_lpush:calls=2,");
+  }
+
+  private CompletableFuture<?> popFrom(String list, int blockedClients) {
+    var redis = lockers.closing(lockers.client().connect(RedisURI.create(server.uri())));
+    CompletableFuture<?> signal = redis.async().blpop(0, list).toCompletableFuture();
+    await()
+        .atMost(LIMIT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(
+            () ->
+                server
+                    .commandAsString("INFO", "clients")
+                    .contains("blocked_clients:" + blockedClients));
+    return signal;
   }
 
   /** The store declines until it has opened a connection. */

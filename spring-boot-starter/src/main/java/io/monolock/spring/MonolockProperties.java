@@ -33,8 +33,8 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param keyPrefix Prefix added to every key in Redis. Not visible to callers or in meters.
  * @param hashTagAuxiliaryKeys Whether to hash-tag auxiliary keys, for a cluster behind one address.
  *     Must be the same on all instances.
- * @param parkAttempts Whether fair waiters send their attempt ahead of a release, over up to four
- *     more connections per Redis primary.
+ * @param parkAttempts Whether fair and permit waiters send their attempt ahead of a release, over
+ *     up to four more connections per Redis primary.
  * @param closeTimeout Maximum time that shutdown waits for running bodies and releases.
  * @param turn Maximum time for which this instance hands a lock between its own callers before
  *     yielding to other instances. Zero releases the lock after every caller.

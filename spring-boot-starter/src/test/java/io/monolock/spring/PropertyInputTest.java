@@ -108,9 +108,13 @@ class PropertyInputTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"monolock.key-prefix", "monolock.hash-tag-auxiliary-keys"})
-  void storeSettingsAreRejectedWithACustomStore(String property) {
-    with(Map.of("monolock.store", "redis ", property, "true"))
+  @CsvSource({
+    "monolock.key-prefix, true",
+    "monolock.hash-tag-auxiliary-keys, true",
+    "monolock.park-attempts, false"
+  })
+  void storeSettingsAreRejectedWithACustomStore(String property, String value) {
+    with(Map.of("monolock.store", "redis ", property, value))
         .withBean(LockStore.class, InMemoryLockStore::create)
         .run(
             context ->

@@ -56,6 +56,9 @@ final class AttemptSchedule {
   /** How long a wake-up waits for the grant of a parked attempt, which the same release causes. */
   private static final long PARKED_HEAD_START = MICROSECONDS.toNanos(500);
 
+  /** Each earlier permit waiter needs a release first. */
+  private static final long HEAD_START_PER_POSITION = MAX_WAKE_UP_GAP / 2;
+
   private boolean inFlight;
   private boolean mayPark;
   private boolean parked;
@@ -148,7 +151,8 @@ final class AttemptSchedule {
 
   private long afterWakeUp(long now) {
     long time = afterRefusal(wakeUpGap, now);
-    return parked || shouldPark(now) ? Math.max(time, now + PARKED_HEAD_START) : time;
+    long headStart = PARKED_HEAD_START + waitersAhead * HEAD_START_PER_POSITION;
+    return parked || shouldPark(now) ? Math.max(time, now + headStart) : time;
   }
 
   void allowParking(boolean allowed) {

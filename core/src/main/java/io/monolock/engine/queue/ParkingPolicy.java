@@ -12,8 +12,8 @@ import java.time.Duration;
  *
  * <p>Default locks do not park, because a key that is never free would starve the clients that
  * ignore the queue. A caller-supplied token does not, because another caller could queue it again
- * and so revive an attempt that was given up. Permit waiters do not, because Redis would wake them
- * in the order in which they parked, which soon differs from their order in the queue.
+ * and so revive an attempt that was given up. Readers do not, because one grant leads all the
+ * readers of a locker in, and they need another round trip in any case.
  */
 final class ParkingPolicy {
 
@@ -21,15 +21,18 @@ final class ParkingPolicy {
   private static final Duration MIN_TTL = Duration.ofSeconds(2);
   private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofSeconds(1);
 
+  /** A permit waiter further back has time to be notified before its turn. */
+  private static final int MAX_AHEAD = 8;
+
   private ParkingPolicy() {}
 
-  /** Returns whether a refused fair waiter is next after an exclusive holder. */
+  /** Returns whether a refused waiter is next after one of the holders, which are of its kind. */
   static boolean allows(
       LockKeys keys, LockOptions options, Grant.Busy refusal, Duration commandTimeout) {
-    return options.fair()
-        && options.permits() == 1
-        && refusal.ahead() == 0
-        && !refusal.shared()
+    return QueueingPolicy.isOrdered(options)
+        && !options.shared()
+        && refusal.ahead() < Math.min(options.permits(), MAX_AHEAD)
+        && refusal.shared() == (options.permits() > 1)
         && keys.size() == 1
         && options.token().isEmpty()
         && options.ttl().compareTo(MIN_TTL) >= 0

@@ -115,14 +115,15 @@ class FairLocks extends DelegatingLockStore {
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
     return Mono.defer(
         () -> {
-          if (permits > 1 || keys.size() > 1 || !queues.parked.isAvailable()) {
+          if (permits == Mode.UNLIMITED || keys.size() > 1 || !queues.parked.isAvailable()) {
             return Mono.empty();
           }
           Request request =
               new Request(keys, token, metadata, ttl, fenced, new Turn(Duration.ZERO, true));
           return queues
               .parked
-              .park(keys, token, grants, names(request), args(request).with("entry", PARKED))
+              .park(
+                  keys, token, permits, grants, names(request), args(request).with("entry", PARKED))
               .map(reply -> onReply(request, reply));
         });
   }
@@ -130,7 +131,7 @@ class FairLocks extends DelegatingLockStore {
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
     Mono<Boolean> release = store.release(keys, token, keepFor);
-    return keepFor.isZero() ? queues.parked.signalAfter(release, keys) : release;
+    return keepFor.isZero() ? queues.parked.signalAfter(release, keys, 1, 1) : release;
   }
 
   @Override
@@ -170,7 +171,7 @@ class FairLocks extends DelegatingLockStore {
                       args(next).with("from", from))
                   .doOnNext(transfer -> onAnswer(next, transfer.grant()));
           // If another waiter is first, the transfer is only a release.
-          return permits == 1 ? queues.parked.signalAfter(call, next.keys) : call;
+          return queues.parked.signalAfter(call, next.keys, permits, 1);
         });
   }
 

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.waiting;
 
+import static io.monolock.redis.command.KeyNames.HOLDERS;
+import static io.monolock.redis.command.KeyNames.OVERFLOW;
+import static io.monolock.redis.command.KeyNames.QUEUE;
 import static io.monolock.redis.command.KeyNames.SIGNAL;
 
 import io.monolock.redis.command.KeyNames;
@@ -10,13 +13,17 @@ import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.store.LockKeys;
+import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.Disposable;
@@ -29,6 +36,10 @@ import reactor.core.publisher.Mono;
  * key, to which a release pushes, and its own, which ends the wait once it is pointless. A lost or
  * surplus signal only costs time, because waiters keep their notifications.
  *
+ * <p>Redis serves the attempts on a list in the order in which they were parked, which soon differs
+ * from their order in the queue. Permit waiters are therefore spread over several lists, and a
+ * release pushes to the list of the waiter that it lets in.
+ *
  * <p>A signal is a call of its own, right behind the release, so it cannot make the release fail. A
  * store signals only the keys on which it has recently parked itself. Uncontended locks therefore
  * pay nothing, and neither do ACL users and proxies that cannot park.
@@ -37,6 +48,13 @@ final class ParkedAttempts {
 
   private static final Logger LOG = LoggerFactory.getLogger(ParkedAttempts.class);
   private static final LuaScript PUSH = LuaScript.load("signal");
+  private static final LuaScript PUSH_PERMITS = LuaScript.load("signal_permits");
+
+  private static final List<String> PERMIT_LISTS =
+      IntStream.range(0, 16).mapToObj(number -> SIGNAL + ":" + number).toList();
+  private static final String[] PUSH_PERMITS_KEYS =
+      Stream.concat(Stream.of(HOLDERS, QUEUE, OVERFLOW), PERMIT_LISTS.stream())
+          .toArray(String[]::new);
 
   /** Redis may notice the timeout up to 100 ms late. */
   private static final Duration TIMEOUT = Duration.ofMillis(100);
@@ -76,8 +94,14 @@ final class ParkedAttempts {
 
   /** Parks an attempt; the result is empty if no connection is free. */
   Mono<Reply> park(
-      LockKeys keys, String token, GrantScripts grants, String[] names, ScriptArgs args) {
-    String[] lists = scripts.keyNames().auxiliaryOf(keys, ownList(token), SIGNAL);
+      LockKeys keys,
+      String token,
+      int permits,
+      GrantScripts grants,
+      String[] names,
+      ScriptArgs args) {
+    String list = permits == 1 ? SIGNAL : PERMIT_LISTS.get(token.charAt(0) % PERMIT_LISTS.size());
+    String[] lists = scripts.keyNames().auxiliaryOf(keys, ownList(token), list);
     return Mono.using(
         () -> parkedTokens.add(token),
         added ->
@@ -103,22 +127,36 @@ final class ParkedAttempts {
   /** Ends the wait of the token's parked attempt, if it has one. */
   void unpark(LockKeys keys, String token) {
     if (parkedTokens.remove(token)) {
-      push(keys, ownList(token));
+      send(PUSH, scripts.keyNames().auxiliaryOf(keys, ownList(token)));
     }
   }
 
-  /** Follows a call that releases the keys with a signal. */
-  <T> Mono<T> signalAfter(Mono<T> release, LockKeys keys) {
-    return hasParked && hasRecentlyParked(keys)
-        ? release.mergeWith(Mono.fromRunnable(() -> push(keys, SIGNAL))).single()
+  /**
+   * Follows a call that releases the keys with a signal.
+   *
+   * @param released the number of holders that leave
+   */
+  <T> Mono<T> signalAfter(Mono<T> release, LockKeys keys, int permits, int released) {
+    return hasParked && permits != Mode.UNLIMITED && hasRecentlyParked(keys)
+        ? release.mergeWith(Mono.fromRunnable(() -> signal(keys, permits, released))).single()
         : release;
   }
 
-  private void push(LockKeys keys, String list) {
-    Disposable unused =
-        scripts
-            .isDone(PUSH, scripts.keyNames().auxiliaryOf(keys, list))
-            .subscribe(null, this::onFailure);
+  private void signal(LockKeys keys, int permits, int released) {
+    if (permits == 1) {
+      send(PUSH, scripts.keyNames().auxiliaryOf(keys, SIGNAL));
+    } else {
+      ScriptArgs args =
+          PUSH_PERMITS
+              .args()
+              .with("permits", Integer.toString(permits))
+              .with("released", Integer.toString(released));
+      send(PUSH_PERMITS, scripts.keyNames().auxiliaryOf(keys, PUSH_PERMITS_KEYS), args.toArray());
+    }
+  }
+
+  private void send(LuaScript script, String[] names, String... args) {
+    Disposable unused = scripts.isDone(script, names, args).subscribe(null, this::onFailure);
   }
 
   private synchronized void remember(LockKeys keys) {

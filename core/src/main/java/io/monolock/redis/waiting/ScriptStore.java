@@ -79,7 +79,7 @@ public final class ScriptStore implements LockStore {
             parked);
     this.inspection = new Inspection(scripts);
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND);
-    this.sharedBatches = new SharedBatches(scripts, scheduler);
+    this.sharedBatches = new SharedBatches(scripts, parked, scheduler);
   }
 
   public Inspection inspection() {

@@ -38,17 +38,19 @@ final class SharedBatches {
 
   private record Reader(Request request, Supplier<Mono<Grant>> alone) {}
 
-  private record Release(LockKeys keys, String token, String keepFor) {}
+  private record Release(LockKeys keys, String token, int permits, String keepFor) {}
 
   private final ScriptSender scripts;
+  private final ParkedAttempts parked;
   private final ExtensionBatches extensions;
   private final Batcher<Reader, Grant> readers =
       new Batcher<>(reader -> reader.alone.get(), this::admitAll);
   private final Batcher<Release, Boolean> releases =
       new Batcher<>(this::releaseOne, this::releaseAll);
 
-  SharedBatches(ScriptSender scripts, Scheduler scheduler) {
+  SharedBatches(ScriptSender scripts, ParkedAttempts parked, Scheduler scheduler) {
     this.scripts = scripts;
+    this.parked = parked;
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND, HOLDERS, ABOUT);
   }
 
@@ -101,8 +103,8 @@ final class SharedBatches {
     return extensions.extend(keys, token, ttl);
   }
 
-  Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    Release release = new Release(keys, token, Long.toString(keepFor.toMillis()));
+  Mono<Boolean> release(LockKeys keys, String token, int permits, Duration keepFor) {
+    Release release = new Release(keys, token, permits, Long.toString(keepFor.toMillis()));
     Executor flusher = keys.size() == 1 && keepFor.isZero() ? scripts.beforeNextWrite(keys) : null;
     return flusher == null ? releaseOne(release) : releases.call(keys, release, flusher);
   }
@@ -112,14 +114,16 @@ final class SharedBatches {
   }
 
   private Mono<List<Mono<Boolean>>> releaseAll(List<Release> batch) {
-    String[] names = scripts.keyNames().of(batch.get(0).keys, HOLDERS, ABOUT);
+    Release first = batch.get(0);
+    String[] names = scripts.keyNames().of(first.keys, HOLDERS, ABOUT);
     String[] args =
         batch.stream()
             .map(one -> RELEASE.args().with("token", one.token).with("keepFor", one.keepFor))
             .flatMap(one -> Stream.of(one.toArray()))
             .toArray(String[]::new);
-    return scripts
-        .integers(batch.size(), RELEASE, names, args)
+    Mono<List<Long>> call = scripts.integers(batch.size(), RELEASE, names, args);
+    return parked
+        .signalAfter(call, first.keys, first.permits, batch.size())
         .map(replies -> replies.stream().map(reply -> Mono.just(reply == 1)).toList());
   }
 }

@@ -50,7 +50,7 @@ final class SharedLocks extends FairLocks {
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return calls.release(keys, token, keepFor);
+    return calls.release(keys, token, permits, keepFor);
   }
 
   @Override

@@ -116,7 +116,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands, List<Stri
       case "leave" -> Kind.LEAVE;
       case "incarnation" -> Kind.DECLARE_NEW;
       case "watch" -> Kind.WATCH;
-      case "signal" -> Kind.SIGNAL;
+      case "signal", "signal_permits" -> Kind.SIGNAL;
       default -> throw new IllegalArgumentException("Add the script " + script + " to Request");
     };
   }
