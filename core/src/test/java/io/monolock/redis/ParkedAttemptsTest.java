@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import reactor.util.retry.Retry;
 import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -156,9 +157,10 @@ class ParkedAttemptsTest {
     DocumentedUser user = new DocumentedUser(PreviousVersion.user("fair").line() + added);
     user.createOn(server);
 
+    // This user is not notified, so it polls.
     contend(
         () -> RedisLockStore.create(lockers.client(), user.at(server.uri())),
-        FAIR,
+        FAIR.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(5))),
         () -> served.get() >= 100);
 
     awaitNoKeys();
