@@ -272,6 +272,7 @@ class ParkedAttemptsTest {
     keepParked(lockers.store(store(proxy.uri()).build()), server);
 
     proxy.refuse();
+    proxy.cut();
     await()
         .atMost(LIMIT)
         .until(() -> server.commandAsString("INFO", "clients").contains("blocked_clients:0"));

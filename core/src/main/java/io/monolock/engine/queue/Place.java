@@ -102,7 +102,7 @@ final class Place {
     return entryConfirmed;
   }
 
-  /** Makes the next attempt position the entry anew, from the waiter's age. */
+  /** Makes the next attempt recompute the entry's position from the time waited. */
   void restateEntry() {
     entryConfirmed = false;
   }

@@ -142,7 +142,20 @@ enum Fault {
       }),
 
   /** Clients of another kind take a key when it is free, and give it back. */
-  FOREIGN_CLIENT((run, random) -> poll(run, random, random.between(3, 40)));
+  FOREIGN_CLIENT((run, random) -> poll(run, random, random.between(3, 40))),
+
+  /** A process or its server fails, or its locker is closed, while its attempt is parked. */
+  WHILE_PARKED(
+      (run, random) -> {
+        Instance instance = run.anyInstance(random);
+        Link link = random.pick(instance.links());
+        link.onNextParking(
+            () -> {
+              var unused =
+                  run.world()
+                      .after(random.duration(1, 500_000), () -> strike(run, instance, link, random));
+            });
+      });
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
   private final BiConsumer<SimulationRun, Chance> effect;
@@ -188,6 +201,20 @@ enum Fault {
   private static void mute(SimulationRun run, Link link, Chance random) {
     int direction = random.below(3);
     link.mute(until(run, random.time(5, 4_000)), direction != 0, direction != 1);
+  }
+
+  private static void strike(SimulationRun run, Instance instance, Link link, Chance random) {
+    switch (random.below(6)) {
+      case 0 -> link.cut();
+      case 1 -> mute(run, link, random);
+      case 2 -> FAIL_OVER.apply(run, random);
+      case 3 -> run.crash(instance);
+      case 4 -> instance.process().pause(random.time(1, 3_000));
+      default -> {
+        run.close(instance);
+        run.replace(instance);
+      }
+    }
   }
 
   private static void poll(SimulationRun run, Chance random, int times) {

@@ -270,7 +270,7 @@ final class SimulationRun {
     trouble.fault().apply(this, new Chance(trouble.seed()));
   }
 
-  private void close(Instance instance) {
+  void close(Instance instance) {
     if (!instance.isClosing() && !instance.process().isDead()) {
       if (random.oneIn(2)) {
         Call last = call(Call.Kind.INSPECT, instance, null);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
+import java.util.stream.Stream;
 import io.monolock.simulation.world.Link;
 import io.monolock.simulation.world.SimulatedStore;
 import io.monolock.store.Mode;
@@ -68,16 +69,22 @@ record Swarm(
    * @param ofModes decides the modes of locks, the access to tokens and parking, and nothing else
    */
   static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
-    boolean quorum = random.oneIn(3);
-    boolean tight = random.oneIn(4);
-    Link.Speed speed = speed(random);
+    boolean mayBeQuorum = random.oneIn(3);
+    List<Mode> modes = modes(mayBeQuorum, ofModes);
+    TokenAccess tokenAccess = catalog.pick(TokenAccess.READ, ofModes);
+    Parking parking = catalog.pick(Parking.OFF, ofModes);
+    // An attempt is parked only if many conditions hold, which independent draws rarely meet.
+    boolean parksOften = parking == Parking.ON && ofModes.oneIn(4);
+    boolean quorum = mayBeQuorum && !parksOften;
+    boolean tight = random.oneIn(4) && !parksOften;
+    Link.Speed speed = speed(random, parksOften);
     return new Swarm(
         catalog,
         !quorum ? 1 : random.oneIn(8) ? 5 : 3,
         random.between(2, 5),
-        random.pick(List.of(1, 1, 2, 3, 4)),
+        parksOften ? 1 : random.pick(List.of(1, 1, 2, 3, 4)),
         new SimulatedStore.Abilities(
-            !random.oneIn(3), !random.oneIn(4), !quorum && random.oneIn(6), random.oneIn(4)),
+            !random.oneIn(3), !random.oneIn(4), !quorum && !parksOften && random.oneIn(6), random.oneIn(4)),
         random.oneIn(2),
         random.oneIn(10),
         random.oneIn(2),
@@ -85,17 +92,19 @@ record Swarm(
         tight,
         random.pick(List.of(0L, 50 * MICRO, 2 * MILLI)),
         speed,
-        modes(quorum, ofModes),
-        catalog.pick(TokenAccess.READ, ofModes),
-        catalog.pick(Parking.OFF, ofModes),
-        settings(tight, longestCommand(speed, quorum), random),
+        parksOften ? withOrderedMode(modes, ofModes) : modes,
+        tokenAccess,
+        parking,
+        settings(tight, parksOften ? 1_000 : longestCommand(speed, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
         random.subset(catalog.values(Body.class), 40),
         withWaiting(random.subset(catalog.values(Ending.class), 40)),
         random.subset(catalog.values(CallOptions.Feature.class), 25),
-        random.subset(catalog.values(Fault.class), 25),
-        random.some(millis(20), millis(100), millis(400), millis(2_000), millis(30_000)),
+        faults(catalog, parksOften, random),
+        parksOften
+            ? random.some(millis(2_000), millis(30_000))
+            : random.some(millis(20), millis(100), millis(400), millis(2_000), millis(30_000)),
         random.some(millis(5), millis(100), millis(1_000), millis(10_000)),
         random.some(millis(60), millis(300), millis(1_000), millis(20_000)),
         random.some(Duration.ZERO, millis(2), millis(30), millis(300), millis(3_000)));
@@ -158,6 +167,19 @@ record Swarm(
     return random.pick(quorum ? mixed.subList(0, 3) : mixed);
   }
 
+  private static List<Mode> withOrderedMode(List<Mode> modes, Chance random) {
+    Mode ordered = random.oneIn(2) ? new Mode(1, true) : new Mode(2, false);
+    return Stream.concat(Stream.of(ordered, ordered, ordered), modes.stream()).toList();
+  }
+
+  private static List<Fault> faults(Catalog catalog, boolean parksOften, Chance random) {
+    List<Fault> faults = new ArrayList<>(random.subset(catalog.values(Fault.class), 25));
+    if (parksOften) {
+      faults.addAll(List.of(Fault.WHILE_PARKED, Fault.WHILE_PARKED));
+    }
+    return List.copyOf(faults);
+  }
+
   /** A time within which a command is answered when nothing is wrong. */
   private static long longestCommand(Link.Speed speed, boolean quorum) {
     long roundTrip = 2 * speed.most() * speed.waitFactor() * (speed.spikes() > 0 ? 6 : 1);
@@ -175,8 +197,9 @@ record Swarm(
     return List.copyOf(settings);
   }
 
-  private static Link.Speed speed(Chance random) {
-    long most = random.pick(List.of(300 * MICRO, 300 * MICRO, 2 * MILLI, 20 * MILLI, 80 * MILLI));
+  private static Link.Speed speed(Chance random, boolean isNear) {
+    long drawn = random.pick(List.of(300 * MICRO, 300 * MICRO, 2 * MILLI, 20 * MILLI, 80 * MILLI));
+    long most = isNear ? Math.min(drawn, 2 * MILLI) : drawn;
     int waitFactor = random.oneIn(4) ? random.between(2, 8) : 1;
     return new Link.Speed(most / 10, most, random.oneIn(3) ? 5 : 0, waitFactor, random.oneIn(8));
   }

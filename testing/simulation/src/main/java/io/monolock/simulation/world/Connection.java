@@ -148,6 +148,7 @@ public final class Connection implements Keyspace.Tracker {
     }
     if (call.request.isParked() && !call.hasPopped) {
       call.hasPopped = true;
+      link.onParked();
       link.server.blocked.pop(call.request.parkedOn(), () -> execute(call, sending));
       return;
     }

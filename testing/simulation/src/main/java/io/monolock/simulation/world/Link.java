@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
@@ -29,6 +30,7 @@ public final class Link {
   final List<Connection> parking;
   final SplittableRandom random;
   private final Speed speed;
+  private final List<Runnable> onParking = new ArrayList<>();
   private long mutedUntil;
   private boolean mutesRequests;
   private boolean mutesAnswers;
@@ -54,6 +56,16 @@ public final class Link {
     this.wait = new Connection(this, "wait");
     this.grants = new Connection(this, "grants");
     this.parking = List.of(new Connection(this, "parking1"), new Connection(this, "parking2"));
+  }
+
+  /** Runs the action once, when the server next starts to hold back a parked attempt. */
+  public void onNextParking(Runnable action) {
+    onParking.add(action);
+  }
+
+  void onParked() {
+    onParking.forEach(Runnable::run);
+    onParking.clear();
   }
 
   List<Connection> connections() {
