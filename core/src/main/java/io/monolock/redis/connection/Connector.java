@@ -7,7 +7,6 @@ import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
-import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.EventLoopGroupProvider;
 import io.lettuce.core.resource.Transports;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
@@ -42,7 +41,7 @@ public final class Connector {
   /** Opens a connection for commands. */
   public CompletionStage<PipelinedConnection> connect(
       RedisClient client, RedisURI uri, Attempt attempt) {
-    return connect(client, uri, () -> client.connectAsync(StringCodec.UTF8, uri), attempt);
+    return connect(client, uri, () -> client.connectAsync(ExactUtf8Codec.INSTANCE, uri), attempt);
   }
 
   /**

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.primary;
 
+import io.monolock.redis.connection.ExactUtf8Codec;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.codec.StringCodec;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.Connector;
@@ -62,7 +62,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
                     client,
                     new RedisURI(),
                     // Lettuce has only a blocking method for the client's own URI.
-                    () -> CompletableFuture.completedFuture(client.connect(StringCodec.UTF8)),
+                    () -> CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
                     attempt)
                 .thenCompose(connection -> Handshake.of(connection).thenApply(id -> connection)),
         listener);
