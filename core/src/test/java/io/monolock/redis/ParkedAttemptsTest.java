@@ -50,6 +50,7 @@ class ParkedAttemptsTest {
   @RegisterExtension private final Lockers lockers = new Lockers();
   private final RedisServer server = lockers.closing(RedisServer.start());
   private final AtomicInteger parkedGrants = new AtomicInteger();
+  private final AtomicInteger parkings = new AtomicInteger();
   private final AtomicInteger served = new AtomicInteger();
 
   private RedisLockStore.Builder store(String uri) {
@@ -64,6 +65,7 @@ class ParkedAttemptsTest {
             (proxy, method, args) -> {
               Object result = method.invoke(store, args);
               if (method.getName().equals("park")) {
+                parkings.incrementAndGet();
                 return ((Mono<?>) result)
                     .doOnNext(grant -> parkedGrants.addAndGet(isFreshGrant(grant) ? 1 : 0));
               }
@@ -142,6 +144,25 @@ class ParkedAttemptsTest {
     contend(() -> store(server.uri()).build(), brief, () -> served.get() >= 200);
 
     assertThat(commandStatistics()).doesNotContain("blpop", "lpush");
+  }
+
+  @Test
+  void permitWaitersParkOnlyOnceTheirLockerHasNoBacklog() {
+    LockOptions options = PLAIN.permits(2);
+    List<Lock> held = get(lockers.on(server.uri()).acquire(KEY, options).repeat(1).collectList());
+    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+    ReactiveLocker locker = lockers.over(counting(store(proxy.uri()).build()), LIMIT);
+    proxy.refuse();
+    var waiters = Stream.generate(() -> locker.acquire(KEY, options).toFuture()).limit(4).toList();
+    proxy.accept();
+    await().atMost(LIMIT).until(() -> server.commandAsLong("HLEN", KEY + ":queue") == 2);
+
+    get(held.get(0).release());
+    assertThat(waiters.get(0)).succeedsWithin(LIMIT);
+    assertThat(parkings).hasValue(0);
+
+    get(held.get(1).release());
+    await().atMost(LIMIT).until(() -> parkings.get() > 0);
   }
 
   @Test

@@ -170,7 +170,7 @@ final class Place {
 
   private boolean mayPark(AcquireCommand attempt, Grant.Busy refusal) {
     return entry != null
-        && !queue.hasLocalHolder()
+        && !queue.expectsTransfer()
         && ParkingPolicy.allows(
             attempt.keys(), attempt.options(), refusal, queues.engine().commandTimeout());
   }

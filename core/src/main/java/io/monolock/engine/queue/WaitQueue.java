@@ -125,8 +125,11 @@ final class WaitQueue {
     return (!places.isEmpty() && places.first().isInFlight()) || throttle().isDeferred(this);
   }
 
-  boolean hasLocalHolder() {
-    return localHolder != null;
+  /** Returns whether the next grant is likely to come from a holder in this locker. */
+  boolean expectsTransfer() {
+    AcquireRequest head = head();
+    return localHolder != null
+        || (head != null && head.permits() > 1 && waiters.size() > head.permits());
   }
 
   boolean isInStoreQueue() {
