@@ -240,15 +240,9 @@ class LongQueueTest extends StoreOnRedis {
           LockStore semaphore = waiting.in(new Mode(permits, true));
           int last = permits + stuck - 1;
           AtomicInteger wakeUps = new AtomicInteger();
-          Disposable waiter =
-              waiting
-                  .wakeUps(A)
-                  .contextWrite(WaiterToken.context(token(last)))
-                  .subscribe(keys -> wakeUps.incrementAndGet());
-          await().until(() -> wakeUps.get() > 0);
+          Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt =
-              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          IntFunction<Grant> attempt = attemptsOn(semaphore);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .hasOnlyElementsOfType(Busy.class);
           // The first call of the script that tracks a ticket takes two round trips.
@@ -286,15 +280,9 @@ class LongQueueTest extends StoreOnRedis {
           RedisLockStore waiting = storeInVirtualTime();
           LockStore semaphore = waiting.in(new Mode(permits, true));
           AtomicInteger wakeUps = new AtomicInteger();
-          Disposable waiter =
-              waiting
-                  .wakeUps(A)
-                  .contextWrite(WaiterToken.context(token(last)))
-                  .subscribe(keys -> wakeUps.incrementAndGet());
-          await().until(() -> wakeUps.get() > 0);
+          Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt =
-              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          IntFunction<Grant> attempt = attemptsOn(semaphore);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .allMatch(Busy.class::isInstance);
           PLAIN.release(store, A, ALICE);
@@ -357,8 +345,7 @@ class LongQueueTest extends StoreOnRedis {
     withinEntryTtl(
         () -> {
           LockStore semaphore = store.in(new Mode(20, true));
-          IntFunction<Grant> attempt =
-              i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+          IntFunction<Grant> attempt = attemptsOn(semaphore);
           acquire(store, A, ALICE);
           assertThat(IntStream.rangeClosed(0, 21).mapToObj(attempt))
               .allMatch(Busy.class::isInstance);
@@ -385,6 +372,20 @@ class LongQueueTest extends StoreOnRedis {
   }
 
   /** Subscribes the first waiters, and returns once each has had its initial wake-up. */
+  private static IntFunction<Grant> attemptsOn(LockStore semaphore) {
+    return i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+  }
+
+  private static Disposable subscribe(RedisLockStore store, int waiter, AtomicInteger wakeUps) {
+    Disposable subscription =
+        store
+            .wakeUps(A)
+            .contextWrite(WaiterToken.context(token(waiter)))
+            .subscribe(keys -> wakeUps.incrementAndGet());
+    await().until(() -> wakeUps.get() > 0);
+    return subscription;
+  }
+
   private static Disposable subscribe(RedisLockStore store, int waiters, Set<Integer> woken) {
     Disposable subscriptions =
         Flux.range(0, waiters)
@@ -411,11 +412,7 @@ class LongQueueTest extends StoreOnRedis {
         RedisClient client = RedisClient.create()) {
       RedisLockStore waiting = RedisLockStore.create(client, RedisURI.create(proxy.uri()));
       AtomicInteger wakeUps = new AtomicInteger();
-      waiting
-          .wakeUps(A)
-          .contextWrite(WaiterToken.context(token(waiters)))
-          .subscribe(keys -> wakeUps.incrementAndGet());
-      await().until(() -> wakeUps.get() > 0);
+      subscribe(waiting, waiters, wakeUps);
       fill(FAIR, waiters);
       FAIR.enqueue(waiting, A, waiters);
       wakeUps.set(0);
