@@ -10,7 +10,7 @@ import java.util.List;
 final class WarmUp {
 
   /** Ends the warm-up on a noisy machine. The published spread then shows the noise. */
-  static final int MAX_ROUNDS = 60;
+  static final int MAX_ROUNDS = 30;
 
   private static final int AGREEING_ROUNDS = 3;
   private static final double MAX_SPREAD = 0.07;
