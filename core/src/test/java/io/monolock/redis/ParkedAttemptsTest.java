@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import reactor.util.retry.Retry;
 import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
@@ -14,6 +14,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
@@ -37,6 +38,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 /** Attempts that wait in Redis for the next release. */
 class ParkedAttemptsTest {
@@ -329,6 +331,18 @@ class ParkedAttemptsTest {
     long busy = connections();
 
     await().atMost(LIMIT).until(() -> connections() < busy && connections() <= 4 * 2 + 1);
+  }
+
+  @Test
+  @Tag("thorough")
+  void silentConnectionIsClosed() {
+    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+    LockStore fair = LockType.FAIR.of(lockers.store(store(proxy.uri()).build()));
+    assertThat(get(park(fair, 1))).isInstanceOf(Grant.Busy.class);
+
+    proxy.blackHole(true);
+
+    assertThatThrownBy(() -> get(park(fair, 1))).isInstanceOf(StoreFailure.class);
   }
 
   private long connections() {

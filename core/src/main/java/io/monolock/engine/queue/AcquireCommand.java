@@ -265,7 +265,8 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       if (leave != null) {
         boolean unused = leave.withdraw(); // The grant has removed the entry.
       }
-      if (!lease().onGranted(keys(), grant.fresh(), grantTimes(grant))) {
+      // If a caller has had the token, a parked attempt reports that caller's grant, not a new one.
+      if (!lease().onGranted(keys(), grant.fresh() && !isParked(), grantTimes(grant))) {
         queue.repeat(this, true); // A pending release of the same token is about to undo the grant.
       } else if (!queue.onGranted(this, grant)) {
         lease().onGrantUnused(queue, request.acquisition(), request.isDelivered());

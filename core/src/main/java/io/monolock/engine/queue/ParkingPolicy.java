@@ -19,7 +19,7 @@ final class ParkingPolicy {
 
   // The time spent parked counts toward both limits, and must be a small part of them.
   private static final Duration MIN_TTL = Duration.ofSeconds(2);
-  private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofSeconds(2);
 
   /** A permit waiter further back has time to be notified before its turn. */
   private static final int MAX_AHEAD = 8;

@@ -59,6 +59,9 @@ final class Place {
   }
 
   void assignTo(AcquireRequest next) {
+    if (!HandOffPolicy.isInterchangeable(waiter.options(), next.options())) {
+      schedule.allowParking(false);
+    }
     waiter = next;
   }
 
@@ -171,6 +174,7 @@ final class Place {
   private boolean mayPark(AcquireCommand attempt, Grant.Busy refusal) {
     return entry != null
         && !queue.expectsTransfer()
+        && HandOffPolicy.isInterchangeable(attempt.options(), waiter.options())
         && ParkingPolicy.allows(
             attempt.keys(), attempt.options(), refusal, queues.engine().commandTimeout());
   }

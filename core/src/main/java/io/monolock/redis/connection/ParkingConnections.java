@@ -22,7 +22,7 @@ import reactor.core.publisher.Mono;
  * The connections to one server on which scripts wait behind {@code BLPOP}, one script each.
  *
  * <p>A call never waits for a connection and follows no redirection. If no connection is free, the
- * call is not made, and one is opened for later calls. Idle connections are closed.
+ * call is not made, and one is opened for later calls. Idle and silent connections are closed.
  */
 public final class ParkingConnections {
 
@@ -138,7 +138,9 @@ public final class ParkingConnections {
     }
 
     private void check(long since) {
-      if (connection.isIdleSince(since) && slot.reserve()) {
+      if (connection.isSilent(since)) {
+        connection.endAsDead(); // No other call would time out on it.
+      } else if (connection.isIdleSince(since) && slot.reserve()) {
         connection.retire();
         slot.free();
       }

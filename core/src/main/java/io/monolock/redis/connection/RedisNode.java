@@ -62,7 +62,8 @@ public final class RedisNode implements Topology {
     this.asking = connection(opened -> tracking.prepare(opened));
     this.grants = connection(ReplicaRequirement::permitted);
     this.askingGrants = connection(ReplicaRequirement::permitted);
-    this.parking = new ParkingConnections(this::connection);
+    // A proxy may close these because of BLPOP, which says nothing about the other connections.
+    this.parking = new ParkingConnections(setUp -> new ReconnectingConnection(factory, setUp));
   }
 
   private ReconnectingConnection connection(SetUp setUp) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.primary;
 
-import io.monolock.redis.connection.ExactUtf8Codec;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.ExactUtf8Codec;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -62,7 +62,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
                     client,
                     new RedisURI(),
                     // Lettuce has only a blocking method for the client's own URI.
-                    () -> CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
+                    () ->
+                        CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
                     attempt)
                 .thenCompose(connection -> Handshake.of(connection).thenApply(id -> connection)),
         listener);

@@ -16,6 +16,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -62,7 +63,8 @@ final class ParkedAttempts {
   private static final long RECENT = Duration.ofSeconds(10).toNanos();
   private static final int MAX_RECENT_KEYS = 1_024;
 
-  // After a failure, the store neither parks nor signals for this long.
+  // After a failure, the store neither parks nor signals for this long. The shorter time doubles
+  // while failures continue.
   private static final Duration AFTER_TRANSIENT_FAILURE = Duration.ofSeconds(1);
   private static final Duration AFTER_REJECTION = Duration.ofMinutes(1);
 
@@ -76,6 +78,7 @@ final class ParkedAttempts {
 
   private volatile boolean hasParked;
   private volatile long suspendedUntil;
+  private Duration nextSuspension = AFTER_TRANSIENT_FAILURE; // guarded by this
 
   ParkedAttempts(ScriptSender scripts, LongSupplier nanoTime, boolean enabled) {
     this.scripts = scripts;
@@ -166,6 +169,7 @@ final class ParkedAttempts {
       parkedAt.remove(parkedAt.keySet().iterator().next());
     }
     hasParked = true;
+    nextSuspension = AFTER_TRANSIENT_FAILURE;
   }
 
   private synchronized boolean hasRecentlyParked(LockKeys keys) {
@@ -174,8 +178,17 @@ final class ParkedAttempts {
   }
 
   private void onFailure(Throwable error) {
-    boolean isTransient = error instanceof StoreFailure failure && failure.isTransient();
-    suspend(isTransient ? AFTER_TRANSIENT_FAILURE : AFTER_REJECTION, error.toString());
+    if (!(error instanceof StoreFailure failure && failure.isTransient())) {
+      suspend(AFTER_REJECTION, error.toString());
+    } else if (isAvailable()) {
+      suspend(takeSuspension(), error.toString());
+    }
+  }
+
+  private synchronized Duration takeSuspension() {
+    Duration time = nextSuspension;
+    nextSuspension = Collections.min(List.of(time.multipliedBy(2), AFTER_REJECTION));
+    return time;
   }
 
   private void suspend(Duration time, String reason) {

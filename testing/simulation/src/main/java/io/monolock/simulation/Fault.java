@@ -153,7 +153,8 @@ enum Fault {
             () -> {
               var unused =
                   run.world()
-                      .after(random.duration(1, 500_000), () -> strike(run, instance, link, random));
+                      .after(
+                          random.duration(1, 500_000), () -> strike(run, instance, link, random));
             });
       });
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import java.util.stream.Stream;
 import io.monolock.simulation.world.Link;
 import io.monolock.simulation.world.SimulatedStore;
 import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * What one run is like: which of all that could be there is there. A run that had everything would
@@ -84,7 +84,10 @@ record Swarm(
         random.between(2, 5),
         parksOften ? 1 : random.pick(List.of(1, 1, 2, 3, 4)),
         new SimulatedStore.Abilities(
-            !random.oneIn(3), !random.oneIn(4), !quorum && !parksOften && random.oneIn(6), random.oneIn(4)),
+            !random.oneIn(3),
+            !random.oneIn(4),
+            !quorum && !parksOften && random.oneIn(6),
+            random.oneIn(4)),
         random.oneIn(2),
         random.oneIn(10),
         random.oneIn(2),
@@ -95,7 +98,7 @@ record Swarm(
         parksOften ? withOrderedMode(modes, ofModes) : modes,
         tokenAccess,
         parking,
-        settings(tight, parksOften ? 1_000 : longestCommand(speed, quorum), random),
+        settings(tight, parksOften ? 2_000 : longestCommand(speed, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
         random.subset(catalog.values(Body.class), 40),
