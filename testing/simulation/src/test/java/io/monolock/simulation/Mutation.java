@@ -61,16 +61,17 @@ enum Mutation {
   int firstSeed() {
     return switch (this) {
       case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 175;
-      case SHARED_EXTENSION_OMITS_LOCK_KEY -> 37;
-      case READERS_PASS_WRITERS -> 34;
+      case SHARED_EXTENSION_OMITS_LOCK_KEY -> 31;
+      case READERS_PASS_WRITERS -> 158;
       case GRANT_KEEPS_TICKET -> 67;
-      case FENCING_TOKEN_IS_REUSED -> 18;
+      case FENCING_TOKEN_IS_REUSED -> 29;
       case WAITER_STOPS_LISTENING -> 29;
-      case TRANSFER_IGNORES_QUEUE -> 34;
+      case TRANSFER_IGNORES_QUEUE -> 404;
       case WAITING_TIME_IS_NOT_REPORTED -> 17;
-      case PERMITS_ARE_GRANTED_ONE_BY_ONE -> 160;
+      case PERMITS_ARE_GRANTED_ONE_BY_ONE -> 93;
       case DEFAULT_WAITERS_DO_NOT_QUEUE -> 67;
       case INHERITED_ENTRY_STAYS -> 529;
+      case PARKED_ATTEMPT_NEEDS_NO_ENTRY -> 233;
       default -> 1;
     };
   }
