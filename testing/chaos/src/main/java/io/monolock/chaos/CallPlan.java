@@ -25,6 +25,12 @@ record CallPlan(
     Duration hold,
     Optional<Duration> cancelAfter) {
 
+  /**
+   * A fair lock and a semaphore. Each has one worker per client and one mode, so that waiters are
+   * often next in line and park their attempts.
+   */
+  static final List<String> PARKING_KEYS = List.of("chaos:fair", "chaos:permits");
+
   private static final int PERMITS = 3;
 
   /** How to take a lock. */
@@ -74,6 +80,21 @@ record CallPlan(
         outlastsItsLease ? ttl.plusMillis(between(random, 20, 150)) : hold(random, joinsForLong),
         !isForgotten && random.nextInt(6) == 0
             ? Optional.of(Duration.ofMillis(random.nextInt(250)))
+            : Optional.empty());
+  }
+
+  /** Returns a call on one of {@link #PARKING_KEYS}. */
+  static CallPlan parking(Random random, String key) {
+    LockOptions options =
+        LockOptions.of(Duration.ofSeconds(2))
+            .waitAtMost(Duration.ofMillis(between(random, 200, 4_000)));
+    return new CallPlan(
+        Way.SCOPE,
+        List.of(key),
+        key.equals(PARKING_KEYS.get(0)) ? options.fair(true).fenced(true) : options.permits(2),
+        Duration.ofMillis(between(random, 10, 60)),
+        random.nextInt(6) == 0
+            ? Optional.of(Duration.ofMillis(random.nextInt(60)))
             : Optional.empty());
   }
 

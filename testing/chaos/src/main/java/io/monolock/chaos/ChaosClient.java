@@ -8,9 +8,12 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
@@ -69,10 +72,16 @@ public final class ChaosClient {
         ReactiveLocker.builder(CommandWatch.of(store, number, journal))
             .timer(timer)
             .observer(new WaitingObserver(journal))
-            .commandTimeout(Duration.ofMillis(300 + 400L * number))
+            .commandTimeout(commandTimeout(number))
             .build();
+    List<Function<Random, CallPlan>> plans =
+        new ArrayList<>(
+            Collections.nCopies(workers, random -> CallPlan.random(random, topology, breakage)));
+    if (topology.parks() && breakage == Breakage.NONE) {
+      CallPlan.PARKING_KEYS.forEach(key -> plans.add(random -> CallPlan.parking(random, key)));
+    }
     List<Thread> threads =
-        IntStream.rangeClosed(1, workers)
+        IntStream.rangeClosed(1, plans.size())
             .mapToObj(
                 worker ->
                     new Thread(
@@ -80,7 +89,7 @@ public final class ChaosClient {
                             number + "-" + worker,
                             new Random(seed * 1_000_003 + number * 1_009L + worker),
                             locker,
-                            topology,
+                            plans.get(worker - 1),
                             breakage,
                             journal,
                             watcher,
@@ -101,6 +110,11 @@ public final class ChaosClient {
     client.shutDown();
     journal.end();
     awaitLine();
+  }
+
+  /** Attempts are parked only with a timeout of 2 s or more, so a run has clients of both kinds. */
+  private static Duration commandTimeout(int number) {
+    return Duration.ofMillis(number % 3 == 1 ? 700 : 2_000);
   }
 
   private static void awaitLine() throws IOException {

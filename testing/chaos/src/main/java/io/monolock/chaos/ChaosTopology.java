@@ -38,6 +38,11 @@ enum ChaosTopology {
         : keys().stream().map(together -> together.get(together.size() - 1)).toList();
   }
 
+  /** Whether attempts can be parked: not if a grant needs more than one server. */
+  boolean parks() {
+    return this != QUORUM && this != REPLICATED;
+  }
+
   /**
    * The longest ttl of a lock: so long that a key that was left behind still exists at the end of
    * the run. A server that has lost data may grant a lock twice until it has passed.

@@ -6,6 +6,7 @@ import io.monolock.ReactiveLocker;
 import java.time.Duration;
 import java.util.Random;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -19,7 +20,7 @@ final class ChaosWorker implements Runnable {
   private final String name;
   private final Random random;
   private final ReactiveLocker locker;
-  private final ChaosTopology topology;
+  private final Function<Random, CallPlan> plans;
   private final Breakage breakage;
   private final Journal journal;
   private final HandleWatcher watcher;
@@ -29,7 +30,7 @@ final class ChaosWorker implements Runnable {
       String name,
       Random random,
       ReactiveLocker locker,
-      ChaosTopology topology,
+      Function<Random, CallPlan> plans,
       Breakage breakage,
       Journal journal,
       HandleWatcher watcher,
@@ -37,7 +38,7 @@ final class ChaosWorker implements Runnable {
     this.name = name;
     this.random = random;
     this.locker = locker;
-    this.topology = topology;
+    this.plans = plans;
     this.breakage = breakage;
     this.journal = journal;
     this.watcher = watcher;
@@ -48,7 +49,7 @@ final class ChaosWorker implements Runnable {
   public void run() {
     try {
       for (int number = 1; !isOver.getAsBoolean(); number++) {
-        CallPlan plan = CallPlan.random(random, topology, breakage);
+        CallPlan plan = plans.apply(random);
         String call = name + "-" + number;
         if (plan.way().isScope()) {
           runInScope(call, plan);

@@ -237,7 +237,7 @@ final class Checker {
 
   /** The key of the lock to which a key of the server belongs. */
   static String lockOf(String key) {
-    return key.replaceFirst(":(shared|about|queue(:\\w+)?)$", "");
+    return key.replaceFirst(":(shared|about|queue(:.+)?)$", "");
   }
 
   private static boolean isForeign(String outcome) {

@@ -58,7 +58,11 @@ final class Experiment implements AutoCloseable {
     awaitFirstLock();
     RunProgress progress = new RunProgress();
     leaveInPeace(progress);
-    injector.run(progress::isOver);
+    if (progress.isOver() || !settings.topology().parks() || settings.breakage() != Breakage.NONE) {
+      injector.run(progress::isOver);
+    } else {
+      injectWithCrashingClient(injector, progress);
+    }
     Findings findings = progress.findings;
     if (!progress.isDecided) {
       servers.settle();
@@ -88,6 +92,17 @@ final class Experiment implements AutoCloseable {
               "" + settings.wipedVotes());
       clients.add(client);
       journals.add(CompletableFuture.runAsync(() -> read(client), readers));
+    }
+  }
+
+  private void injectWithCrashingClient(FaultInjector injector, RunProgress progress)
+      throws InterruptedException {
+    try (ClientJvm client =
+        ClientJvm.start(CrashingClient.class, settings.topology().name(), servers.addressFor(1))) {
+      injector.run(progress::isOver);
+      if (!client.isRunning() && client.awaitEnd() == CrashingClient.CRASHED) {
+        injector.happens("crash with an attempt parked");
+      }
     }
   }
 
@@ -148,8 +163,9 @@ final class Experiment implements AutoCloseable {
     return servers.keys().stream()
         .filter(
             key ->
-                settings.topology().keys().stream()
-                    .anyMatch(keys -> keys.contains(Checker.lockOf(key))))
+                CallPlan.PARKING_KEYS.contains(Checker.lockOf(key))
+                    || settings.topology().keys().stream()
+                        .anyMatch(keys -> keys.contains(Checker.lockOf(key))))
         .toList();
   }
 

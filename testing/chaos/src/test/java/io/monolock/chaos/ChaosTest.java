@@ -40,7 +40,7 @@ class ChaosTest {
   @Timeout(value = 100_000, threadMode = Timeout.ThreadMode.SAME_THREAD)
   void noGuaranteeIsBroken() {
     assertNoGuaranteeIsBroken("--seconds=" + System.getProperty("chaos.seconds", "60"));
-    assertThat(out.toString()).contains("parked attempts granted");
+    assertThat(out.toString()).contains("parked attempts granted", "crash with an attempt parked");
   }
 
   @Test
