@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -41,7 +42,8 @@ class PlantTest {
               && swarm.keys() == 1
               && swarm.largestTtl().toSeconds() >= 2
               && swarm.holds().contains(Duration.ofSeconds(3))
-              && count(Fault.RESTART_EMPTY, plan) == 1;
+              && swarm.modes().equals(List.of(Mode.EXCLUSIVE))
+              && swarm.speed().most() <= Duration.ofMillis(2).toNanos();
       case ATTEMPTS_ARE_MULTIPLIED ->
           swarm.speed().isInstant() && swarm.operations().contains(Operation.CROWD);
       case WAITERS_STARVE ->
@@ -65,8 +67,16 @@ class PlantTest {
     };
   }
 
-  private static long count(Fault fault, Plan plan) {
-    return plan.troubles().stream().filter(trouble -> trouble.fault() == fault).count();
+  /** Random faults rarely wipe a member at the moment when a lock depends on it. */
+  private static Plan withRestartEverySecond(Plan plan) {
+    return plan.with(
+        plan.work(),
+        IntStream.rangeClosed(1, 8)
+            .mapToObj(
+                i ->
+                    new Plan.Trouble(
+                        Fault.RESTART_EMPTY, Duration.ofSeconds(i).toNanos(), plan.seed() + i))
+            .toList());
   }
 
   @Tag("thorough")
@@ -79,6 +89,9 @@ class PlantTest {
       Plan plan = Plan.of(seed);
       if (suits(plant, plan)) {
         tried++;
+        if (plant == Plant.MEMBERS_ALWAYS_VOTE) {
+          plan = withRestartEverySecond(plan);
+        }
         Violation violation = SimulationRun.run(plan, false, others, plant).violation();
         if (violation != null
             && SimulationRun.run(plan, false, others, Plant.NONE).violation() == null) {
