@@ -11,6 +11,7 @@ import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.command.KeyNames;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -205,16 +206,24 @@ class ParkedAttemptsTest {
   @Test
   void rejectedPopIsNotRepeatedForEveryWait() {
     AtomicInteger pops = new AtomicInteger();
+    AtomicInteger signals = new AtomicInteger();
     CommandProxy.Rule rule =
-        command ->
-            Optional.of("-ERR unsupported command")
-                .filter(reply -> command.get(0).equals("BLPOP") && pops.incrementAndGet() > 0);
+        command -> {
+          if (command.get(0).equals("BLPOP")) {
+            pops.incrementAndGet();
+            return Optional.of("-ERR unsupported command");
+          }
+          signals.addAndGet(command.contains(KEY + KeyNames.SIGNAL) ? 1 : 0);
+          return Optional.empty();
+        };
     CommandProxy proxy = lockers.closing(CommandProxy.before(server, () -> rule));
 
     contend(() -> store(proxy.uri()).build(), FAIR, () -> pops.get() > 0 && served.get() >= 200);
 
     assertThat(pops.get()).as("one for each store").isBetween(1, 4);
-    assertThat(commandStatistics()).doesNotContain("lpush");
+    assertThat(signals).hasValue(0);
+    // A grant that overtakes the rejection still ends the wait of that one attempt.
+    assertThat(commandStatistics()).doesNotContainPattern("lpush:calls=([5-9]|\\d\\d)");
   }
 
   @Test
