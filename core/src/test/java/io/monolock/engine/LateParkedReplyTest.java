@@ -29,6 +29,8 @@ class LateParkedReplyTest {
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final LockStore store = InMemoryLockStore.create(time);
   private final List<Sinks.One<Grant>> parked = new ArrayList<>();
+  private final List<Object> parkedTokens = new ArrayList<>();
+  private final List<Object> departedTokens = new ArrayList<>();
   private final ReactiveLocker locker = locker(parking(store));
   private final ReactiveLocker other = locker(store);
 
@@ -42,7 +44,10 @@ class LateParkedReplyTest {
             getClass().getClassLoader(),
             new Class<?>[] {LockStore.class},
             (proxy, method, args) -> {
-              if (method.getName().equals("park")) {
+              if (method.getName().equals("leave")) {
+                departedTokens.add(args[1]);
+              } else if (method.getName().equals("park")) {
+                parkedTokens.add(args[1]);
                 Sinks.One<Grant> reply = Sinks.one();
                 parked.add(reply);
                 return reply.asMono();
@@ -87,5 +92,22 @@ class LateParkedReplyTest {
 
     assertThat(successor).isNotDone();
     assertThat(parked).hasSize(1);
+  }
+
+  @Test
+  void parkedAttemptIsEndedIfTheSuccessorCannotUseItsGrant() {
+    Lock held = granted(other.acquire("a", FAIR).toFuture());
+    CompletableFuture<Lock> leaving = locker.acquire("a", FAIR).toFuture();
+    CompletableFuture<Lock> successor = locker.acquire("a", FAIR.fenced(true)).toFuture();
+    time.advanceTimeBy(Duration.ofMillis(1));
+    CompletableFuture<Lock> later = other.acquire("a", FAIR).toFuture();
+
+    leaving.cancel(false);
+    time.advanceTimeBy(Duration.ofMillis(20));
+
+    assertThat(departedTokens).containsExactly(parkedTokens.get(0));
+    assertThat(held.release().toFuture()).isCompleted();
+    assertThat(granted(successor).fencingToken()).isPresent();
+    assertThat(later).isNotDone();
   }
 }

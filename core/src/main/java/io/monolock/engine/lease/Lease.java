@@ -117,6 +117,11 @@ public final class Lease {
     return grantTimes.sliceStartedAt();
   }
 
+  /** Returns whether a grant of this lease has gone to a caller. */
+  public boolean wasHeld() {
+    return everHeld;
+  }
+
   public boolean wasQueued() {
     return grantTimes.wasQueued();
   }

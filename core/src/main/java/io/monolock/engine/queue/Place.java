@@ -95,9 +95,16 @@ final class Place {
   }
 
   boolean hasEntrySince(long waitingSince) {
-    return entry != null
-        && entry.queueing().waitingSince() == waitingSince
-        && HandOffPolicy.isSameMode(entry.options(), waiter.options());
+    return entry != null && entry.queueing().waitingSince() == waitingSince && suitsWaiter(entry);
+  }
+
+  /**
+   * Returns whether the waiter can continue with the lease of an attempt. It cannot if the mode
+   * differs, or if a parked attempt could still get a grant that the waiter cannot use.
+   */
+  private boolean suitsWaiter(AcquireCommand attempt) {
+    return HandOffPolicy.isSameMode(attempt.options(), waiter.options())
+        && (parked == null || HandOffPolicy.isInterchangeable(parked.options(), waiter.options()));
   }
 
   /** Returns whether the store has responded to an attempt that joined its queue. */
@@ -110,9 +117,9 @@ final class Place {
     entryConfirmed = false;
   }
 
-  /** Returns the lease for the next attempt, which is a new one if the lock mode has changed. */
+  /** Returns the lease for the next attempt, which is a new one if the last does not suit it. */
   Lease nextLease() {
-    if (latest != null && HandOffPolicy.isSameMode(latest.options(), waiter.options())) {
+    if (latest != null && suitsWaiter(latest)) {
       return latest.lease();
     }
     Lease lease = queues.leases().open(waiter.acquisition(), waiter.store());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import io.monolock.engine.lease.Lease;
 import io.monolock.engine.runtime.Nanos;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -127,9 +128,14 @@ final class Places {
     places.sort(BY_RANK);
   }
 
-  /** Returns the place to which a local holder should transfer its keys. */
-  Place transferRecipient() {
-    return places.stream().filter(place -> !place.isTransferring()).findFirst().orElse(first());
+  /**
+   * Returns the place to which a lease should transfer its keys. A grant that the head could not
+   * use goes to the front, because a later place would get another such grant.
+   */
+  Place transferRecipient(Lease from) {
+    return from.wasHeld()
+        ? places.stream().filter(place -> !place.isTransferring()).findFirst().orElse(first())
+        : first();
   }
 
   /** Removes a place, which the caller must close. */

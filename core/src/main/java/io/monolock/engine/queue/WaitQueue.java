@@ -532,7 +532,7 @@ final class WaitQueue {
       advance();
       return false;
     }
-    startAttempt(places.transferRecipient(), release);
+    startAttempt(places.transferRecipient(from), release);
     advance();
     return true;
   }
