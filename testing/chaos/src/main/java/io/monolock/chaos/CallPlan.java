@@ -25,11 +25,11 @@ record CallPlan(
     Duration hold,
     Optional<Duration> cancelAfter) {
 
-  /**
-   * A fair lock and a semaphore. Each has one worker per client and one mode, so that waiters are
-   * often next in line and park their attempts.
-   */
-  static final List<String> PARKING_KEYS = List.of("chaos:fair", "chaos:permits");
+  /** Has the shortest TTL with which attempts are parked. */
+  private static final LockOptions PARKING = LockOptions.of(Duration.ofSeconds(2));
+
+  static final LockOptions PARKING_FAIR = PARKING.fair(true).fenced(true);
+  static final LockOptions PARKING_PERMITS = PARKING.permits(2);
 
   private static final int PERMITS = 3;
 
@@ -83,15 +83,12 @@ record CallPlan(
             : Optional.empty());
   }
 
-  /** Returns a call on one of {@link #PARKING_KEYS}. */
-  static CallPlan parking(Random random, String key) {
-    LockOptions options =
-        LockOptions.of(Duration.ofSeconds(2))
-            .waitAtMost(Duration.ofMillis(between(random, 200, 4_000)));
+  /** Returns a call whose hold is short enough for the next waiter to park its attempt. */
+  static CallPlan parking(Random random, String key, LockOptions options) {
     return new CallPlan(
         Way.SCOPE,
         List.of(key),
-        key.equals(PARKING_KEYS.get(0)) ? options.fair(true).fenced(true) : options.permits(2),
+        options.waitAtMost(Duration.ofMillis(between(random, 200, 4_000))),
         Duration.ofMillis(between(random, 10, 60)),
         random.nextInt(6) == 0
             ? Optional.of(Duration.ofMillis(random.nextInt(60)))

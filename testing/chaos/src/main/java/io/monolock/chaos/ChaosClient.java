@@ -77,8 +77,11 @@ public final class ChaosClient {
     List<Function<Random, CallPlan>> plans =
         new ArrayList<>(
             Collections.nCopies(workers, random -> CallPlan.random(random, topology, breakage)));
-    if (topology.parks() && breakage == Breakage.NONE) {
-      CallPlan.PARKING_KEYS.forEach(key -> plans.add(random -> CallPlan.parking(random, key)));
+    if (topology.parks(breakage)) {
+      plans.add(random -> CallPlan.parking(random, ChaosTopology.FAIR_KEY, CallPlan.PARKING_FAIR));
+      plans.add(
+          random ->
+              CallPlan.parking(random, ChaosTopology.SEMAPHORE_KEY, CallPlan.PARKING_PERMITS));
     }
     List<Thread> threads =
         IntStream.rangeClosed(1, plans.size())

@@ -3,6 +3,9 @@ package io.monolock.chaos;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The servers that the clients use, and the keys that they lock. */
 enum ChaosTopology {
@@ -16,6 +19,11 @@ enum ChaosTopology {
   CLUSTER(Duration.ofSeconds(10)),
   /** Three independent servers. */
   QUORUM(Duration.ofSeconds(6));
+
+  // These two keys have one worker per client and one mode each, so that waiters are often first in
+  // the queue and park their attempts.
+  static final String FAIR_KEY = "chaos:fair";
+  static final String SEMAPHORE_KEY = "chaos:permits";
 
   private final Duration longestTtl;
 
@@ -38,9 +46,18 @@ enum ChaosTopology {
         : keys().stream().map(together -> together.get(together.size() - 1)).toList();
   }
 
-  /** Whether attempts can be parked: not if a grant needs more than one server. */
-  boolean parks() {
-    return this != QUORUM && this != REPLICATED;
+  /** Returns every key that a run may lock. */
+  Set<String> allKeys() {
+    return Stream.concat(keys().stream().flatMap(List::stream), Stream.of(FAIR_KEY, SEMAPHORE_KEY))
+        .collect(Collectors.toUnmodifiableSet());
+  }
+
+  /**
+   * Returns whether a run exercises parked attempts. They need a single server per grant, and the
+   * broken stores do not cover them.
+   */
+  boolean parks(Breakage breakage) {
+    return this != QUORUM && this != REPLICATED && breakage == Breakage.NONE;
   }
 
   /**

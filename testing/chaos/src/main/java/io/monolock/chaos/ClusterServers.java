@@ -31,8 +31,7 @@ final class ClusterServers extends ReplicatedServers {
   /** By the node's own view; others may have newer ones. */
   private static Function<ServerNode, Set<String>> keysMasteredIn(RedisCluster cluster) {
     Map<String, Integer> slots =
-        KEYS.stream()
-            .flatMap(List::stream)
+        ChaosTopology.CLUSTER.allKeys().stream()
             .collect(Collectors.toUnmodifiableMap(key -> key, cluster::slotOf));
     return node -> {
       BitSet claimed = cluster.claimedSlots(node);

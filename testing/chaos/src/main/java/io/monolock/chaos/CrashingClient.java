@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.chaos;
 
-import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockStore;
 import java.time.Duration;
@@ -32,9 +31,8 @@ public final class CrashingClient {
     ReactiveLocker locker =
         ReactiveLocker.builder(CommandInterceptor.around(store, CrashingClient::crashIfParked))
             .build();
-    LockOptions options = LockOptions.of(Duration.ofSeconds(2)).fair(true).fenced(true);
     locker
-        .withLock(CallPlan.PARKING_KEYS.get(0), options, lock -> Mono.empty())
+        .withLock(ChaosTopology.FAIR_KEY, CallPlan.PARKING_FAIR, lock -> Mono.empty())
         .onErrorComplete()
         .then(Mono.delay(Duration.ofMillis(10)))
         .repeat()

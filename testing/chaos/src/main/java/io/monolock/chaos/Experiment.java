@@ -6,6 +6,7 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -58,7 +59,7 @@ final class Experiment implements AutoCloseable {
     awaitFirstLock();
     RunProgress progress = new RunProgress();
     leaveInPeace(progress);
-    if (progress.isOver() || !settings.topology().parks() || settings.breakage() != Breakage.NONE) {
+    if (progress.isOver() || !settings.topology().parks(settings.breakage())) {
       injector.run(progress::isOver);
     } else {
       injectWithCrashingClient(injector, progress);
@@ -160,13 +161,8 @@ final class Experiment implements AutoCloseable {
   }
 
   private List<String> locks() {
-    return servers.keys().stream()
-        .filter(
-            key ->
-                CallPlan.PARKING_KEYS.contains(Checker.lockOf(key))
-                    || settings.topology().keys().stream()
-                        .anyMatch(keys -> keys.contains(Checker.lockOf(key))))
-        .toList();
+    Set<String> locked = settings.topology().allKeys();
+    return servers.keys().stream().filter(key -> locked.contains(Checker.lockOf(key))).toList();
   }
 
   @Override

@@ -6,7 +6,6 @@ import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** A master, two replicas and three sentinels. */
@@ -38,7 +37,7 @@ final class SentinelServers extends ReplicatedServers {
   /** All keys or none. */
   static Set<String> keysMastered(ServerNode node) {
     return node.server().command("ROLE") instanceof List<?> role && "master".equals(role.get(0))
-        ? ChaosTopology.SENTINEL.keys().stream().flatMap(List::stream).collect(Collectors.toSet())
+        ? ChaosTopology.SENTINEL.allKeys()
         : Set.of();
   }
 

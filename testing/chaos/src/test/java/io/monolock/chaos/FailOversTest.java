@@ -58,7 +58,8 @@ class FailOversTest {
     promote(replica);
     LossyFailOver open = lossyWhen(lossy -> !lossy.isEmpty()).get(0);
     assertThat(open.until()).isEqualTo(LossyFailOver.NOT_YET);
-    assertThat(open.keys()).contains("chaos:a");
+    assertThat(open.keys())
+        .contains("chaos:a", ChaosTopology.FAIR_KEY, ChaosTopology.SEMAPHORE_KEY);
     assertThat(open.from()).isLessThan(System.nanoTime());
 
     follow(master, replica);
