@@ -9,6 +9,8 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.store.LockKeys;
+import io.monolock.store.Mode;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
@@ -81,6 +83,34 @@ class RedisStoreConfigurationTest {
               context.getBean(ReactiveLocker.class).acquire("order:42", LIMIT).block(LIMIT);
               assertThat(server.commandAsLong("EXISTS", "lock:order:42")).isEqualTo(1);
             });
+  }
+
+  @Test
+  void attemptsAreParkedUnlessThePropertyTurnsThatOff(RedisServer server) {
+    ApplicationContextRunner runner =
+        withoutSpringData.withPropertyValues("monolock.redis.url=" + server.uri());
+    ApplicationContextRunner turnedOff = runner.withPropertyValues("monolock.park-attempts=false");
+
+    runner.run(
+        parking ->
+            turnedOff.run(
+                notParking -> {
+                  // A store also declines while it is opening a connection.
+                  for (int round = 0; round < 3; round++) {
+                    assertThat(parks(notParking)).isFalse();
+                    await().atMost(LIMIT).until(() -> parks(parking));
+                  }
+                }));
+  }
+
+  private static boolean parks(AssertableApplicationContext context) {
+    return context
+        .getBean(LockRedisClient.class)
+        .store()
+        .in(new Mode(1, true))
+        .park(LockKeys.of("order:42"), "t".repeat(22), "", LIMIT, false)
+        .blockOptional(LIMIT)
+        .isPresent();
   }
 
   @Test
