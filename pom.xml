@@ -401,6 +401,11 @@
             <quiet>true</quiet>
             <detectOfflineLinks>false</detectOfflineLinks>
             <detectJavaApiLink>false</detectJavaApiLink>
+            <!-- the tool ends before the second compiler pays -->
+            <additionalJOptions>
+              <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+              <additionalJOption>-J-XX:+UseSerialGC</additionalJOption>
+            </additionalJOptions>
           </configuration>
           <executions>
             <execution>
