@@ -135,6 +135,26 @@ public interface Lock {
   Mono<Boolean> release();
 
   /**
+   * Releases the lock like {@link #release()}, but leaves the keys locked for a time that is known
+   * only now. A longer {@link LockOptions#holdAtLeast(Duration)} still applies. The time has no
+   * effect if the lock has already been released or lost.
+   *
+   * <p>The default implementation fails with {@link UnsupportedOperationException} unless the time
+   * is zero. A handle that wraps another one should forward this method.
+   *
+   * @param holdAtLeast 0 to 365 days from subscription, rounded up to whole milliseconds
+   * @return the result of {@link #release()}
+   * @throws IllegalArgumentException if the time is out of range
+   */
+  default Mono<Boolean> releaseAndKeepFor(Duration holdAtLeast) {
+    return LockOptions.of(Duration.ofSeconds(1)).holdAtLeast(holdAtLeast).holdAtLeast().isZero()
+        ? release()
+        : Mono.error(
+            new UnsupportedOperationException(
+                getClass().getName() + " does not implement releaseAndKeepFor; use holdAtLeast"));
+  }
+
+  /**
    * Refreshes the lock while subscribed, and signals its loss. Refreshes run about every third of
    * the TTL unless {@link LockOptions#autoRefresh(boolean)} is disabled. Race the work against the
    * result:

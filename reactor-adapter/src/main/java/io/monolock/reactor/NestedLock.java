@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockLostException.Reason;
 import io.monolock.LockMode;
+import io.monolock.LockOptions;
 import io.monolock.reactor.Nesting.Part;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
@@ -176,11 +177,21 @@ final class NestedLock implements Lock {
   /** Ends the handle, and frees what was taken for its scope. */
   @Override
   public Mono<Boolean> release() {
+    return endWith(own.map(part -> part.lock().release()));
+  }
+
+  /** Like {@code holdAtLeast}, the time applies only to the keys that were taken for this scope. */
+  @Override
+  public Mono<Boolean> releaseAndKeepFor(Duration holdAtLeast) {
+    Duration time = LockOptions.of(Duration.ofSeconds(1)).holdAtLeast(holdAtLeast).holdAtLeast();
+    return endWith(own.map(part -> part.lock().releaseAndKeepFor(time)));
+  }
+
+  private Mono<Boolean> endWith(Optional<Mono<Boolean>> ownRelease) {
     return Mono.defer(
         () -> {
           boolean wasOurs = end();
-          return own.map(part -> part.lock().release().map(free -> free && wasOurs))
-              .orElseGet(() -> Mono.just(wasOurs));
+          return ownRelease.orElse(Mono.just(true)).map(free -> free && wasOurs);
         });
   }
 

@@ -121,6 +121,16 @@ public final class LockHandle implements Lock, HoldListener {
     return release(engine.commandTimeout());
   }
 
+  @Override
+  public Mono<Boolean> releaseAndKeepFor(Duration holdAtLeast) {
+    Duration time = hold.options().holdAtLeast(holdAtLeast).holdAtLeast();
+    return Mono.defer(
+        () -> {
+          engine.lock().run(() -> hold.holdAtLeastFor(time));
+          return release();
+        });
+  }
+
   /** Releases the lock, and waits for the result for at most the timeout. */
   Mono<Boolean> release(Duration timeout) {
     return ReleaseRequest.mono(engine, hold, timeout);

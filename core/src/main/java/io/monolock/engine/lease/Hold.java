@@ -328,6 +328,14 @@ public final class Hold {
     return releaseAnnounced;
   }
 
+  /** Raises the minimum hold time, unless the keys may already belong to another caller. */
+  public void holdAtLeastFor(Duration time) {
+    expireIfDue();
+    if (!hasEnded()) {
+      lease.holdAtLeastUntil(keys(), Nanos.after(engine.now(), time));
+    }
+  }
+
   /** Ends the hold and releases its keys in the background. Idempotent. */
   public void release() {
     prepareRelease().start();
