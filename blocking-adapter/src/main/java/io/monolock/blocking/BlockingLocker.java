@@ -12,6 +12,7 @@ import io.monolock.reactor.ReentrantLocker;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Optional;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -307,6 +308,71 @@ public final class BlockingLocker {
    */
   public Optional<BlockingLock> tryAcquire(String key) {
     return tryAcquire(key, locker.defaults());
+  }
+
+  /**
+   * Returns a standard lock on one key. It is owned by the locking thread, reentrant, and refreshed
+   * while held. All views of the same key and locker are interchangeable, and a key that no thread
+   * holds uses no memory.
+   *
+   * <ul>
+   *   <li>{@code lock} and {@code lockInterruptibly} wait without limit, also through an outage.
+   *   <li>After a loss, and until the thread has unlocked as often as it locked, {@code tryLock}
+   *       returns {@code false} and {@code lock} throws {@link LockLostException}. The last {@code
+   *       unlock} throws it too.
+   *   <li>{@code unlock} throws {@link IllegalMonitorStateException} on any other thread.
+   *   <li>{@code newCondition} throws {@link UnsupportedOperationException}.
+   * </ul>
+   *
+   * @param key the key to lock
+   * @param options how to hold the lock; {@code waitAtMost} and {@code retry} are ignored
+   * @return a thread-safe view
+   * @throws IllegalArgumentException if the key is invalid or the options have a token
+   */
+  public java.util.concurrent.locks.Lock asLock(String key, LockOptions options) {
+    requireArgument(options, "options");
+    return new ThreadOwnedLock(this, key, options);
+  }
+
+  /**
+   * Returns a standard lock with the locker's default options. See {@link #asLock(String,
+   * LockOptions)}.
+   *
+   * @param key the key to lock
+   * @return a thread-safe view
+   */
+  public java.util.concurrent.locks.Lock asLock(String key) {
+    return asLock(key, locker.defaults());
+  }
+
+  /**
+   * Returns a standard read-write lock, whose two locks behave like {@link #asLock(String,
+   * LockOptions)}.
+   *
+   * <p>The writer can also take the read lock. The key then stays exclusive until both are
+   * unlocked. A reader cannot take the write lock: {@code tryLock} returns {@code false}, and
+   * {@code lock} throws {@link IllegalStateException}.
+   *
+   * @param key the key to lock
+   * @param options how to hold the locks; {@code permits} is ignored too
+   * @return a thread-safe view
+   * @throws IllegalArgumentException if the key is invalid or the options have a token
+   */
+  public ReadWriteLock asReadWriteLock(String key, LockOptions options) {
+    requireArgument(options, "options");
+    return new ThreadOwnedLock.Pair(
+        asLock(key, options.shared(true)), asLock(key, options.shared(false)));
+  }
+
+  /**
+   * Returns a standard read-write lock with the locker's default options. See {@link
+   * #asReadWriteLock(String, LockOptions)}.
+   *
+   * @param key the key to lock
+   * @return a thread-safe view
+   */
+  public ReadWriteLock asReadWriteLock(String key) {
+    return asReadWriteLock(key, locker.defaults());
   }
 
   private Optional<BlockingLock> open(

@@ -9,6 +9,7 @@ import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.CurrentLock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
@@ -83,5 +84,19 @@ class Snippets {
         blocking.withLock("order:42", lock -> payment.contextWrite(lock.context()).block());
 
     assertThat(receipt).isEqualTo("paid");
+  }
+
+  @Test
+  void standardLock() {
+    Lock lock = blocking.asLock("order:42");
+    lock.lock();
+    try {
+      write("paid");
+    } finally {
+      lock.unlock();
+    }
+
+    assertThat(written).containsExactly("paid");
+    assertThat(locker.inspect("order:42").blockOptional()).isEmpty();
   }
 }

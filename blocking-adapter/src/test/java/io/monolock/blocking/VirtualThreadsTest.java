@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledForJreRange;
 import org.junit.jupiter.api.condition.JRE;
@@ -45,13 +46,19 @@ public class VirtualThreadsTest {
     Callable<Integer> call =
         () -> {
           started.countDown();
-          return blocking.withLock(
-              "a",
-              options,
-              lock -> {
-                started.await();
-                return ran.incrementAndGet();
-              });
+          Lock standard = blocking.asLock("stripe:" + started.getCount() % 10, options);
+          standard.lock();
+          try {
+            return blocking.withLock(
+                "a",
+                options,
+                lock -> {
+                  started.await();
+                  return ran.incrementAndGet();
+                });
+          } finally {
+            standard.unlock();
+          }
         };
     var executor =
         (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.blocking;
+
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.store.LockKeys;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A stateless view of a key in one mode; see {@link BlockingLocker#asLock(String, LockOptions)}.
+ */
+final class ThreadOwnedLock implements Lock {
+
+  private static final Duration LONGEST_WAIT = Duration.ofDays(365);
+
+  /** The read lock and the write lock of one key. */
+  record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
+
+  private final BlockingLocker locker;
+  private final String key;
+  private final String shownKey;
+  private final LockOptions options;
+
+  ThreadOwnedLock(BlockingLocker locker, String key, LockOptions options) {
+    this.shownKey = LockKeys.shown(LockKeys.of(Collections.singletonList(key)).asSet());
+    if (options.token().isPresent()) {
+      throw new IllegalArgumentException(
+          "A thread-owned lock on "
+              + shownKey
+              + " cannot have a caller-supplied token, because all threads would share it. Remove the token option.");
+    }
+    this.locker = locker;
+    this.key = key;
+    // The default spec never gives up, so that only the method decides how long to wait.
+    this.options = options.retry(LockOptions.of(options.ttl()).retry());
+  }
+
+  @Override
+  public void lock() {
+    if (!reenterOrFail()) {
+      while (!acquireUninterruptibly(LONGEST_WAIT)) {
+        // Waits again.
+      }
+    }
+  }
+
+  @Override
+  public void lockInterruptibly() throws InterruptedException {
+    throwIfInterrupted();
+    if (!reenterOrFail()) {
+      while (!acquire(LONGEST_WAIT)) {
+        // Waits again.
+      }
+    }
+  }
+
+  @Override
+  public boolean tryLock() {
+    ThreadHold hold = currentHold();
+    return hold != null ? tryReenter(hold) : acquireUninterruptibly(Duration.ZERO);
+  }
+
+  @Override
+  public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+    throwIfInterrupted();
+    ThreadHold hold = currentHold();
+    long nanos = Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos()));
+    return hold != null ? tryReenter(hold) : acquire(Duration.ofNanos(nanos));
+  }
+
+  @Override
+  public void unlock() {
+    ThreadHold hold = currentHold();
+    if (hold == null || !hold.exit(options.permits())) {
+      throw new IllegalMonitorStateException(
+          "The thread "
+              + Thread.currentThread().getName()
+              + " does not hold the lock on "
+              + shownKey
+              + ". Unlock on the thread that locked, or use BlockingLocker.acquire.");
+    }
+  }
+
+  @Override
+  public Condition newCondition() {
+    throw new UnsupportedOperationException("A distributed lock has no conditions");
+  }
+
+  private @Nullable ThreadHold currentHold() {
+    return ThreadHold.find(locker.reactive(), key);
+  }
+
+  private boolean tryReenter(ThreadHold hold) {
+    boolean mayEnter = hold.covers(options.permits()) && hold.handle().isValid();
+    if (mayEnter) {
+      hold.enter(options.permits());
+    }
+    return mayEnter;
+  }
+
+  /** Returns false if the thread has no hold. Throws where waiting could never succeed. */
+  private boolean reenterOrFail() {
+    ThreadHold hold = currentHold();
+    if (hold == null) {
+      return false;
+    }
+    if (!hold.covers(options.permits())) {
+      throw new IllegalStateException(
+          "This thread holds a read lock or a permit on "
+              + shownKey
+              + " and would wait for itself. Unlock that first.");
+    }
+    hold.handle().ensureHeld();
+    hold.enter(options.permits());
+    return true;
+  }
+
+  private boolean acquireUninterruptibly(Duration limit) {
+    boolean interrupted = false;
+    try {
+      while (true) {
+        try {
+          return acquire(limit);
+        } catch (InterruptedException e) {
+          interrupted = true;
+        }
+      }
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+
+  private boolean acquire(Duration limit) throws InterruptedException {
+    try {
+      BlockingLock handle = locker.acquire(key, options.waitAtMost(limit));
+      ThreadHold.open(locker.reactive(), key, handle, options.permits());
+      return true;
+    } catch (LockNotAcquiredException busy) {
+      return false;
+    } catch (LockInterruptedException e) {
+      throwIfInterrupted();
+      throw e;
+    }
+  }
+
+  private void throwIfInterrupted() throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException("Interrupted while waiting for the lock on " + shownKey);
+    }
+  }
+
+  @Override
+  public String toString() {
+    return "ThreadOwnedLock" + shownKey;
+  }
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.blocking;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.LockLostException;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
+import org.junit.jupiter.api.Test;
+import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
+import reactor.util.retry.Retry;
+
+// These tests check unbalanced and failing calls, which a try-finally block would hide.
+@SuppressWarnings("LockNotBeforeTry")
+class StandardLockTest {
+
+  private static final Duration TTL = Duration.ofSeconds(30);
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+  private final LockStore store = InMemoryLockStore.create(time);
+  private final ReactiveLocker locker =
+      ReactiveLocker.builder(store).timer(time).publishOn(Schedulers.immediate()).build();
+  private final BlockingLocker blocking = BlockingLocker.of(locker);
+  private final Lock lock = blocking.asLock("a");
+  private final ReadWriteLock readWrite = blocking.asReadWriteLock("a");
+  private Thread other;
+
+  private boolean isHeld() {
+    return store.inspect("a").blockOptional().isPresent();
+  }
+
+  private <T> FutureTask<T> elsewhere(Callable<T> call) {
+    FutureTask<T> result = new FutureTask<>(call);
+    other = new Thread(result);
+    other.setDaemon(true);
+    other.start();
+    return result;
+  }
+
+  private <T> FutureTask<T> waiting(Callable<T> call) {
+    FutureTask<T> result = elsewhere(call);
+    awaitWaiting();
+    return result;
+  }
+
+  private void awaitWaiting() {
+    await()
+        .atMost(LIMIT)
+        .until(() -> !other.isInterrupted() && other.getState() == Thread.State.WAITING);
+  }
+
+  @Test
+  void lockIsReentrantAcrossViewsAndRefreshedUntilTheLastUnlock() {
+    lock.lock();
+    assertThat(BlockingLocker.of(locker).asLock("a").tryLock()).isTrue();
+    time.advanceTimeBy(TTL.multipliedBy(10));
+
+    lock.unlock();
+    assertThat(isHeld()).isTrue();
+    blocking.asLock("a").unlock();
+
+    assertThat(isHeld()).isFalse();
+    assertThat(ThreadHold.find(locker, "a")).isNull();
+    assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
+  }
+
+  @Test
+  void otherThreadCanNeitherEnterNorUnlock() throws Exception {
+    lock.lock();
+    assertThat(elsewhere(lock::tryLock).get()).isFalse();
+    assertThatThrownBy(elsewhere(Executors.callable(lock::unlock))::get)
+        .hasCauseInstanceOf(IllegalMonitorStateException.class);
+    assertThat(isHeld()).isTrue();
+  }
+
+  @Test
+  void lostLockCannotBeReenteredUntilItIsUnlocked() throws Exception {
+    lock.lock();
+    store.forceRelease("a").block();
+    time.advanceTimeBy(TTL);
+
+    assertThat(lock.tryLock()).isFalse();
+    assertThat(lock.tryLock(1, TimeUnit.HOURS)).isFalse();
+    assertThatThrownBy(lock::lock).isInstanceOf(LockLostException.class);
+    assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
+    assertThat(lock.tryLock()).isTrue();
+  }
+
+  @Test
+  void lockOutlastsTheOptionsForWaitingAndAnInterrupt() throws Exception {
+    Lock impatient = blocking.asLock("a", LockOptions.of(TTL).retry(Retry.max(0)).waitAtMost(TTL));
+    lock.lock();
+    FutureTask<Boolean> waiter =
+        waiting(
+            () -> {
+              impatient.lock();
+              return Thread.interrupted();
+            });
+
+    other.interrupt();
+    awaitWaiting();
+    time.advanceTimeBy(TTL.multipliedBy(3));
+    assertThat(waiter).isNotDone();
+    lock.unlock();
+    time.advanceTimeBy(Duration.ofSeconds(1)); // The locker first yields to other processes.
+
+    assertThat(waiter.get()).as("interrupt status").isTrue();
+    assertThat(isHeld()).isTrue();
+  }
+
+  @Test
+  void timedAttemptWaitsForItsOwnTimeout() throws Exception {
+    lock.lock();
+    FutureTask<Boolean> waiter = waiting(() -> lock.tryLock(60, TimeUnit.SECONDS));
+
+    time.advanceTimeBy(Duration.ofSeconds(59));
+    assertThat(locker.activity()).hasSize(2);
+    time.advanceTimeBy(Duration.ofSeconds(2));
+
+    assertThat(waiter.get()).isFalse();
+  }
+
+  @Test
+  void interruptEndsAnInterruptibleWaitAndLeavesNoKey() {
+    lock.lock();
+    FutureTask<Boolean> waiter =
+        waiting(
+            () -> {
+              assertThatThrownBy(lock::lockInterruptibly).isInstanceOf(InterruptedException.class);
+              return Thread.interrupted();
+            });
+
+    other.interrupt();
+
+    assertThat(waiter).succeedsWithin(LIMIT).isEqualTo(false);
+    lock.unlock();
+    assertThat(isHeld()).isFalse();
+  }
+
+  @Test
+  void untimedAttemptIgnoresAndKeepsTheInterruptStatus() {
+    Thread.currentThread().interrupt();
+    boolean locked = lock.tryLock();
+    assertThat(Thread.interrupted()).isTrue();
+    assertThat(locked).isTrue();
+  }
+
+  @Test
+  void readersShareTheKeyAndCannotUpgrade() throws Exception {
+    readWrite.readLock().lock();
+
+    assertThat(elsewhere(readWrite.readLock()::tryLock).get()).isTrue();
+    assertThat(elsewhere(readWrite.writeLock()::tryLock).get()).isFalse();
+    assertThat(readWrite.writeLock().tryLock()).isFalse();
+    assertThatThrownBy(readWrite.writeLock()::lock).isInstanceOf(IllegalStateException.class);
+    assertThatThrownBy(readWrite.writeLock()::unlock)
+        .isInstanceOf(IllegalMonitorStateException.class);
+  }
+
+  @Test
+  void writerThatAlsoReadsKeepsTheKeyUntilBothAreUnlocked() {
+    readWrite.writeLock().lock();
+    readWrite.readLock().lock();
+
+    readWrite.writeLock().unlock();
+    assertThat(isHeld()).isTrue();
+    readWrite.readLock().unlock();
+    assertThat(isHeld()).isFalse();
+  }
+
+  @Test
+  void invalidArgumentsAreRejectedAtTheCall() {
+    LockOptions withToken = LockOptions.of(TTL).token("t".repeat(22));
+    assertThatThrownBy(() -> blocking.asLock("a", withToken))
+        .hasMessageContaining("Remove the token");
+    assertThatThrownBy(() -> blocking.asLock("")).isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(lock::newCondition).isInstanceOf(UnsupportedOperationException.class);
+  }
+}
