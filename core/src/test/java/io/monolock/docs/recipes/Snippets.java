@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.docs.recipes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.test.scheduler.VirtualTimeScheduler;
+
+/** Runs the recipes of docs/usage.md, with a locker per instance. */
+class Snippets {
+
+  private static final Duration WORK = Duration.ofSeconds(1);
+
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+  private final LockStore store = InMemoryLockStore.create(time);
+  private final Map<String, String> cache = new HashMap<>();
+  private final List<String> started = new ArrayList<>();
+  private final List<String> finished = new ArrayList<>();
+
+  private List<String> onInstances(int count, Function<ReactiveLocker, Mono<String>> recipe) {
+    CompletableFuture<List<String>> results =
+        Flux.range(0, count)
+            .map(instance -> ReactiveLocker.builder(store).timer(time).publishOn(time).build())
+            .flatMap(recipe)
+            .collectList()
+            .toFuture();
+    time.advanceTimeBy(Duration.ofSeconds(9));
+    assertThat(results).isCompleted();
+    return results.join();
+  }
+
+  private Mono<String> work(String name) {
+    return Mono.just(name).doOnNext(started::add).delayElement(WORK, time).doOnNext(finished::add);
+  }
+
+  private Mono<String> cachedPrice(ReactiveLocker locker) {
+    Mono<String> cached = Mono.fromSupplier(() -> cache.get("price:42"));
+    Mono<String> computeAndCache = work("9.99").doOnNext(value -> cache.put("price:42", value));
+
+    Mono<String> computeOnce = cached.switchIfEmpty(computeAndCache);
+    Mono<String> price = cached.switchIfEmpty(locker.withLock("compute:price:42", computeOnce));
+
+    return price;
+  }
+
+  @Test
+  void cachedValueIsComputedOnce() {
+    assertThat(onInstances(3, this::cachedPrice)).containsExactly("9.99", "9.99", "9.99");
+    assertThat(started).hasSize(1);
+  }
+
+  private Mono<String> processIfPending(String item) {
+    return finished.contains(item) ? Mono.empty() : work(item);
+  }
+
+  private Mono<String> claim(ReactiveLocker locker) {
+    List<String> items = List.of("a", "b", "c");
+
+    Mono<String> processed =
+        Flux.fromIterable(items)
+            .concatMap(item -> locker.tryWithLock("item:" + item, lock -> processIfPending(item)))
+            .next();
+
+    return processed;
+  }
+
+  @Test
+  void eachInstanceClaimsAnotherItem() {
+    assertThat(onInstances(2, this::claim)).containsExactlyInAnyOrder("a", "b");
+    assertThat(onInstances(2, this::claim)).containsExactly("c");
+    assertThat(started).containsExactly("a", "b", "c");
+  }
+}
