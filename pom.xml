@@ -43,6 +43,8 @@
     <module>kotlin-coroutines-test</module>
     <module>kotlin-coroutines-adapter</module>
     <module>spring-boot-starter</module>
+    <module>integrations/spring-integration</module>
+    <module>integrations/shedlock</module>
     <module>testing/architecture</module>
     <module>examples</module>
     <module>examples/ticket-shop</module>
@@ -185,6 +187,16 @@
       <dependency>
         <groupId>io.monolock</groupId>
         <artifactId>monolock-spring-boot-starter</artifactId>
+        <version>${revision}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-spring-integration</artifactId>
+        <version>${revision}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-shedlock</artifactId>
         <version>${revision}</version>
       </dependency>
       <dependency>

@@ -56,6 +56,16 @@
       </dependency>
       <dependency>
         <groupId>io.monolock</groupId>
+        <artifactId>monolock-spring-integration</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-shedlock</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
         <artifactId>monolock-test</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -71,6 +71,16 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
+      <artifactId>monolock-spring-integration</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-shedlock</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>

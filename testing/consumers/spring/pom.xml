@@ -97,6 +97,27 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
+      <artifactId>monolock-spring-integration</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.integration</groupId>
+      <artifactId>spring-integration-core</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-shedlock</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>7.10.1</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>

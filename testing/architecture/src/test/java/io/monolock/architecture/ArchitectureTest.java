@@ -65,11 +65,11 @@ class ArchitectureTest {
     private static final Pattern FOLDER =
         Pattern.compile(
             ".*/(core|quorum|micrometer|reactor-adapter|kotlin-coroutines-(adapter|test)"
-                + "|blocking-adapter|spring-boot-starter)/target/classes/.*");
+                + "|blocking-adapter|spring-boot-starter|spring-integration|shedlock)/target/classes/.*");
     private static final Pattern JAR =
         Pattern.compile(
             ".*/monolock-(core|quorum|micrometer|reactor-adapter|kotlin-coroutines-(adapter|test)"
-                + "|blocking-adapter|spring-boot-starter)-\\d[^/!]*(?<!-tests)\\.jar!/.*");
+                + "|blocking-adapter|spring-boot-starter|spring-integration|shedlock)-\\d[^/!]*(?<!-tests)\\.jar!/.*");
 
     @Override
     public boolean includes(Location location) {
@@ -100,6 +100,8 @@ class ArchitectureTest {
   private static final String BLOCKING = "io.monolock.blocking";
   private static final String COROUTINES = "io.monolock.coroutines";
   private static final String COROUTINES_TEST = "io.monolock.coroutines.test";
+  private static final String INTEGRATION = "io.monolock.integration";
+  private static final String SHEDLOCK = "io.monolock.shedlock";
   private static final String SPRING = "io.monolock.spring..";
 
   private static final List<String> PACKAGES =
@@ -126,6 +128,8 @@ class ArchitectureTest {
           BLOCKING,
           COROUTINES,
           COROUTINES_TEST,
+          INTEGRATION,
+          SHEDLOCK,
           "io.monolock.spring",
           "io.monolock.spring.actuate",
           "io.monolock.spring.aop",
@@ -307,6 +311,12 @@ class ArchitectureTest {
           COROUTINES, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockInfo.class)));
 
   @ArchTest
+  static void integrationsUseOnlyTheApiAndTheBlockingAdapter(JavaClasses classes) {
+    packageUsesOnly(INTEGRATION, resideInAnyPackage(API, BLOCKING)).check(classes);
+    packageUsesOnly(SHEDLOCK, resideInAnyPackage(API, BLOCKING)).check(classes);
+  }
+
+  @ArchTest
   static final ArchRule starterUsesOnlyWhatItConfigures =
       packageUsesOnly(
           SPRING,
@@ -349,6 +359,9 @@ class ArchitectureTest {
       noClasses()
           .that()
           .doNotHaveFullyQualifiedName(BLOCKING + ".Awaiter")
+          .and()
+          // implements a synchronous interface of ShedLock
+          .doNotHaveFullyQualifiedName(SHEDLOCK + ".JobLock")
           .and()
           // Spring runs synchronous endpoint operations on threads that may block
           .doNotHaveFullyQualifiedName("io.monolock.spring.actuate.LocksWebExtension")
@@ -567,6 +580,14 @@ class ArchitectureTest {
   static void publicTypesForTestsOfCoroutines(JavaClasses classes) {
     assertThat(publicTypes(classes, COROUTINES_TEST))
         .containsExactlyInAnyOrder("VirtualTimeKt", "VirtualScheduler");
+  }
+
+  @ArchTest
+  static void publicTypesOfTheIntegrations(JavaClasses classes) {
+    assertThat(publicTypes(classes, INTEGRATION))
+        .containsExactlyInAnyOrder("LockRegistryAutoConfiguration", "MonolockLockRegistry");
+    assertThat(publicTypes(classes, SHEDLOCK))
+        .containsExactlyInAnyOrder("LockProviderAutoConfiguration", "MonolockLockProvider");
   }
 
   @ArchTest

@@ -33,7 +33,7 @@ class BomTest {
 
     assertThat(bom.texts(MANAGED + "/artifactId"))
         .containsExactlyInAnyOrderElementsOf(published)
-        .hasSize(9);
+        .hasSize(11);
   }
 
   @Test

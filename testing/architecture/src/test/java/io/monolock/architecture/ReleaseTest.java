@@ -44,7 +44,7 @@ class ReleaseTest {
   void publishesTheseArtifactsAndNoOthers() {
     assertThat(list(release.folder))
         .containsExactlyInAnyOrderElementsOf(artifacts().toList())
-        .hasSize(10);
+        .hasSize(12);
   }
 
   @ParameterizedTest

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.shedlock;
+
+import io.monolock.LockException;
+import io.monolock.LockLostException;
+import io.monolock.blocking.BlockingLock;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import reactor.core.Disposable;
+
+/** The lock of a running job, from its acquisition or latest extension. */
+final class JobLock extends AbstractSimpleLock {
+
+  private static final Logger LOG = LoggerFactory.getLogger(JobLock.class);
+
+  private final BlockingLock handle;
+  private final JobLimits limits;
+  private final Disposable refresh;
+
+  JobLock(LockConfiguration configuration, BlockingLock handle, JobLimits limits) {
+    super(configuration);
+    this.handle = handle;
+    this.limits = limits;
+    // A lease cannot be shortened, so it may last beyond a maximum that an extension has lowered.
+    this.refresh =
+        limits
+            .refresh(handle.reactive())
+            .then(handle.reactive().release())
+            .subscribe(null, this::logFailure);
+  }
+
+  @Override
+  protected void doUnlock() {
+    refresh.dispose();
+    handle.reactive().releaseAndKeepFor(limits.untilMinimum()).subscribe(null, this::logFailure);
+    try {
+      handle.close(); // Waits for that release.
+    } catch (LockException e) {
+      logFailure(e); // ShedLock's callers do not expect a job to fail because it overran.
+    }
+  }
+
+  @Override
+  protected Optional<SimpleLock> doExtend(LockConfiguration configuration) {
+    JobLimits next = limits.replacedBy(configuration);
+    try {
+      handle.reactive().extend(next.lease()).block();
+    } catch (LockLostException e) {
+      doUnlock();
+      return Optional.empty();
+    }
+    refresh.dispose();
+    return Optional.of(new JobLock(configuration, handle, next));
+  }
+
+  /** The locker has already warned about a loss or a failed release. */
+  private void logFailure(Throwable error) {
+    LOG.atLevel(error instanceof LockException ? Level.DEBUG : Level.WARN)
+        .setCause(error)
+        .log("The lock of a job did not end as configured: {}", handle);
+  }
+}

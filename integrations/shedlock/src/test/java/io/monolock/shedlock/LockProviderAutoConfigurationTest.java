@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.shedlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+
+class LockProviderAutoConfigurationTest {
+
+  private final ApplicationContextRunner withoutLocker =
+      new ApplicationContextRunner()
+          .withConfiguration(AutoConfigurations.of(LockProviderAutoConfiguration.class));
+  private final ApplicationContextRunner runner =
+      withoutLocker.withBean(
+          ReactiveLocker.class, () -> ReactiveLocker.create(InMemoryLockStore.create()));
+
+  @Test
+  void beanIsProvidedOnlyWithALockerAndTheLibrary() {
+    runner.run(context -> assertThat(context).hasSingleBean(MonolockLockProvider.class));
+    withoutLocker.run(context -> assertThat(context).doesNotHaveBean(MonolockLockProvider.class));
+    runner
+        .withClassLoader(new FilteredClassLoader(LockProvider.class))
+        .run(context -> assertThat(context).doesNotHaveBean(MonolockLockProvider.class));
+  }
+
+  @Test
+  void applicationsOwnBeanWins() {
+    runner
+        .withBean(LockProvider.class, () -> job -> Optional.empty())
+        .run(context -> assertThat(context).doesNotHaveBean(MonolockLockProvider.class));
+  }
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.integration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.Lock;
+import org.junit.jupiter.api.Test;
+import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.integration.aggregator.AggregatingMessageHandler;
+import org.springframework.integration.aggregator.DefaultAggregatingMessageGroupProcessor;
+import org.springframework.integration.channel.QueueChannel;
+import org.springframework.integration.leader.Context;
+import org.springframework.integration.leader.DefaultCandidate;
+import org.springframework.integration.store.SimpleMessageStore;
+import org.springframework.integration.support.MessageBuilder;
+import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
+import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
+
+// These tests check unbalanced and failing calls, which a try-finally block would hide.
+@SuppressWarnings("LockNotBeforeTry")
+class MonolockLockRegistryTest {
+
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TTL = Duration.ofHours(1);
+
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+  private final LockStore store = InMemoryLockStore.create(time);
+  private final ReactiveLocker locker = locker();
+  private final MonolockLockRegistry registry = new MonolockLockRegistry(locker, "orders");
+
+  private ReactiveLocker locker() {
+    return ReactiveLocker.builder(store)
+        .defaults(LockOptions.of(TTL))
+        .timer(time)
+        .publishOn(Schedulers.immediate())
+        .build();
+  }
+
+  private void lose(String key) {
+    assertThat(store.forceRelease(key).block()).isTrue();
+    time.advanceTimeBy(TTL);
+  }
+
+  @Test
+  void lockOutlastsTheDefaultMaxHoldAndCanBeObtainedAgainToUnlock() {
+    registry.obtain("42").lock();
+    time.advanceTimeBy(Duration.ofDays(3));
+    assertThat(store.inspect("orders:42").blockOptional()).isPresent();
+
+    registry.obtain("42").unlock();
+    assertThat(store.inspect("orders:42").blockOptional()).isEmpty();
+  }
+
+  @Test
+  void failuresHaveTheTypesOfRedisLockRegistry() {
+    Lock lock = registry.obtain("42");
+    assertThatThrownBy(lock::unlock).isExactlyInstanceOf(IllegalStateException.class);
+    assertThatThrownBy(() -> registry.obtain(42)).hasMessageContaining("java.lang.Integer");
+
+    lock.lock();
+    lose("orders:42");
+    assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
+
+    lock.lock();
+    lose("orders:42");
+    assertThat(lock.tryLock()).isFalse();
+    assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
+
+    locker.close().block();
+    assertThatThrownBy(lock::tryLock).isInstanceOf(CannotAcquireLockException.class);
+  }
+
+  @Test
+  void leaderIsRevokedAfterALossAndElectedAgain() {
+    List<String> events = new CopyOnWriteArrayList<>();
+    LockRegistryLeaderInitiator initiator =
+        new LockRegistryLeaderInitiator(
+            registry,
+            new DefaultCandidate("node", "leader") {
+              @Override
+              public void onGranted(Context context) {
+                events.add("granted");
+              }
+
+              @Override
+              public void onRevoked(Context context) {
+                events.add("revoked");
+              }
+            });
+    initiator.setHeartBeatMillis(5);
+    initiator.start();
+    try {
+      await().atMost(LIMIT).until(() -> !events.isEmpty());
+      lose("orders:leader");
+      await().atMost(LIMIT).until(() -> events.size() >= 3);
+      assertThat(events).containsExactly("granted", "revoked", "granted");
+    } finally {
+      initiator.stop();
+    }
+    await().atMost(LIMIT).until(() -> store.inspect("orders:leader").blockOptional().isEmpty());
+  }
+
+  @Test
+  void aggregatorsOfTwoInstancesReleaseEachGroupOnce() {
+    SimpleMessageStore messages = new SimpleMessageStore();
+    QueueChannel output = new QueueChannel();
+    List<AggregatingMessageHandler> instances = new ArrayList<>();
+    for (ReactiveLocker each : List.of(locker, locker())) {
+      var handler =
+          new AggregatingMessageHandler(new DefaultAggregatingMessageGroupProcessor(), messages);
+      handler.setLockRegistry(new MonolockLockRegistry(each, "orders"));
+      handler.setOutputChannel(output);
+      handler.setReleaseStrategy(
+          group -> {
+            assertThat(each.list("orders:").collectList().block()).isNotEmpty();
+            return group.size() == 20;
+          });
+      instances.add(handler);
+    }
+
+    CompletableFuture<?>[] senders =
+        instances.stream()
+            .map(handler -> CompletableFuture.runAsync(() -> send(handler)))
+            .toArray(CompletableFuture<?>[]::new);
+    await()
+        .atMost(LIMIT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(
+            () -> {
+              time.advanceTimeBy(Duration.ofSeconds(1));
+              return CompletableFuture.allOf(senders).isDone();
+            });
+
+    assertThat(CompletableFuture.allOf(senders)).isCompleted();
+    assertThat(output.clear())
+        .hasSize(3)
+        .allSatisfy(group -> assertThat((List<?>) group.getPayload()).hasSize(20));
+  }
+
+  private static void send(AggregatingMessageHandler handler) {
+    for (int i = 0; i < 30; i++) {
+      handler.handleMessage(
+          MessageBuilder.withPayload(i).setCorrelationId("group" + i % 3).build());
+    }
+  }
+}
