@@ -78,6 +78,9 @@ public final class RedisLockStore implements LockStore {
   /** More than a locker's default for a call: no check gives up a connection before that does. */
   private static final Duration LONGEST_CHECK = Duration.ofSeconds(3);
 
+  /** Lettuce reports a close on the client's threads, and so never if they were shut down. */
+  private static final Duration LONGEST_CLOSE = Duration.ofSeconds(3);
+
   final Topology topology;
 
   private final ScriptStore locks;
@@ -516,6 +519,8 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Mono<Void> close() {
-    return topology.close().onErrorStop();
+    return Mono.defer(() -> Commands.of(topology.close().toFuture()))
+        .timeout(SharedTimer.over(LONGEST_CLOSE), Mono.empty())
+        .onErrorStop();
   }
 }

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.Channel;
+import io.lettuce.core.resource.NettyCustomizer;
+import io.lettuce.core.resource.ClientResources;
+import java.util.concurrent.atomic.AtomicBoolean;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -259,5 +266,36 @@ class ConnectionLossTest extends StoreOnRedis {
               assertThat(failure.isTransient()).isFalse();
             });
     onGone.close().block(TIMEOUT);
+  }
+
+  /** Lettuce reports a close on the client's threads, which the application may have shut down. */
+  @Test
+  void closeEndsEvenIfLettuceNeverReportsIt() {
+    AtomicBoolean silent = new AtomicBoolean(true);
+    ClientResources resources =
+        ClientResources.builder()
+            .nettyCustomizer(
+                new NettyCustomizer() {
+                  @Override
+                  public void afterChannelInitialized(Channel channel) {
+                    channel.pipeline().addFirst(new ChannelOutboundHandlerAdapter() {
+                      @Override
+                      public void close(ChannelHandlerContext context, ChannelPromise promise) {
+                        var unused = context.close(silent.get() ? context.newPromise() : promise);
+                      }
+                    });
+                  }
+                })
+            .build();
+    RedisClient own = RedisClient.create(resources);
+    try {
+      RedisLockStore onOwn = RedisLockStore.create(own, RedisURI.create(server.uri()));
+      acquire(onOwn, A, ALICE);
+
+      assertThat(onOwn.close().toFuture()).succeedsWithin(TIMEOUT);
+    } finally {
+      silent.set(false);
+      resources.shutdown(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(TIMEOUT.toMillis());
+    }
   }
 }
