@@ -70,6 +70,16 @@ public interface Lock {
   LockMode mode();
 
   /**
+   * Returns how many permits this handle stands for. A handle that wraps another one should forward
+   * this method.
+   *
+   * @return the {@linkplain LockOptions#weight(int) weight} in the lock's options; by default 1
+   */
+  default int weight() {
+    return 1;
+  }
+
+  /**
    * Returns the time until the deadline, using the local monotonic clock and no store call.
    *
    * @return the remaining time; zero after the deadline, after a loss, or once {@link #release()}

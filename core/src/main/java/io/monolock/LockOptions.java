@@ -27,6 +27,7 @@ public final class LockOptions {
   public static final int UNLIMITED = Mode.UNLIMITED;
 
   private static final int MOST_PERMITS = 1_000_000;
+  private static final int MAX_WEIGHT = 10_000;
   private static final Duration SHORTEST_TTL = Duration.ofMillis(10);
   private static final Duration LONGEST = Duration.ofDays(365);
   private static final Pattern TOKEN =
@@ -48,6 +49,7 @@ public final class LockOptions {
   private final Duration holdAtLeast;
   private final boolean finishOnCancel;
   private final int permits;
+  private final int weight;
   private final boolean fair;
 
   private LockOptions(Draft draft) {
@@ -65,6 +67,7 @@ public final class LockOptions {
     this.holdAtLeast = duration("holdAtLeast", draft.holdAtLeast, Duration.ZERO);
     this.finishOnCancel = draft.finishOnCancel;
     this.permits = checkedPermits(draft.permits);
+    this.weight = checkedWeight(draft.weight);
     this.fair = draft.fair;
   }
 
@@ -75,6 +78,15 @@ public final class LockOptions {
               .formatted(MOST_PERMITS, permits));
     }
     return permits;
+  }
+
+  private static int checkedWeight(int weight) {
+    if (weight < 1 || weight > MAX_WEIGHT) {
+      throw new IllegalArgumentException(
+          "weight must be between 1 and %,d, was %,d; for larger amounts, count in a coarser unit"
+              .formatted(MAX_WEIGHT, weight));
+    }
+    return weight;
   }
 
   /** Returns a validated copy with the change applied. */
@@ -293,7 +305,8 @@ public final class LockOptions {
 
   /**
    * Selects a semaphore that admits the given number of holders across all processes. Each
-   * acquisition takes one permit. A crashed holder's permit expires after its TTL.
+   * acquisition takes one permit, or its {@link #weight(int)}. A crashed holder's permit expires
+   * after its TTL.
    *
    * <p>The limit is not stored with the lock: a permit is granted if the holders, including
    * readers, and the earlier permit waiters together are fewer than this caller's limit. While
@@ -307,6 +320,24 @@ public final class LockOptions {
    */
   public LockOptions permits(int atMost) {
     return with(draft -> draft.permits = atMost);
+  }
+
+  /**
+   * Sets how many {@linkplain #permits(int) permits} an acquisition takes, for budgets such as
+   * memory or batch size. They are granted, refreshed and released together. Later callers get only
+   * the permits that earlier waiters do not need, so small callers cannot starve a large one.
+   *
+   * <p>Acquiring throws {@link IllegalArgumentException} if the weight exceeds the number of
+   * permits, if the lock is shared, or if the store does not support weights. An owner token that
+   * re-enters keeps its weight; asking for more fails with a {@link LockStoreException} with reason
+   * {@code MISUSE}.
+   *
+   * @param weight 1 to 10,000; the default is 1
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
+   */
+  public LockOptions weight(int weight) {
+    return with(draft -> draft.weight = weight);
   }
 
   /**
@@ -434,6 +465,15 @@ public final class LockOptions {
   }
 
   /**
+   * Returns how many permits an acquisition takes.
+   *
+   * @return the value of {@link #weight(int)}
+   */
+  public int weight() {
+    return weight;
+  }
+
+  /**
    * Returns whether an exclusive lock is granted in FIFO order across processes.
    *
    * @return the value of {@link #fair(boolean)}
@@ -444,7 +484,7 @@ public final class LockOptions {
 
   @Override
   public String toString() {
-    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, fair=%s]"
+    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, weight=%s, fair=%s]"
         .formatted(
             ttl,
             waitAtMost,
@@ -456,6 +496,7 @@ public final class LockOptions {
             holdAtLeast,
             finishOnCancel,
             shared() ? "unlimited" : permits,
+            weight,
             fair);
   }
 
@@ -472,6 +513,7 @@ public final class LockOptions {
     Duration holdAtLeast = Duration.ZERO;
     boolean finishOnCancel;
     int permits = 1;
+    int weight = 1;
     boolean fair;
 
     Draft(Duration ttl) {
@@ -490,6 +532,7 @@ public final class LockOptions {
       this.holdAtLeast = from.holdAtLeast;
       this.finishOnCancel = from.finishOnCancel;
       this.permits = from.permits;
+      this.weight = from.weight;
       this.fair = from.fair;
     }
   }

@@ -44,7 +44,8 @@ import reactor.core.scheduler.Scheduler;
  * <ul>
  *   <li>Nothing happens until the result is subscribed to. Each subscription is a separate
  *       acquisition. Locks are not reentrant and are not tied to a thread.
- *   <li>Multiple keys are acquired atomically: all or none. Duplicates count once.
+ *   <li>Multiple keys are acquired all or none, and their order cannot cause a deadlock. Duplicates
+ *       count once. Keys in different hash slots are acquired slot by slot, and cannot be fenced.
  *   <li>Invalid arguments throw {@link IllegalArgumentException} before anything is sent. A lock
  *       has 1 to 1,024 keys, and each key is non-empty, valid Unicode of at most 64 KiB in UTF-8.
  *       See also {@link Builder#maxRequestBytes}.
@@ -108,7 +109,7 @@ public interface ReactiveLocker {
    * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as
    * described for {@link #acquire(Collection, LockOptions)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
    * @return the lock, or an empty {@code Mono} if it is busy
    * @throws IllegalArgumentException if an argument is null or invalid
@@ -131,7 +132,7 @@ public interface ReactiveLocker {
    * Makes one attempt to lock all keys, using the default options. See {@link
    * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @return the lock, or an empty {@code Mono} if it is busy
    * @throws IllegalArgumentException if an argument is null or invalid
    */
@@ -156,7 +157,7 @@ public interface ReactiveLocker {
    * Makes one attempt to lock all keys, using the default options with the given TTL. See {@link
    * #tryAcquire(Collection, LockOptions)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @return the lock, or an empty {@code Mono} if it is busy
    * @throws IllegalArgumentException if an argument is null or invalid
@@ -209,7 +210,7 @@ public interface ReactiveLocker {
    * shares one handle among all subscribers and retains it after they cancel. {@code map}, {@code
    * doOnNext} and {@code flatMap(Lock::release)} are safe.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @return the lock, which the subscriber must release
    * @throws IllegalArgumentException if an argument is null or invalid
@@ -232,7 +233,7 @@ public interface ReactiveLocker {
    * Waits for and acquires a lock on all keys, using the default options. See {@link
    * #acquire(Collection, LockOptions)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @return the lock, which the subscriber must release
    * @throws IllegalArgumentException if an argument is null or invalid
    */
@@ -257,7 +258,7 @@ public interface ReactiveLocker {
    * Waits for and acquires a lock on all keys, using the default options with the given TTL. See
    * {@link #acquire(Collection, LockOptions)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @return the lock, which the subscriber must release
    * @throws IllegalArgumentException if an argument is null or invalid
@@ -298,7 +299,7 @@ public interface ReactiveLocker {
    * <p>The body is created, subscribed to and cancelled on the {@link Builder#publishOn} scheduler,
    * so it must not block.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
@@ -340,7 +341,7 @@ public interface ReactiveLocker {
    * Runs a body while holding a lock on all keys, using the default options. See {@link
    * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
    * @return the result of the body
@@ -354,7 +355,7 @@ public interface ReactiveLocker {
    * Runs a body while holding a lock on all keys, using the default options. See {@link
    * #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
    * @return the result of the body
@@ -400,7 +401,7 @@ public interface ReactiveLocker {
    * Runs a body while holding a lock on all keys, using the default options with the given TTL. See
    * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
@@ -415,7 +416,7 @@ public interface ReactiveLocker {
    * Runs a body while holding a lock on all keys, using the default options with the given TTL. See
    * {@link #withLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
@@ -462,7 +463,7 @@ public interface ReactiveLocker {
    * Runs a body while holding a lock on all keys. See {@link #withLock(Collection, LockOptions,
    * Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
@@ -485,7 +486,7 @@ public interface ReactiveLocker {
    * <p>This method is not an overload of {@code withLock} because a Kotlin lambda would match both
    * the supplier and the function.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @param work starts the work; called once per acquired lock
    * @param <T> the result type
@@ -515,7 +516,7 @@ public interface ReactiveLocker {
    * Runs future-based work while holding a lock on all keys, using the default options. See {@link
    * #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param work starts the work; called once per acquired lock
    * @param <T> the result type
    * @return the result of the future
@@ -546,7 +547,7 @@ public interface ReactiveLocker {
    * Runs future-based work while holding a lock on all keys, using the default options with the
    * given TTL. See {@link #withLockFuture(Collection, LockOptions, Supplier)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param work starts the work; called once per acquired lock
    * @param <T> the result type
@@ -582,7 +583,7 @@ public interface ReactiveLocker {
    * <p>If the lock is busy, the body does not run and the result is empty. To distinguish this from
    * an empty body, make the body emit a value, for example with {@code thenReturn}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
@@ -624,7 +625,7 @@ public interface ReactiveLocker {
    * Runs a body if all keys can be locked without waiting, using the default options. See {@link
    * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -638,7 +639,7 @@ public interface ReactiveLocker {
    * Runs a body if all keys can be locked without waiting, using the default options. See {@link
    * #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -684,7 +685,7 @@ public interface ReactiveLocker {
    * Runs a body if all keys can be locked without waiting, using the default options with the given
    * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
@@ -699,7 +700,7 @@ public interface ReactiveLocker {
    * Runs a body if all keys can be locked without waiting, using the default options with the given
    * TTL. See {@link #tryWithLock(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
@@ -746,7 +747,7 @@ public interface ReactiveLocker {
    * Runs a body if all keys can be locked without waiting. See {@link #tryWithLock(Collection,
    * LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
@@ -765,7 +766,7 @@ public interface ReactiveLocker {
    * <p>With {@link LockOptions#finishOnCancel(boolean)}, a cancelled body runs to completion with
    * unbounded demand and its elements are discarded.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the element type
@@ -810,7 +811,7 @@ public interface ReactiveLocker {
    * Runs a multi-valued body while holding a lock on all keys, using the default options. See
    * {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body the work; subscribed once per acquired lock
    * @param <T> the element type
    * @return the elements of the body
@@ -824,7 +825,7 @@ public interface ReactiveLocker {
    * Runs a multi-valued body while holding a lock on all keys, using the default options. See
    * {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the element type
    * @return the elements of the body
@@ -870,7 +871,7 @@ public interface ReactiveLocker {
    * Runs a multi-valued body while holding a lock on all keys, using the default options with the
    * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body the work; subscribed once per acquired lock
    * @param <T> the element type
@@ -885,7 +886,7 @@ public interface ReactiveLocker {
    * Runs a multi-valued body while holding a lock on all keys, using the default options with the
    * given TTL. See {@link #withLockMany(Collection, LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param ttl the lease duration, 10 ms to 365 days
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the element type
@@ -932,7 +933,7 @@ public interface ReactiveLocker {
    * Runs a multi-valued body while holding a lock on all keys. See {@link #withLockMany(Collection,
    * LockOptions, Function)}.
    *
-   * @param keys 1 to 1,024 keys, locked atomically
+   * @param keys 1 to 1,024 keys, locked all or none
    * @param options the lock options
    * @param body the work; subscribed once per acquired lock
    * @param <T> the element type

@@ -39,6 +39,7 @@ class LockOptionsTest {
           Map.entry("holdAtLeast", Duration.ofSeconds(14)),
           Map.entry("finishOnCancel", true),
           Map.entry("permits", 3),
+          Map.entry("weight", 2),
           Map.entry("fair", true));
 
   static Stream<Method> withers() {
@@ -126,6 +127,7 @@ class LockOptionsTest {
                 Map.entry("holdAtLeast", Duration.ZERO),
                 Map.entry("finishOnCancel", false),
                 Map.entry("permits", 1),
+                Map.entry("weight", 1),
                 Map.entry("fair", false)));
   }
 

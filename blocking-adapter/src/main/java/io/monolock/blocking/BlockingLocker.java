@@ -117,7 +117,7 @@ public final class BlockingLocker {
    * <p>An exception from the body propagates unchanged. If the lock was also lost, the loss is
    * added as a suppressed exception.
    *
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to wait for and hold the lock
    * @param body the work to protect
    * @param <T> the type of the result
@@ -170,7 +170,7 @@ public final class BlockingLocker {
    * Runs the body like {@link #withLock(Collection, LockOptions, Body)} if a single attempt
    * acquires the lock.
    *
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to hold the lock; options for waiting are ignored
    * @param body the work to protect
    * @param <T> the type of the result
@@ -245,7 +245,7 @@ public final class BlockingLocker {
   /**
    * Waits for the lock and returns a handle for use in try-with-resources.
    *
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to wait for and hold the lock
    * @return a handle that the caller must close
    * @throws LockNotAcquiredException if the lock is still busy when the wait ends
@@ -280,7 +280,7 @@ public final class BlockingLocker {
    * Makes a single attempt to acquire the lock. It counts as busy if a key is held or other callers
    * are queued for it.
    *
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to hold the lock; options for waiting are ignored
    * @return a handle that the caller must close, or empty if the lock is busy
    */
@@ -354,14 +354,14 @@ public final class BlockingLocker {
    * {@code lock} throws {@link IllegalStateException}.
    *
    * @param key the key to lock
-   * @param options how to hold the locks; {@code permits} is ignored too
+   * @param options how to hold the locks; {@code permits} and {@code weight} are ignored too
    * @return a thread-safe view
    * @throws IllegalArgumentException if the key is invalid or the options have a token
    */
   public ReadWriteLock asReadWriteLock(String key, LockOptions options) {
     requireArgument(options, "options");
     return new ThreadOwnedLock.Pair(
-        asLock(key, options.shared(true)), asLock(key, options.shared(false)));
+        asLock(key, options.weight(1).shared(true)), asLock(key, options.weight(1).shared(false)));
   }
 
   /**

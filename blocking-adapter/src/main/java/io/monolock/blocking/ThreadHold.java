@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import java.util.HashMap;
 import java.util.Map;
@@ -23,14 +24,16 @@ final class ThreadHold {
   private final Owner owner;
   private final BlockingLock handle;
   private final int permits;
+  private final int weight;
 
   /** The hold count for each mode, which is identified by its number of permits. */
   private final Map<Integer, Integer> counts = new HashMap<>();
 
-  private ThreadHold(Owner owner, BlockingLock handle, int permits) {
+  private ThreadHold(Owner owner, BlockingLock handle, LockOptions options) {
     this.owner = owner;
     this.handle = handle;
-    this.permits = permits;
+    this.permits = options.permits();
+    this.weight = options.weight();
   }
 
   /** Returns the calling thread's hold, or null. */
@@ -39,10 +42,10 @@ final class ThreadHold {
   }
 
   /** Makes the calling thread the owner of a handle that it has just acquired. */
-  static void open(ReactiveLocker locker, String key, BlockingLock handle, int permits) {
+  static void open(ReactiveLocker locker, String key, BlockingLock handle, LockOptions options) {
     ThreadHold hold =
-        new ThreadHold(new Owner(locker, key, Thread.currentThread()), handle, permits);
-    hold.enter(permits);
+        new ThreadHold(new Owner(locker, key, Thread.currentThread()), handle, options);
+    hold.enter(options.permits());
     ALL.put(hold.owner, hold);
   }
 
@@ -51,8 +54,8 @@ final class ThreadHold {
   }
 
   /** Returns whether the handle excludes every caller that the given mode excludes. */
-  boolean covers(int mode) {
-    return permits == 1 || permits == mode;
+  boolean covers(LockOptions mode) {
+    return permits == 1 || (permits == mode.permits() && weight >= mode.weight());
   }
 
   void enter(int mode) {

@@ -5,7 +5,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
-import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
@@ -24,19 +24,17 @@ final class ThreadOwnedLock implements Lock {
 
   private final BlockingLocker locker;
   private final String key;
-  private final String shownKey;
   private final LockOptions options;
 
   ThreadOwnedLock(BlockingLocker locker, String key, LockOptions options) {
-    this.shownKey = LockKeys.shown(LockKeys.of(Collections.singletonList(key)).asSet());
+    this.key = LockKeys.of(key).asList().get(0);
     if (options.token().isPresent()) {
       throw new IllegalArgumentException(
           "A thread-owned lock on "
-              + shownKey
+              + shownKey()
               + " cannot have a caller-supplied token, because all threads would share it. Remove the token option.");
     }
     this.locker = locker;
-    this.key = key;
     // The default spec never gives up, so that only the method decides how long to wait.
     this.options = options.retry(LockOptions.of(options.ttl()).retry());
   }
@@ -82,7 +80,7 @@ final class ThreadOwnedLock implements Lock {
           "The thread "
               + Thread.currentThread().getName()
               + " does not hold the lock on "
-              + shownKey
+              + shownKey()
               + ". Unlock on the thread that locked, or use BlockingLocker.acquire.");
     }
   }
@@ -92,12 +90,16 @@ final class ThreadOwnedLock implements Lock {
     throw new UnsupportedOperationException("A distributed lock has no conditions");
   }
 
+  private String shownKey() {
+    return LockKeys.shown(List.of(key));
+  }
+
   private @Nullable ThreadHold currentHold() {
     return ThreadHold.find(locker.reactive(), key);
   }
 
   private boolean tryReenter(ThreadHold hold) {
-    boolean mayEnter = hold.covers(options.permits()) && hold.handle().isValid();
+    boolean mayEnter = hold.covers(options) && hold.handle().isValid();
     if (mayEnter) {
       hold.enter(options.permits());
     }
@@ -110,10 +112,10 @@ final class ThreadOwnedLock implements Lock {
     if (hold == null) {
       return false;
     }
-    if (!hold.covers(options.permits())) {
+    if (!hold.covers(options)) {
       throw new IllegalStateException(
           "This thread holds a read lock or a permit on "
-              + shownKey
+              + shownKey()
               + " and would wait for itself. Unlock that first.");
     }
     hold.handle().ensureHeld();
@@ -141,7 +143,7 @@ final class ThreadOwnedLock implements Lock {
   private boolean acquire(Duration limit) throws InterruptedException {
     try {
       BlockingLock handle = locker.acquire(key, options.waitAtMost(limit));
-      ThreadHold.open(locker.reactive(), key, handle, options.permits());
+      ThreadHold.open(locker.reactive(), key, handle, options);
       return true;
     } catch (LockNotAcquiredException busy) {
       return false;
@@ -153,12 +155,12 @@ final class ThreadOwnedLock implements Lock {
 
   private void throwIfInterrupted() throws InterruptedException {
     if (Thread.interrupted()) {
-      throw new InterruptedException("Interrupted while waiting for the lock on " + shownKey);
+      throw new InterruptedException("Interrupted while waiting for the lock on " + shownKey());
     }
   }
 
   @Override
   public String toString() {
-    return "ThreadOwnedLock" + shownKey;
+    return "ThreadOwnedLock" + shownKey();
   }
 }

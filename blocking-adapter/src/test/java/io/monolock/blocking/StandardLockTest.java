@@ -7,17 +7,25 @@ import static org.awaitility.Awaitility.await;
 
 import io.monolock.LockLostException;
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 import reactor.util.retry.Retry;
@@ -188,5 +196,56 @@ class StandardLockTest {
         .hasMessageContaining("Remove the token");
     assertThatThrownBy(() -> blocking.asLock("")).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(lock::newCondition).isInstanceOf(UnsupportedOperationException.class);
+  }
+
+  @Test
+  void permitsAreReenteredOnlyUpToTheirWeight() {
+    LockOptions two = LockOptions.of(TTL).permits(5).weight(2);
+    blocking.asLock("a", two).lock();
+
+    assertThat(blocking.asLock("a", two.weight(1)).tryLock()).isTrue();
+    assertThat(blocking.asLock("a", two.weight(3)).tryLock()).isFalse();
+    assertThat(blocking.asReadWriteLock("b", two).writeLock().tryLock()).isTrue();
+  }
+
+  @Test
+  void lossIsReportedByTheLastOfSeveralUnlocks() {
+    lock.lock();
+    lock.lock();
+    store.forceRelease("a").block();
+    time.advanceTimeBy(TTL);
+
+    lock.unlock();
+    assertThat(lock.tryLock()).isFalse();
+    assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
+    assertThat(lock.tryLock()).isTrue();
+  }
+
+  @Test
+  void outageFailsASingleAttemptAndIsWaitedOutByLock() throws Exception {
+    AtomicBoolean down = new AtomicBoolean(true);
+    LockStore flaky =
+        new DelegatingLockStore(store) {
+          @Override
+          public Mono<Grant> acquire(
+              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            return down.get()
+                ? Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null))
+                : super.acquire(keys, token, metadata, ttl, fenced);
+          }
+        };
+    Lock onFlaky =
+        BlockingLocker.of(
+                ReactiveLocker.builder(flaky).timer(time).publishOn(Schedulers.immediate()).build())
+            .asLock("a");
+    assertThatThrownBy(onFlaky::tryLock).isInstanceOf(LockStoreException.class);
+
+    FutureTask<Object> waiter = waiting(Executors.callable(onFlaky::lock));
+    time.advanceTimeBy(Duration.ofMinutes(1));
+    down.set(false);
+    time.advanceTimeBy(Duration.ofSeconds(2));
+
+    waiter.get();
+    assertThat(isHeld()).isTrue();
   }
 }

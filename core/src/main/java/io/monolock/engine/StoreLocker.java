@@ -13,7 +13,7 @@ import io.monolock.engine.handle.LockScope;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.LeaseRegistry;
-import io.monolock.engine.queue.AcquireRequest;
+import io.monolock.engine.queue.AcquireSubscription;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
@@ -107,13 +107,14 @@ final class StoreLocker implements ReactiveLocker {
 
   private Mono<Lock> request(Collection<String> keys, LockOptions options, boolean emptyIfBusy) {
     LockStore store = storeFor(options);
-    LockKeys lockKeys = validate(keys, options, store);
+    LockKeys lockKeys = LockKeys.of(keys);
+    List<LockKeys> parts = validatedParts(lockKeys, options, store);
     return new DirectMono<>(
         subscriber ->
             subscriber.onSubscribe(
-                new AcquireRequest(
+                new AcquireSubscription(
                     queues,
-                    newAcquisition(lockKeys, options, subscriber),
+                    newAcquisition(lockKeys, parts, options, subscriber),
                     store,
                     emptyIfBusy,
                     handleFactory,
@@ -147,7 +148,8 @@ final class StoreLocker implements ReactiveLocker {
   @Override
   public Mono<Lock> attach(Collection<String> keys, String token, LockOptions options) {
     LockStore store = storeFor(options);
-    LockKeys lockKeys = validate(keys, options, store);
+    LockKeys lockKeys = LockKeys.of(keys);
+    List<LockKeys> parts = validatedParts(lockKeys, options, store);
     LockOptions withToken = options.token(token);
     return new DirectMono<>(
         subscriber ->
@@ -155,7 +157,7 @@ final class StoreLocker implements ReactiveLocker {
                 new AttachRequest(
                     engine,
                     leases,
-                    newAcquisition(lockKeys, withToken, subscriber),
+                    newAcquisition(lockKeys, parts, withToken, subscriber),
                     store,
                     subscriber)));
   }
@@ -205,25 +207,53 @@ final class StoreLocker implements ReactiveLocker {
   }
 
   private Acquisition newAcquisition(
-      LockKeys keys, LockOptions options, CoreSubscriber<?> subscriber) {
-    return new Acquisition(engine.nextAcquisitionId(), keys, options, subscriber.currentContext());
+      LockKeys keys, List<LockKeys> parts, LockOptions options, CoreSubscriber<?> subscriber) {
+    return new Acquisition(
+        engine.nextAcquisitionId(), keys, parts, options, subscriber.currentContext());
   }
 
   /** Returns the view of the store for the lock mode. The store rejects a mode that it lacks. */
   private LockStore storeFor(LockOptions options) {
-    return required("options", options).permits() == 1 && !options.fair()
-        ? engine.store()
-        : engine.store().in(new Mode(options.permits(), options.fair()));
+    validateWeight(required("options", options));
+    LockStore view =
+        options.permits() == 1 && !options.fair()
+            ? engine.store()
+            : engine.store().in(new Mode(options.permits(), options.fair()));
+    return options.weight() == 1 ? view : view.weighted(options.weight());
   }
 
-  private LockKeys validate(Collection<String> keys, LockOptions options, LockStore store) {
-    LockKeys lockKeys = LockKeys.of(keys);
-    validateSize(lockKeys, options);
-    validateFencing(lockKeys, options);
+  private static void validateWeight(LockOptions options) {
+    if (options.weight() > options.permits()) {
+      throw new IllegalArgumentException(
+          "weight(%d) exceeds permits(%d) and could never be granted; lower the weight or raise the permits"
+              .formatted(options.weight(), options.permits()));
+    }
+    if (options.weight() > 1 && options.shared()) {
+      throw new IllegalArgumentException(
+          "a shared lock has no limit to count against; remove weight(%d) or use permits(n)"
+              .formatted(options.weight()));
+    }
+  }
+
+  private List<LockKeys> validatedParts(LockKeys keys, LockOptions options, LockStore store) {
+    validateSize(keys, options);
+    validateFencing(keys, options);
+    List<LockKeys> parts = store.partition(keys);
+    if (parts.size() > 1 && options.fenced()) {
+      throw new IllegalArgumentException(
+          "a lock across hash slots cannot be fenced, because no single counter can order all its"
+              + " keys, was "
+              + keys
+              + " in "
+              + parts.size()
+              + " slots; give the keys the same hash tag, as in {order}:1 and {order}:2, or remove"
+              + " fenced(true)");
+    }
     Duration ttl = options.ttl();
     Duration minimumHold = options.holdAtLeast();
-    store.check(lockKeys, ttl.compareTo(minimumHold) < 0 ? minimumHold : ttl, options.fenced());
-    return lockKeys;
+    Duration longest = ttl.compareTo(minimumHold) < 0 ? minimumHold : ttl;
+    parts.forEach(part -> store.check(part, longest, options.fenced()));
+    return parts;
   }
 
   private void validateSize(LockKeys keys, LockOptions options) {

@@ -13,7 +13,7 @@ import reactor.core.publisher.Mono;
 final class FairInMemory extends OrderedInMemory {
 
   FairInMemory(InMemoryLockStore store) {
-    super(store, 1);
+    super(store, 1, 1);
   }
 
   @Override

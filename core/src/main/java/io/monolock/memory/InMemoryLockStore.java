@@ -103,7 +103,7 @@ public final class InMemoryLockStore implements LockStore {
   @Override
   public LockStore in(Mode mode) {
     if (mode.permits() > 1) {
-      return new SharedInMemory(this, mode.permits());
+      return new SharedInMemory(this, mode.permits(), 1);
     }
     return mode.fair() ? new FairInMemory(this) : this;
   }

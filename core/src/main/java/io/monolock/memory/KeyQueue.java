@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The FIFO queue of one key, with the same admission rule as attempt.lua: a waiter is admitted when
- * no earlier waiter excludes it, and the holders plus the earlier permit waiters are fewer than its
- * limit. All times are in nanoseconds of the clock, which may overflow.
+ * no earlier waiter excludes it, and the permits of the holders, of the earlier permit waiters and
+ * its own fit its limit. All times are in nanoseconds of the clock, which may overflow.
  */
 final class KeyQueue {
 
@@ -39,7 +39,13 @@ final class KeyQueue {
    * @param imposesLimit whether later permit waiters must observe this waiter's limit too
    */
   record Entry(
-      String token, Kind kind, int permits, long arrival, long expiry, boolean imposesLimit)
+      String token,
+      Kind kind,
+      int permits,
+      int weight,
+      long arrival,
+      long expiry,
+      boolean imposesLimit)
       implements Comparable<Entry> {
 
     @Override
@@ -121,21 +127,24 @@ final class KeyQueue {
     long until = 0;
     boolean isAdmitted = true;
     for (Kind kind : Kind.values()) {
-      int room = kind == Kind.PERMIT && waiter.kind == kind ? waiter.permits - holders : 1;
+      int taken = holders + waiter.weight - 1;
+      int room = kind == Kind.PERMIT && waiter.kind == kind ? waiter.permits - taken : 1;
       int count = 0;
+      int needed = 0;
       for (Entry earlier :
           waiter.kind.waitsFor(kind) ? before(byKind, kind, waiter) : Set.<Entry>of()) {
-        if (count >= Math.max(room, MAX_COUNTED)) {
+        if (needed >= room && count >= MAX_COUNTED) {
           break;
         }
         if (!earlier.token.equals(waiter.token)) {
           count++;
+          needed += earlier.weight;
           until = Math.max(until, earlier.expiry - now);
-          room = earlier.imposesLimit ? Math.min(room, earlier.permits - holders) : room;
+          room = earlier.imposesLimit ? Math.min(room, earlier.permits - taken) : room;
         }
       }
       ahead += count;
-      isAdmitted &= count == 0 || count < room;
+      isAdmitted &= count == 0 || needed < room;
     }
     return new Position(ahead, Duration.ofNanos(until), isAdmitted);
   }
@@ -159,7 +168,8 @@ final class KeyQueue {
       if (taken >= limit) {
         break;
       }
-      if (taken++ < entry.permits) {
+      taken += entry.weight;
+      if (taken <= entry.permits) {
         admitted.add(entry);
       }
       limit = entry.imposesLimit ? Math.min(limit, entry.permits) : limit;

@@ -30,12 +30,14 @@ abstract class OrderedInMemory extends DelegatingLockStore {
 
   final InMemoryLockStore memory;
   final int permits;
+  final int weight;
   private final Kind kind;
 
-  OrderedInMemory(InMemoryLockStore store, int permits) {
+  OrderedInMemory(InMemoryLockStore store, int permits, int weight) {
     super(store);
     this.memory = store;
     this.permits = permits;
+    this.weight = weight;
     this.kind =
         permits == 1 ? Kind.EXCLUSIVE : permits == Mode.UNLIMITED ? Kind.SHARED : Kind.PERMIT;
   }
@@ -61,7 +63,7 @@ abstract class OrderedInMemory extends DelegatingLockStore {
       long now) {
     List<String> asked = keys.asList().stream().filter(key -> !has(key, token, now)).toList();
     long arrival = memory.queues.arrival(keys.asList(), token, turn, now);
-    Entry waiter = new Entry(token, kind, permits, arrival, now + ENTRY_TTL, false);
+    Entry waiter = new Entry(token, kind, permits, weight, arrival, now + ENTRY_TTL, false);
     boolean moves = turn != null && !turn.hasPlace();
     if (asked.stream()
         .allMatch(key -> admits(key, moves ? inherited(key, waiter, now) : waiter, now))) {
@@ -83,7 +85,11 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         remaining = longer(remaining, busy(key, now));
       }
       if (turn != null) {
-        enqueue(key, waiter, position.ahead() == 0 && memory.holderCount(key, now) >= permits, now);
+        enqueue(
+            key,
+            waiter,
+            position.ahead() == 0 && memory.holderCount(key, now) > permits - weight,
+            now);
       }
       memory.waiters.setQueued(key, token, turn != null);
     }
@@ -106,7 +112,7 @@ abstract class OrderedInMemory extends DelegatingLockStore {
   private Entry inherited(String key, Entry waiter, long now) {
     Entry own = memory.queues.entry(key, waiter.token(), now);
     return own != null && own.kind() == kind && own.compareTo(waiter) < 0
-        ? new Entry(own.token(), kind, permits, own.arrival(), own.expiry(), false)
+        ? new Entry(own.token(), kind, permits, weight, own.arrival(), own.expiry(), false)
         : waiter;
   }
 
@@ -119,7 +125,14 @@ abstract class OrderedInMemory extends DelegatingLockStore {
         kind == Kind.PERMIT && isFirstAndFull && now - waiter.arrival() > MAX_OVERTAKEN;
     memory.queues.enqueue(
         key,
-        new Entry(waiter.token(), kind, permits, waiter.arrival(), waiter.expiry(), imposesLimit));
+        new Entry(
+            waiter.token(),
+            kind,
+            permits,
+            weight,
+            waiter.arrival(),
+            waiter.expiry(),
+            imposesLimit));
   }
 
   /** Adds to the grant whether other tokens remain queued. */

@@ -5,7 +5,10 @@ import static java.util.Comparator.naturalOrder;
 
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
@@ -16,8 +19,13 @@ import reactor.core.publisher.Mono;
 /** Keys with several holders: the view of an {@link InMemoryLockStore} in a mode. */
 final class SharedInMemory extends OrderedInMemory {
 
-  SharedInMemory(InMemoryLockStore store, int permits) {
-    super(store, permits);
+  SharedInMemory(InMemoryLockStore store, int permits, int weight) {
+    super(store, permits, weight);
+  }
+
+  @Override
+  public LockStore weighted(int newWeight) {
+    return new SharedInMemory(memory, permits, newWeight);
   }
 
   @Override
@@ -26,13 +34,22 @@ final class SharedInMemory extends OrderedInMemory {
       throw InMemoryLockStore.otherMode("it holds " + LockKeys.escaped(key) + " exclusively");
     }
     Shares shares = memory.shares(key, now);
-    return shares != null && shares.has(token);
+    boolean isHolder = shares != null && shares.has(token);
+    if (shares != null && isHolder && shares.weight(token) < weight) {
+      throw new StoreFailure(
+          StoreProblem.Reason.MISUSE,
+          false,
+          "A token cannot raise its weight; release its permits before asking for more (it holds %d of the permits of %s)"
+              .formatted(shares.weight(token), LockKeys.escaped(key)),
+          null);
+    }
+    return isHolder;
   }
 
   @Override
   Duration busy(String key, long now) {
     Shares shares = memory.shares(key, now);
-    return shares != null && shares.count() >= permits
+    return shares != null && shares.count() > permits - weight
         ? shares.first(now)
         : memory.heldAlone(key, now);
   }
@@ -41,7 +58,7 @@ final class SharedInMemory extends OrderedInMemory {
   Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
     boolean fresh = keys.asList().stream().noneMatch(key -> has(key, token, now));
     for (String key : keys.asList()) {
-      memory.sharesToJoin(key, now).join(token, metadata, ttl, now);
+      memory.sharesToJoin(key, now).join(token, metadata, weight, ttl, now);
       memory.shareEnds(key, now);
     }
     return memory.granted(fresh, fenced ? number(keys, now) : OptionalLong.empty(), now);
@@ -72,7 +89,7 @@ final class SharedInMemory extends OrderedInMemory {
             return false;
           }
           for (String key : keys.asList()) {
-            memory.sharesToJoin(key, now).join(token, null, ttl, now);
+            memory.sharesToJoin(key, now).join(token, null, weight, ttl, now);
             memory.shareEnds(key, now);
           }
           return true;
@@ -160,9 +177,11 @@ final class SharedInMemory extends OrderedInMemory {
       Duration ttl,
       @Nullable Turn next,
       long now) {
+    boolean freesPermits =
+        keys.asList().stream().anyMatch(key -> memory.sharesToJoin(key, now).weight(from) > weight);
     keys.asList().forEach(key -> memory.sharesToJoin(key, now).leave(from));
     Grant grant = ask(keys, to, metadata, ttl, false, next, now);
-    if (!(grant instanceof Grant.Granted granted && granted.fresh())) {
+    if (freesPermits || !(grant instanceof Grant.Granted granted && granted.fresh())) {
       for (String key : keys.asList()) {
         memory.wake(key);
         memory.shareEnds(key, now);

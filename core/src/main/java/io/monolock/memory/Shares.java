@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Shares {
 
-  private record Share(String token, String metadata, long end) implements Comparable<Share> {
+  private record Share(String token, String metadata, int weight, long end)
+      implements Comparable<Share> {
 
     @Override
     public int compareTo(Share other) {
@@ -25,6 +26,8 @@ final class Shares {
 
   private final Map<String, Share> holders = new HashMap<>();
   private final NavigableSet<Share> byEnd = new TreeSet<>();
+
+  private int permitsInUse;
 
   /** The fencing number of all, 0 when none was asked for. */
   private long number;
@@ -49,8 +52,13 @@ final class Shares {
     return holders.containsKey(token);
   }
 
+  /** Returns the sum of the holders' weights. */
   int count() {
-    return holders.size();
+    return permitsInUse;
+  }
+
+  int weight(String token) {
+    return share(token).weight;
   }
 
   /** Until the holder's time is over, which must be one. */
@@ -76,28 +84,37 @@ final class Shares {
     return Duration.ofNanos(byEnd.isEmpty() ? 0 : byEnd.last().end - now);
   }
 
-  /** Joins, or goes on, for at least so long; null keeps the metadata. */
-  void join(String token, @Nullable String metadata, Duration ttl, long now) {
+  /**
+   * Joins, or goes on, for at least so long; null keeps the metadata. A holder keeps its weight.
+   */
+  void join(String token, @Nullable String metadata, int weight, Duration ttl, long now) {
     Share before = holders.get(token);
     long left = before == null ? 0 : before.end - now;
     String kept = before == null ? "" : before.metadata;
-    put(new Share(token, metadata == null ? kept : metadata, now + Math.max(left, ttl.toNanos())));
+    put(
+        new Share(
+            token,
+            metadata == null ? kept : metadata,
+            before == null ? weight : before.weight,
+            now + Math.max(left, ttl.toNanos())));
   }
 
   void keep(String token, Duration time, long now) {
-    put(new Share(token, share(token).metadata, now + time.toNanos()));
+    put(new Share(token, share(token).metadata, weight(token), now + time.toNanos()));
   }
 
   private void put(Share share) {
     leave(share.token);
     holders.put(share.token, share);
     byEnd.add(share);
+    permitsInUse += share.weight;
   }
 
   void leave(String token) {
     Share share = holders.remove(token);
     if (share != null) {
       byEnd.remove(share);
+      permitsInUse -= share.weight;
     }
   }
 

@@ -148,7 +148,7 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
-   * Creates a store on Redis Cluster. Keys that are locked together must be in one hash slot.
+   * Creates a store on Redis Cluster. Keys in different hash slots are acquired slot by slot.
    *
    * <p>The store opens its own connections to each primary, using the client's options and threads.
    * It follows slot migrations and refreshes the topology itself, so the client's topology refresh
@@ -372,6 +372,11 @@ public final class RedisLockStore implements LockStore {
   @Override
   public LockStore in(Mode mode) {
     return locks.view(mode, this);
+  }
+
+  @Override
+  public List<LockKeys> partition(LockKeys keys) {
+    return locks.partition(keys);
   }
 
   @Override

@@ -2,6 +2,7 @@
 package io.monolock.store;
 
 import java.time.Duration;
+import java.util.List;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -11,8 +12,9 @@ import reactor.core.publisher.Mono;
  * <p>Methods that would bypass a subclass's overrides are not forwarded and keep the defaults of
  * {@link LockStore}: {@code transfer} calls this object's {@code release} and {@code acquire}, the
  * queued {@code acquire} ignores its {@link Turn}, {@code park} does nothing, and {@link #in}
- * supports only non-fair exclusive locks. Override these methods to retain the delegate's features,
- * for example with {@code return new Measured(store.in(mode))}.
+ * supports only non-fair exclusive locks, without {@linkplain #weighted weights}. Override these
+ * methods to retain the delegate's features, for example with {@code return new
+ * Measured(store.in(mode))}.
  */
 public abstract class DelegatingLockStore implements LockStore {
 
@@ -26,6 +28,11 @@ public abstract class DelegatingLockStore implements LockStore {
    */
   protected DelegatingLockStore(LockStore store) {
     this.store = store;
+  }
+
+  @Override
+  public List<LockKeys> partition(LockKeys keys) {
+    return store.partition(keys);
   }
 
   @Override

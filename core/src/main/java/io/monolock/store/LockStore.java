@@ -2,6 +2,7 @@
 package io.monolock.store;
 
 import java.time.Duration;
+import java.util.List;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -34,8 +35,23 @@ public interface LockStore {
   int MOST_HOLDERS = 1_000;
 
   /**
-   * Rejects a request that this store can never grant, such as keys in different hash slots. It is
-   * called at assembly time and must not perform I/O. By default all requests are accepted.
+   * Splits the keys of a lock into the parts that one operation can cover, such as the keys of one
+   * hash slot. It must not perform I/O. By default all keys form one part.
+   *
+   * <p>The locker acquires the parts in the returned order, with one token, and passes one part at
+   * a time to the other methods. To rule out deadlocks, a key must always belong to the same
+   * partition, and all processes must order the partitions in the same way.
+   *
+   * @param keys the keys of one lock
+   * @return one or more parts that together contain each key once
+   */
+  default List<LockKeys> partition(LockKeys keys) {
+    return List.of(keys);
+  }
+
+  /**
+   * Rejects a request that this store can never grant, such as a reserved key. It is called at
+   * assembly time and must not perform I/O. By default all requests are accepted.
    *
    * @param keys the keys of one lock
    * @param longest the longer of the TTL and the minimum hold time
@@ -66,6 +82,27 @@ public interface LockStore {
     throw new IllegalArgumentException(
         getClass().getName()
             + " does not support shared(true), permits(n) or fair(true); use a non-fair exclusive lock or implement LockStore.in(Mode)");
+  }
+
+  /**
+   * Returns a view of a semaphore {@linkplain #in view} whose acquisitions take several permits at
+   * once. It is called at assembly time and must not perform I/O.
+   *
+   * <p>A request is granted only if the permits of all holders, of all earlier permit waiters and
+   * its own fit its limit. The store may overestimate those of earlier waiters. It keeps the weight
+   * with the holder, so that any view extends and releases all of it. A token that re-enters keeps
+   * its weight, and fails with reason {@code MISUSE} if it asks for more.
+   *
+   * @param weight 2 or more, and at most the limit of this view
+   * @return the view
+   * @throws IllegalArgumentException if the store does not support weights, which is the default
+   */
+  default LockStore weighted(int weight) {
+    throw new IllegalArgumentException(
+        getClass().getName()
+            + " does not support weight("
+            + weight
+            + "); take one permit at a time or implement LockStore.weighted");
   }
 
   /**

@@ -31,9 +31,10 @@ for i = 1, #replies do
   local token, metadata, ttl = ARGV[offset + ARG.token], ARGV[offset + ARG.metadata], ARGV[offset + ARG.ttl]
   local reader = {token = token, kind = Queue.SHARED, arrival = micros - ARGV[offset + ARG.waited]}
   if not Queue.position(queue, reader).blocker and Clock.isTtl(ttl) and not Queue.find(queue, token) then
-    local reenters = isAdmitted[token] or Holders.expiry(set, token)
+    local held = Holders.weight(set, token)
+    local reenters = isAdmitted[token] or held
     isAdmitted[token] = true
-    table.insert(admitted, {token = token, metadata = metadata, ttl = ttl})
+    table.insert(admitted, {token = token, metadata = metadata, ttl = ttl, weight = held or 1})
     replies[i] = Reply.granted(reenters, nil, not reenters and Queue.hasOthers(queue, token))
   end
 end

@@ -13,21 +13,26 @@ local function waitForHolders(lock, set)
   if not set then
     return Lock.ttl(lock)
   end
-  return Holders.waitForPermit(set, Request.permits)
+  return Holders.waitForPermit(set, Request.permits, Request.weight)
+end
+
+-- A token that reenters keeps the weight that it has.
+local function add(set, heldWeight)
+  Holders.add(set, {{token = token, metadata = Request.metadata, ttl = Request.ttl, weight = heldWeight or Request.weight}})
 end
 
 if Request.isUncontended and Clock.isTtl(Request.ttl) then
   Lock.requireMemory()
   local value = Lock.read(LOCK)
   local set = (not value or Lock.isShared(value)) and Holders.of(LOCK, 1, value, Clock.now())
-  local heldUntil = set and Holders.expiry(set, token)
-  if set and (heldUntil or not waitForHolders(LOCK, set)) then
+  local held = set and Holders.weight(set, token)
+  if set and (held and held >= Request.weight or not held and not waitForHolders(LOCK, set)) then
     local failure = Holders.clear(set)
     if failure then
       return failure
     end
-    Holders.add(set, {Request})
-    return {Reply.granted(heldUntil)}
+    add(set, held)
+    return {Reply.granted(held)}
   end
 end
 
@@ -37,14 +42,17 @@ if failure then
   return failure
 end
 
-local sets = {}
+local sets, held = {}, {}
 for lock = 1, count do
   local value = Lock.read(lock)
   sets[lock] = (not value or Lock.isShared(value)) and Holders.of(lock, count, value, attempt.now, attempt.micros)
+  held[lock] = sets[lock] and Holders.weight(sets[lock], token)
   if from and not (sets[lock] and Holders.expiry(sets[lock], from)) then
     return {Reply.NOT_HELD}
   elseif Lock.isOwnedBy(value, token) then
     return redis.error_reply('MODE the token already holds the key exclusively: ' .. KEYS[lock])
+  elseif held[lock] and held[lock] < Request.weight then
+    return redis.error_reply('WEIGHT the token holds ' .. held[lock] .. ' of the permits of ' .. KEYS[lock])
   end
 end
 
@@ -54,7 +62,7 @@ for lock, set in ipairs(sets) do
   if from then
     Holders.remove(set, {[from] = true})
   end
-  if not (set and Holders.expiry(set, token)) then
+  if not held[lock] or from == token then
     table.insert(needed, lock)
     shared = shared or wasShared
   end
@@ -79,7 +87,7 @@ end
 if failure then
   return failure
 end
-for _, set in ipairs(sets) do
-  Holders.add(set, {Request})
+for lock, set in ipairs(sets) do
+  add(set, held[lock])
 end
 return Attempt.grant(attempt, #needed < count, fencingToken)

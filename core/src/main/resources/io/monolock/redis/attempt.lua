@@ -2,7 +2,7 @@
 -- Module Attempt: one attempt to acquire keys in FIFO order, across the queues of all its keys.
 --
 -- A waiter is admitted when its rank fits the free capacity of every key: no earlier waiter excludes
--- it, and the holders plus the earlier permit waiters are fewer than its limit.
+-- it, and the permits of the holders, of the earlier permit waiters and its own fit its limit.
 --
 -- A queued waiter has a ticket key that lives as long as its entry. A waiter that cannot be admitted
 -- before that entry is gone tracks the ticket; see watch.lua.
@@ -75,7 +75,7 @@ end
 -- (see Queue.position) with the ms to wait and the fields of the busy reply.
 function Attempt.check(attempt, lock, arrival, waitForHolders)
   local position = Queue.position(attempt.queues[lock],
-    {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits})
+    {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits, weight = Request.weight})
   -- Other waiters can leave in place of any earlier permit waiter, so no single ticket has to change.
   local mayPass = position.rank > 0 and (not position.blocker or position.blocker.kind == Queue.PERMIT)
   -- A waiter that is blocked anyway does not read the holders, and so is not notified of their changes.
@@ -83,11 +83,11 @@ function Attempt.check(attempt, lock, arrival, waitForHolders)
     return position
   end
   local wait, holders, untilFirstExpiry = waitForHolders(lock)
-  position.isReserved = not wait and position.rank + (holders or 0) >= position.permits
+  position.isReserved = not wait and (position.needed or 1) + (holders or 0) > position.permits
   if not (wait or position.blocker or position.isReserved) then
     return nil
   elseif mayPass then
-    local rounds = math.max(1, math.floor(position.rank / position.permits))
+    local rounds = math.max(1, math.floor(position.rank / position.room))
     position.delay = math.min(rounds * Attempt.DELAY_PER_ROUND, Attempt.MAX_DELAY)
     -- Nothing reports that an entry or a holder has expired.
     wait = wait or math.min(position.expiry - attempt.now, untilFirstExpiry and untilFirstExpiry() or math.huge)
@@ -155,6 +155,9 @@ function Attempt.enqueue(attempt, lock)
     local mayUnblock = own and (own.kind ~= entry.kind or own.arrival < entry.arrival)
     Queue.put(queue, entry, own)
     redis.call('SET', KEYS[ticket], mayUnblock and Ticket.MOVED or Ticket.IN_PLACE, 'PX', Queue.ENTRY_TTL)
+  end
+  if Request.weight > 1 then
+    Queue.declareWeight(queue, Request.weight)
   end
 end
 

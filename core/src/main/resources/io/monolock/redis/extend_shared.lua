@@ -4,7 +4,7 @@
 -- arg token  owner token
 -- arg ttl    TTL in ms
 -- Returns  1, or 0 with nothing changed if the token does not hold all keys
--- include lock clock share
+-- include lock clock share holders
 local token, ttl, count = ARGV[ARG.token], ARGV[ARG.ttl], #KEYS / 3
 if not Clock.isTtl(ttl) then
   return redis.error_reply(Clock.INVALID_TTL)
@@ -22,6 +22,7 @@ for lock = 1, count do
   local holders, about = count + lock, 2 * count + lock
   if heldUntil[lock] < now + ttl then
     redis.call('ZADD', KEYS[holders], expiry, token)
+    Holders.setExtras(holders, token, Share.weight(holders, token, now), expiry)
     if redis.call('PTTL', KEYS[lock]) <= tonumber(ttl) then
       redis.call('PEXPIREAT', KEYS[lock], expiry)
       redis.call('PEXPIREAT', KEYS[holders], expiry)

@@ -5,6 +5,8 @@
 local Holders = {
   -- Bounds the work of one call. It is no less than the number of holders that one call adds.
   MAX_PRUNED = 128,
+  -- Lua limits how many arguments one command can have.
+  MAX_MEMBERS = 1000,
   -- How long unknown holders are assumed to stay if the lock key has no TTL, in ms.
   MAX_UNKNOWN = 2 ^ 36,
 }
@@ -16,6 +18,11 @@ function Holders.of(lock, count, value, now, micros)
     lock = lock, key = count + lock, about = 2 * count + lock, now = now,
     isFree = not value, value = value or Lock.SHARED_PREFIX .. Clock.format(micros),
   }
+end
+
+-- Returns the token's weight, or nil if it is not a holder.
+function Holders.weight(set, token)
+  return Holders.expiry(set, token) and Share.weight(set.key, token, set.now)
 end
 
 -- Returns the token's expiry, or nil if it is not a holder.
@@ -44,9 +51,9 @@ function Holders.lastExpiry(set)
   return tonumber(last)
 end
 
--- Returns the ms until a permit may be free. If one is free now, returns nil and, unless there is no
--- limit, the number of holders and a function that returns the ms until the first of them expires.
-function Holders.waitForPermit(set, permits)
+-- Returns the ms until enough permits may be free. If they are free now, returns nil and, unless there
+-- is no limit, the number in use and a function that returns the ms until the first of those expires.
+function Holders.waitForPermit(set, permits, weight)
   if set.isFree or permits == math.huge then
     return nil
   end
@@ -55,7 +62,7 @@ function Holders.waitForPermit(set, permits)
     return redis.call('ZRANGEBYSCORE', KEYS[set.key], future, '+inf', 'WITHSCORES', 'LIMIT', '0', '1')[2] - set.now
   end
   local live = redis.call('ZCOUNT', KEYS[set.key], future, '+inf')
-  if live >= permits then
+  if live + weight > permits then
     return untilFirstExpiry()
   end
   -- Unknown holders may have all permits.
@@ -74,7 +81,8 @@ function Holders.clear(set)
           or key == set.about and redis.call('HGETALL', KEYS[key])
           or redis.call('ZRANGE', KEYS[key], 0, Holders.MAX_PRUNED, 'WITHSCORES')
       for i = 1, #entries, 2 do
-        isOurs = isOurs and #entries[i] == Lock.TOKEN_LENGTH
+        isOurs = isOurs and (#entries[i] == Lock.TOKEN_LENGTH
+            or #entries[i] > Lock.TOKEN_LENGTH and Share.isExtra(entries[i]))
       end
       if not isOurs then
         return redis.error_reply('WRONGTYPE an auxiliary key contains application data: ' .. KEYS[key])
@@ -84,14 +92,27 @@ function Holders.clear(set)
   end
 end
 
-function Holders.delete(set, tokens)
-  if #tokens > 0 then
-    redis.call('ZREM', KEYS[set.key], unpack(tokens))
-    redis.call('HDEL', KEYS[set.about], unpack(tokens))
+function Holders.delete(set, members)
+  for first = 1, #members, Holders.MAX_MEMBERS do
+    local last = math.min(#members, first + Holders.MAX_MEMBERS - 1)
+    redis.call('ZREM', KEYS[set.key], unpack(members, first, last))
+    redis.call('HDEL', KEYS[set.about], unpack(members, first, last))
   end
 end
 
--- Adds or extends holders, each {token, metadata, ttl}, and prunes expired ones.
+-- Gives the extra members of a holder the expiry that its token has.
+function Holders.setExtras(key, token, weight, expiry)
+  for first = 2, weight, Holders.MAX_MEMBERS do
+    local scores = {}
+    for index = first, math.min(weight, first + Holders.MAX_MEMBERS - 1) do
+      scores[#scores + 1] = expiry
+      scores[#scores + 1] = Share.extra(token, index)
+    end
+    redis.call('ZADD', KEYS[key], unpack(scores))
+  end
+end
+
+-- Adds or extends holders, each {token, metadata, ttl, weight}, and prunes expired ones.
 function Holders.add(set, holders)
   local last, scores, metadata = set.isFree and 0 or Holders.lastExpiry(set), {}, {}
   for i, holder in ipairs(holders) do
@@ -105,37 +126,49 @@ function Holders.add(set, holders)
     redis.call('SET', KEYS[set.lock], set.value, 'PXAT', Clock.format(last))
   end
   redis.call('ZADD', KEYS[set.key], 'GT', unpack(scores))
+  local maxPruned = Holders.MAX_PRUNED
+  for _, holder in ipairs(holders) do
+    if holder.weight > 1 then
+      Holders.setExtras(set.key, holder.token, holder.weight, Clock.format(Share.expiry(set.key, holder.token, 0)))
+      maxPruned = maxPruned + holder.weight
+    end
+  end
   -- Empty metadata is stored too: a migrating slot accepts a script only if all its keys exist.
   redis.call('HSET', KEYS[set.about], unpack(metadata))
   Holders.expireAt(set, last)
   if not set.isFree then
-    Holders.delete(set, redis.call('ZRANGEBYSCORE', KEYS[set.key], '-inf', set.now, 'LIMIT', '0', Holders.MAX_PRUNED))
+    Holders.delete(set, redis.call('ZRANGEBYSCORE', KEYS[set.key], '-inf', set.now, 'LIMIT', '0', maxPruned))
   end
 end
 
 -- Makes a holder expire after the given ms, which may be earlier or later than before.
 function Holders.keep(set, token, millis)
-  redis.call('ZADD', KEYS[set.key], Clock.format(set.now + millis), token)
+  local expiry = Clock.format(set.now + millis)
+  Holders.setExtras(set.key, token, Share.weight(set.key, token, set.now), expiry)
+  redis.call('ZADD', KEYS[set.key], expiry, token)
   Holders.expireAt(set, Holders.lastExpiry(set))
 end
 
 -- Removes the holders that are keys of the table leaving, and frees the key if none remains.
 function Holders.remove(set, leaving)
-  local tokens, last = {}, 0
+  local members, isLeaving, last = {}, {}, 0
   for token in pairs(leaving) do
-    table.insert(tokens, token)
+    for index = 1, Share.weight(set.key, token, set.now) do
+      local member = index == 1 and token or Share.extra(token, index)
+      members[#members + 1], isLeaving[member] = member, true
+    end
   end
   -- The read comes first, because a migrating slot rejects access to a key once it is empty.
-  local longest = redis.call('ZRANGE', KEYS[set.key], -1 - #tokens, '-1', 'WITHSCORES')
+  local longest = redis.call('ZRANGE', KEYS[set.key], -1 - #members, '-1', 'WITHSCORES')
   for i = 1, #longest, 2 do
-    last = leaving[longest[i]] and last or tonumber(longest[i + 1])
+    last = isLeaving[longest[i]] and last or tonumber(longest[i + 1])
   end
   if last <= set.now then
     set.isFree = true
     redis.call('DEL', KEYS[set.lock], KEYS[set.key], KEYS[set.about])
     return
   end
-  Holders.delete(set, tokens)
+  Holders.delete(set, members)
   -- A change of the lock key wakes waiting writers, so it is avoided where possible.
   if last < tonumber(longest[#longest]) then
     Holders.expireAt(set, last)

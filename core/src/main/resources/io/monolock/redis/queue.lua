@@ -11,10 +11,15 @@
 --
 -- A permit waiter that later ones must not starve has a second field, 'limit:<token>', with the value
 -- '<its limit> 0 p'. Other versions take it for an expired entry.
+--
+-- The overflow set has no room for weights, so every earlier permit waiter counts as much as the
+-- heaviest one in the queue. Weighted waiters renew a field 'weight:<weight>' with the value
+-- '<expiry in ms> 0 p'. Weights between two powers of two share the field of the largest, which bounds
+-- the number of fields. Other versions take these for expired entries too.
 -- Requires: lock, clock, overflow
 local Queue = {
   EXCLUSIVE = 'x', PERMIT = 'p', SHARED = 's',
-  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', LAST = '9999999999999999',
+  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', WEIGHT = 'weight:', LAST = '9999999999999999',
   ENTRY_TTL = 3000, KEY_TTL = 6000,
   -- An entry that expires later than this many ms from now predates a change of the server's clock.
   MAX_ENTRY_TTL = 10000,
@@ -94,10 +99,19 @@ function Queue.pruneOverflow(queue)
   end
 end
 
+function Queue.dropUnusedWeights(queue)
+  if next(queue.weights) and not next(queue.entries) and not next(queue.boundaries) then
+    for weight in pairs(queue.weights) do
+      redis.call('HDEL', KEYS[queue.key], Queue.WEIGHT .. weight)
+    end
+    queue.weights = {}
+  end
+end
+
 -- Reads a queue and drops expired entries. If the hash contains application data, changes nothing
 -- and returns nil and an error reply.
 function Queue.open(key, overflow, now)
-  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}, limits = {}}
+  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}, limits = {}, weights = {}}
   local fields, expired = redis.call('HGETALL', KEYS[key]), {}
   for i = 1, #fields, 2 do
     local token, arrival, time, kind = fields[i], string.match(fields[i + 1], Queue.FORMAT)
@@ -111,6 +125,8 @@ function Queue.open(key, overflow, now)
       queue.entries[token] = {token = token, kind = kind, arrival = tonumber(arrival), expiry = time}
     elseif time == 0 and string.sub(token, 1, #Queue.LIMIT) == Queue.LIMIT then
       queue.limits[string.sub(token, #Queue.LIMIT + 1)] = tonumber(arrival)
+    elseif time == 0 and string.sub(token, 1, #Queue.WEIGHT) == Queue.WEIGHT and Queue.isLive(tonumber(arrival), now) then
+      queue.weights[tonumber(string.sub(token, #Queue.WEIGHT + 1))] = tonumber(arrival)
     else
       table.insert(expired, token)
     end
@@ -132,6 +148,7 @@ function Queue.open(key, overflow, now)
   if queue.boundaries[Queue.PERMIT] then
     Queue.pruneOverflow(queue)
   end
+  Queue.dropUnusedWeights(queue)
   return queue
 end
 
@@ -172,6 +189,8 @@ end
 --   expiry   for a permit waiter, the time before which no earlier one expires
 --   rank     for a permit waiter, the number of earlier ones in the whole queue; otherwise 0
 --   permits  the limit that applies to it
+--   needed   for a permit waiter, at least the sum of its weight and those of the earlier ones
+--   room     for a permit waiter, how many earlier ones would leave no room for it on a free key
 --   blocker  the last entry that must leave before it can be admitted, even if the key is free
 --   last     if the blocker is a permit waiter, the one just before the waiter, which may pass the blocker
 function Queue.position(queue, waiter)
@@ -210,15 +229,24 @@ function Queue.position(queue, waiter)
   end
 
   position.rank = #earlier + overflowed
-  if position.rank > 0 and position.rank >= position.permits then
-    if position.permits > overflowed then
+  if waiter.kind ~= Queue.PERMIT then
+    return position
+  end
+  local heaviest = 1
+  for weight in pairs(queue.weights) do
+    heaviest = math.max(heaviest, weight)
+  end
+  position.needed = position.rank * heaviest + waiter.weight
+  position.room = math.max(1, math.floor((position.permits - waiter.weight) / heaviest) + 1)
+  if position.rank >= position.room then
+    if position.room > overflowed then
       table.sort(earlier, function(entry, other) return Queue.isBefore(entry, other) end)
     end
     local function nthAhead(nth)
       return nth <= overflowed and Overflow.before(queue.overflow, Queue.PERMIT, waiter.arrival, nth)
           or earlier[position.rank - nth + 1]
     end
-    blockBy(nthAhead(position.permits))
+    blockBy(nthAhead(position.room))
     local last = position.blocker and position.blocker.kind == Queue.PERMIT and nthAhead(1)
     position.last = last and last.token ~= waiter.token and last or nil
   end
@@ -232,10 +260,30 @@ function Queue.imposeLimit(queue, token, permits)
   end
 end
 
+-- Makes later permit waiters leave room for a queued waiter of this weight.
+function Queue.declareWeight(queue, weight)
+  local classEnd, largest = 2, weight
+  while classEnd < weight do
+    classEnd = 2 * classEnd
+  end
+  for other in pairs(queue.weights) do
+    if other > largest and other <= classEnd then
+      largest = other
+    elseif other < weight and 2 * other > classEnd then
+      redis.call('HDEL', KEYS[queue.key], Queue.WEIGHT .. other)
+    end
+  end
+  if (queue.weights[largest] or 0) < queue.now + Queue.ENTRY_TTL / 2 then
+    redis.call('HSET', KEYS[queue.key], Queue.WEIGHT .. largest,
+      string.format('%s 0 %s', Clock.format(queue.now + Queue.ENTRY_TTL), Queue.PERMIT))
+  end
+end
+
 function Queue.remove(queue, entry)
   if queue.entries[entry.token] then
     queue.entries[entry.token], queue.limits[entry.token] = nil, nil
     redis.call('HDEL', KEYS[queue.key], entry.token, Queue.LIMIT .. entry.token)
+    Queue.dropUnusedWeights(queue)
   else
     Overflow.remove(queue.overflow, entry)
   end

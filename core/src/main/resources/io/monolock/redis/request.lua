@@ -11,6 +11,7 @@
 -- arg waited    time waited in microseconds
 -- arg entry     if refused: '0' do not queue, '1' keep the queue entry, '2' create or move it;
 --               '3' for a parked attempt, which needs an entry and never changes it
+-- arg weight    the number of permits to take (optional)
 -- arg from      owner token of a holder to release first (optional)
 local Request = {
   -- The order of the groups in KEYS, and the index of the :queue key if there is one lock key.
@@ -20,6 +21,7 @@ local Request = {
   permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
   isWaiter = ARGV[ARG.entry] ~= '0', isParked = ARGV[ARG.entry] == '3',
   keepsEntry = ARGV[ARG.entry] == '1' or ARGV[ARG.entry] == '3', from = ARGV[ARG.from],
+  weight = tonumber(ARGV[ARG.weight] or '') or 1,
 }
 Request.count = #KEYS / (Request.TICKETS + (Request.isWaiter and 1 or 0) + (Request.fenced and 1 or 0))
 

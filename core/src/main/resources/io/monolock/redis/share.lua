@@ -1,9 +1,13 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Share: looks up one holder in a :shared key, a sorted set of owner token -> expiry in ms.
+--
+-- Every member counts as one permit, in all versions. A holder of weight n therefore has the extra
+-- members '#<token>2' to '#<token><n>' with the same expiry. They sort before all tokens.
 -- Requires: lock
 local Share = {
   -- The member that stands in for the holders of a :shared key that was lost. It is not a valid token.
   UNKNOWN = 'monolock:unknown-owner',
+  EXTRA = '#',
 }
 
 -- Returns the token's expiry, or nil if it is absent or has expired.
@@ -11,6 +15,31 @@ function Share.expiry(key, token, now)
   -- Equivalent to ZSCORE, but is not tracked and needs no further ACL permission.
   local expiry = tonumber(redis.call('ZADD', KEYS[key], 'XX', 'INCR', '0', token) or 0)
   return expiry > now and expiry or nil
+end
+
+function Share.extra(token, index)
+  return Share.EXTRA .. token .. index
+end
+
+function Share.isExtra(member)
+  return string.sub(member, 1, 1) == Share.EXTRA
+end
+
+-- Returns the weight of a holder, by a binary search for its last extra member.
+function Share.weight(key, token, now)
+  local present, absent = 1, 2
+  while Share.expiry(key, Share.extra(token, absent), now) do
+    present, absent = absent, 2 * absent
+  end
+  while absent - present > 1 do
+    local middle = math.floor((present + absent) / 2)
+    if Share.expiry(key, Share.extra(token, middle), now) then
+      present = middle
+    else
+      absent = middle
+    end
+  end
+  return present
 end
 
 -- Like expiry, but first checks the lock key: holders count only while it is in shared mode.

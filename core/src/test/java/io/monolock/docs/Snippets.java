@@ -246,6 +246,19 @@ class Snippets {
   }
 
   @Test
+  void weightedPermits() {
+    Mono<Report> render = Mono.just(new Report("rendered"));
+
+    LockOptions threeHundredMb = locker.defaults().permits(1_000).weight(300);
+
+    Mono<Report> report = locker.withLock("render-memory", threeHundredMb, render);
+
+    assertThat(report.block(LIMIT).text()).isEqualTo("rendered");
+    locker.acquire("render-memory", threeHundredMb).repeat(2).blockLast(LIMIT);
+    assertThat(locker.tryAcquire("render-memory", threeHundredMb).blockOptional(LIMIT)).isEmpty();
+  }
+
+  @Test
   void fairLock() {
     Mono<Receipt> book = charge("seats");
 

@@ -16,6 +16,7 @@ import io.monolock.store.SharingContract;
 import io.monolock.store.Turn;
 import io.monolock.store.TurnsContract;
 import io.monolock.store.WaiterToken;
+import io.monolock.store.WeightsContract;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +27,12 @@ import reactor.core.Disposable;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 class InMemoryLockStoreTest
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+    implements LockStoreContract,
+        SharingContract,
+        PermitsContract,
+        TurnsContract,
+        WeightsContract,
+        ListingContract {
 
   private final InMemoryLockStore store = InMemoryLockStore.create();
 

@@ -7,6 +7,7 @@ import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
 import io.monolock.store.SharingContract;
 import io.monolock.store.TurnsContract;
+import io.monolock.store.WeightsContract;
 import io.monolock.test.RedisCluster;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -15,7 +16,12 @@ import org.junit.jupiter.api.Tag;
 /** The contract of a store, on a cluster. */
 @Tag("thorough")
 class ClusterStoreTest extends OnCluster
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+    implements LockStoreContract,
+        SharingContract,
+        PermitsContract,
+        TurnsContract,
+        WeightsContract,
+        ListingContract {
 
   private RedisLockStore store;
 

@@ -107,11 +107,11 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G14, B85: keys of different slots are refused when the call is assembled")
-  void keysOfDifferentSlotsAreRefusedAtOnce() {
+  void fencingAcrossSlotsIsRefusedAtTheCall() {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> locker.acquire(List.of("foo", "bar"), OPTIONS))
-        .withMessageContaining("bar in slot 5061, foo in slot 12182");
+        .isThrownBy(() -> locker.acquire(List.of("foo", "bar"), OPTIONS.fenced(true)))
+        .withMessageContaining("cannot be fenced")
+        .withMessageContaining("[bar, foo] in 2 slots");
   }
 
   @Test

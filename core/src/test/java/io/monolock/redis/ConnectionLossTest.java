@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.netty.channel.ChannelPromise;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelOutboundHandlerAdapter;
-import io.netty.channel.Channel;
-import io.lettuce.core.resource.NettyCustomizer;
-import io.lettuce.core.resource.ClientResources;
-import java.util.concurrent.atomic.AtomicBoolean;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.NettyCustomizer;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
@@ -278,12 +278,17 @@ class ConnectionLossTest extends StoreOnRedis {
                 new NettyCustomizer() {
                   @Override
                   public void afterChannelInitialized(Channel channel) {
-                    channel.pipeline().addFirst(new ChannelOutboundHandlerAdapter() {
-                      @Override
-                      public void close(ChannelHandlerContext context, ChannelPromise promise) {
-                        var unused = context.close(silent.get() ? context.newPromise() : promise);
-                      }
-                    });
+                    channel
+                        .pipeline()
+                        .addFirst(
+                            new ChannelOutboundHandlerAdapter() {
+                              @Override
+                              public void close(
+                                  ChannelHandlerContext context, ChannelPromise promise) {
+                                var unused =
+                                    context.close(silent.get() ? context.newPromise() : promise);
+                              }
+                            });
                   }
                 })
             .build();

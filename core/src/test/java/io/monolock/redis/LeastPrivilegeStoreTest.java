@@ -7,6 +7,7 @@ import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
 import io.monolock.store.SharingContract;
 import io.monolock.store.TurnsContract;
+import io.monolock.store.WeightsContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.BeforeEach;
@@ -17,7 +18,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
 class LeastPrivilegeStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+    implements LockStoreContract,
+        SharingContract,
+        PermitsContract,
+        TurnsContract,
+        WeightsContract,
+        ListingContract {
 
   private RedisLockStore store;
 

@@ -22,8 +22,12 @@ record PreviousVersion(RedisServer server) {
   private static final String TTL = Long.toString(StoreOnRedis.LONG.toMillis());
 
   static String resource(String name) {
+    return resource("a7b90cdd", name);
+  }
+
+  private static String resource(String commit, String name) {
     try (InputStream in =
-        PreviousVersion.class.getResourceAsStream("/io/monolock/interop/a7b90cdd/" + name)) {
+        PreviousVersion.class.getResourceAsStream("/io/monolock/interop/" + commit + "/" + name)) {
       return new String(in.readAllBytes(), UTF_8);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -40,16 +44,20 @@ record PreviousVersion(RedisServer server) {
         .orElseThrow();
   }
 
+  /** Returns a script of a released commit, with its modules. */
+  static String script(String commit, String script) {
+    return INCLUDE
+        .matcher(resource(commit, script + ".lua"))
+        .replaceAll(
+            line ->
+                Matcher.quoteReplacement(
+                    Stream.of(line.group(1).split(" "))
+                        .map(name -> resource(commit, name + ".lua"))
+                        .collect(Collectors.joining())));
+  }
+
   private boolean run(String script, String suffixes, String... args) {
-    String text =
-        INCLUDE
-            .matcher(resource(script + ".lua"))
-            .replaceAll(
-                line ->
-                    Matcher.quoteReplacement(
-                        Stream.of(line.group(1).split(" "))
-                            .map(name -> resource(name + ".lua"))
-                            .collect(Collectors.joining())));
+    String text = script("a7b90cdd", script);
     List<String> keys = Stream.of(suffixes.split(" ")).map(suffix -> "lock:a" + suffix).toList();
     return server.commandAsLong(
             Stream.of(List.of("EVAL", text, "" + keys.size()), keys, List.of(args))

@@ -8,6 +8,7 @@ import io.monolock.store.LockStoreContract;
 import io.monolock.store.PermitsContract;
 import io.monolock.store.SharingContract;
 import io.monolock.store.TurnsContract;
+import io.monolock.store.WeightsContract;
 import io.monolock.test.ReplicaPair;
 import java.time.Duration;
 import java.util.stream.Stream;
@@ -19,7 +20,12 @@ import org.junit.jupiter.api.Tag;
 /** The contract of a store whose grants wait for a replica. */
 @Tag("thorough")
 class ReplicatedStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+    implements LockStoreContract,
+        SharingContract,
+        PermitsContract,
+        TurnsContract,
+        WeightsContract,
+        ListingContract {
 
   private static ReplicaPair pair;
 

@@ -14,6 +14,6 @@ class DelegatingLockStoreTest {
     assertThat(DelegatingLockStore.class.getMethods())
         .filteredOn(Method::isDefault)
         .extracting(Method::getName)
-        .containsExactlyInAnyOrder("in", "acquire", "park", "transfer", "transfer");
+        .containsExactlyInAnyOrder("in", "weighted", "acquire", "park", "transfer", "transfer");
   }
 }

@@ -130,6 +130,13 @@ public class LockOptionsBuilder internal constructor(
       options = options.permits(value)
     }
 
+  /** How many of the [permits] one acquisition takes. */
+  public var weight: Int
+    get() = options.weight()
+    set(value) {
+      options = options.weight(value)
+    }
+
   /** Whether exclusive locks are granted in FIFO order across processes. */
   public var fair: Boolean
     get() = options.fair()

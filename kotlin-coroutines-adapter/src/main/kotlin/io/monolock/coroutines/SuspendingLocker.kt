@@ -32,7 +32,7 @@ public fun ReactiveLocker.suspending(): SuspendingLocker = SuspendingLocker(this
  * Prefer this type to [ReactiveLocker] in coroutine code. The Java methods of the same names return
  * a Mono, which locks nothing until it is subscribed.
  *
- * Each function takes one key, or 1 to 1,024 keys that are acquired atomically. It uses the given
+ * Each function takes one key, or 1 to 1,024 keys that are acquired all or none. It uses the given
  * [LockOptions], or the locker's [defaults][ReactiveLocker.defaults] with an optional TTL of 10 ms
  * to 365 days, rounded up to whole milliseconds. A key is non-empty, valid Unicode of at most 64
  * KiB in UTF-8. Invalid arguments throw [IllegalArgumentException] before the store is contacted.

@@ -38,6 +38,7 @@ class LockOptionsBuilderTest {
       Setting(LockOptionsBuilder::holdAtLeast, 3.seconds),
       Setting(LockOptionsBuilder::finishOnCancel, true),
       Setting(LockOptionsBuilder::permits, 5),
+      Setting(LockOptionsBuilder::weight, 3),
       Setting(LockOptionsBuilder::fair, true),
     )
 

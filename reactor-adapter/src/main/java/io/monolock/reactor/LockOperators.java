@@ -40,7 +40,7 @@ public final class LockOperators {
    * LockOptions, Function)} for other publishers.
    *
    * @param locker the locker to use
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to wait for and hold the lock
    * @param <T> the element type
    * @return an operator that maps a Mono to a Mono and any other publisher to a Flux
@@ -103,7 +103,7 @@ public final class LockOperators {
    * Collection, LockOptions)}.
    *
    * @param locker the locker to use
-   * @param keys 1 to 1,024 keys, acquired atomically
+   * @param keys 1 to 1,024 keys, acquired all or none
    * @param ttl the TTL, 10 ms to 365 days; other options are the locker's defaults
    * @param <T> the element type
    * @return an operator that maps a Mono to a Mono and any other publisher to a Flux

@@ -91,6 +91,17 @@ final class NestedLock implements Lock {
         .orElse(LockMode.EXCLUSIVE);
   }
 
+  /** The smallest weight among the keys that are not held exclusively. */
+  @Override
+  public int weight() {
+    return parts.stream()
+        .map(Part::lock)
+        .filter(lock -> lock.mode() != LockMode.EXCLUSIVE)
+        .mapToInt(Lock::weight)
+        .min()
+        .orElse(1);
+  }
+
   @Override
   public OptionalLong fencingToken() {
     return parts.size() == 1 ? parts.get(0).lock().fencingToken() : OptionalLong.empty();

@@ -68,6 +68,14 @@ final class Nesting {
               + " exclusively while an enclosing scope shares one of the keys. Make the outer lock"
               + " exclusive, or use shared(true) in the nested scope.");
     }
+    if (!coverWeight(options.weight())) {
+      throw new IllegalStateException(
+          "The nested scope on "
+              + LockKeys.shown(keys)
+              + " has weight("
+              + options.weight()
+              + "), but an enclosing scope holds fewer permits. Take them all in the outer scope.");
+    }
     if (options.fenced() && !defaults.fenced() && !(isComplete() && hasOneFencingToken())) {
       throw new IllegalStateException(
           "The nested scope on "
@@ -102,6 +110,12 @@ final class Nesting {
 
   private boolean areHeldExclusively() {
     return held.stream().allMatch(part -> part.lock().mode() == LockMode.EXCLUSIVE);
+  }
+
+  private boolean coverWeight(int weight) {
+    return held.stream()
+        .map(Part::lock)
+        .allMatch(lock -> lock.mode() == LockMode.EXCLUSIVE || lock.weight() >= weight);
   }
 
   private boolean areHeldBy(String token) {

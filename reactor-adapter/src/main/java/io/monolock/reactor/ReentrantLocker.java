@@ -37,10 +37,10 @@ import reactor.core.publisher.Mono;
  * <h2>All keys are held</h2>
  *
  * <p>The nested scope starts immediately on the subscribing thread and sends no command. It uses
- * the outer lease, so only its options {@code fenced}, {@code token} and {@code permits} apply. If
- * the outer lock is lost or released, the nested body is cancelled with that lock's {@link
- * LockLostException}. If the outer lock has {@code finishOnCancel}, a cancelled nested body
- * continues until the outer scope ends.
+ * the outer lease, so only its options {@code fenced}, {@code token}, {@code permits} and {@code
+ * weight} apply. If the outer lock is lost or released, the nested body is cancelled with that
+ * lock's {@link LockLostException}. If the outer lock has {@code finishOnCancel}, a cancelled
+ * nested body continues until the outer scope ends.
  *
  * <p>Concurrent nested scopes do not exclude each other. A shared scope can nest in any lock. An
  * exclusive scope inside a shared one fails with {@link IllegalStateException}, because two such

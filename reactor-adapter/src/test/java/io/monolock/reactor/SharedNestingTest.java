@@ -3,6 +3,7 @@ package io.monolock.reactor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.Lock;
 import io.monolock.LockMode;
@@ -112,5 +113,24 @@ class SharedNestingTest {
                     .onErrorReturn("given up"));
 
     assertThat(nested.block(LIMIT)).isEqualTo("given up");
+  }
+
+  @Test
+  void nestedScopeCannotWeighMoreThanTheOuterOne() {
+    LockOptions two = ALONE.permits(5).weight(2);
+
+    assertThat(
+            locker
+                .withLock(
+                    "a",
+                    two,
+                    outer ->
+                        locker.withLock("a", two.weight(1), inner -> Mono.just(inner.weight())))
+                .block(LIMIT))
+        .isEqualTo(2);
+    assertThat(nested(ALONE, two).block(LIMIT)).isEqualTo(LockMode.EXCLUSIVE);
+    assertThatThrownBy(() -> nested(two, two.weight(3)).block(LIMIT))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContaining("weight(3)");
   }
 }

@@ -66,7 +66,7 @@ public @interface Locked {
   String key() default "";
 
   /**
-   * Sets SpEL expressions for keys, which are acquired atomically. Refer to the annotated method's
+   * Sets SpEL expressions for keys, which are acquired all or none. Refer to the annotated method's
    * parameters by name ({@code #id}, which needs {@code -parameters}) or position ({@code #p0}),
    * and to beans as {@code @name}. The root object has {@code method}, {@code methodName}, {@code
    * args}, {@code target} and {@code targetClass}. Unknown variables and root properties fail at
@@ -169,6 +169,13 @@ public @interface Locked {
    * @return one value, or none for the locker's default
    */
   int[] permits() default {};
+
+  /**
+   * Takes this many of the {@link #permits} at once.
+   *
+   * @return one value, or none for the locker's default
+   */
+  int[] weight() default {};
 
   /**
    * Grants the lock in FIFO order across all instances.

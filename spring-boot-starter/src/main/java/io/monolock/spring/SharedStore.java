@@ -27,6 +27,11 @@ final class SharedStore extends DelegatingLockStore {
   }
 
   @Override
+  public LockStore weighted(int weight) {
+    return new SharedStore(store.weighted(weight));
+  }
+
+  @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
     return store.acquire(keys, token, metadata, ttl, fenced, turn);

@@ -92,7 +92,9 @@ class MetadataTest {
     assertThat(names())
         .containsAll(
             options(LockOptions.class, 0)
-                .filter(option -> !Set.of("token", "retry", "shared", "permits").contains(option))
+                .filter(
+                    option ->
+                        !Set.of("token", "retry", "shared", "permits", "weight").contains(option))
                 .map(MetadataTest::property)
                 .toList())
         .contains(

@@ -64,6 +64,9 @@ public final class AttachRequest extends ResultSubscription<Lock> {
       return;
     }
     Lease lease = leases.open(acquisition, store);
+    if (acquisition.hasSeveralParts()) {
+      lease.spanPartitions();
+    }
     requestedAt = engine.now();
 
     submit(new VerifyCommand(lease));

@@ -91,6 +91,11 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   @Override
+  public int weight() {
+    return hold.options().weight();
+  }
+
+  @Override
   public Duration remaining() {
     return hold.remaining();
   }
@@ -177,6 +182,14 @@ public final class LockHandle implements Lock, HoldListener {
   @Override
   public void onHoldEnded() {
     bodies.toList().forEach(body -> engine.lock().afterUnlock(body::onLockEnded));
+    releaseRemainingParts();
+  }
+
+  /** A scope does this itself, because only it knows when its work has stopped. */
+  private void releaseRemainingParts() {
+    if (hold.hasLostAPart() && owningBody == null && bodies.isEmpty()) {
+      engine.lock().afterUnlock(this::releaseInBackground);
+    }
   }
 
   @Override
@@ -286,6 +299,7 @@ public final class LockHandle implements Lock, HoldListener {
             () -> {
               if (bodies.remove(body) && bodies.isEmpty()) {
                 hold.stopRefreshing();
+                releaseRemainingParts();
               }
               if (bodiesStopped != null && !bodies.anyMatch(GuardedSubscriber::delaysRelease)) {
                 engine.lock().afterUnlock(bodiesStopped::tryEmitEmpty);

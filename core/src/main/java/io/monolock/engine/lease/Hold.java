@@ -15,6 +15,7 @@ import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +78,10 @@ public final class Hold {
 
   public LockKeys keys() {
     return acquisition.keys();
+  }
+
+  List<LockKeys> parts() {
+    return acquisition.parts();
   }
 
   public LockOptions options() {
@@ -162,6 +167,22 @@ public final class Hold {
     return successor;
   }
 
+  /** Replaces the valid, undelivered holds on the parts of a lock with one hold on all its keys. */
+  public static Hold merge(List<Hold> parts, Acquisition acquisition) {
+    Lease lease = parts.get(0).lease;
+    long confirmedAt = parts.stream().mapToLong(part -> part.confirmedAt).min().orElseThrow();
+    Hold whole = new Hold(lease, acquisition, OptionalLong.empty(), confirmedAt);
+    whole.deadline = parts.stream().mapToLong(part -> part.deadline).min().orElseThrow();
+    lease.addHold(whole);
+    parts.forEach(part -> part.end(Reason.RELEASED));
+    lease.verifyIfPrimaryChanged(whole, confirmedAt);
+    return whole;
+  }
+
+  boolean isDelivered() {
+    return listener != null;
+  }
+
   /**
    * Returns the token for application code. After the hold has ended, a generated token may belong
    * to the next caller, so an unused token is returned instead.
@@ -190,11 +211,12 @@ public final class Hold {
 
   // Extension
 
+  /** {@code autoRefresh} and {@code maxHold} apply only once the caller has the hold. */
   public void startRefreshing() {
     if (renewal == null) {
       renewal = new Renewal(engine, this, confirmedAt);
     }
-    if (!hasEnded() && options().autoRefresh()) {
+    if (!hasEnded() && (options().autoRefresh() || !isDelivered())) {
       renewal.start();
     }
   }
@@ -250,7 +272,7 @@ public final class Hold {
   Duration refreshTtl() {
     long remaining = Nanos.after(grantedAt, options().maxHold()) - engine.now();
     Duration ttl = options().ttl();
-    return remaining >= ttl.toNanos()
+    return remaining >= ttl.toNanos() || !isDelivered()
         ? ttl
         : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
   }
@@ -282,8 +304,15 @@ public final class Hold {
     if (!hasEnded()) {
       reportLoss(reason);
       end(reason);
-      lease.onKeysLost(keys());
+      lease.onKeysLost(this);
     }
+  }
+
+  /** Returns whether the hold was lost through one of its parts, while others may be intact. */
+  public boolean hasLostAPart() {
+    Reason reason = endReason;
+    return acquisition.hasSeveralParts()
+        && (reason == Reason.TAKEN || reason == Reason.UNREACHABLE || reason == Reason.REFUSED);
   }
 
   /** Logs a loss and notifies the observer, unless no caller ever received the hold. */

@@ -37,9 +37,11 @@ public final class Lease {
   private final LeaseRegistry registry;
   private final LeaseListener listener;
   private final String token;
-  private final LockStore store;
   private final int permits;
   private final boolean generatedToken;
+
+  /** Read without the engine lock by the calls of commands. */
+  private volatile LockStore store;
 
   private final PendingCommands commands = new PendingCommands();
   private final AcquiredKeys acquiredKeys = new AcquiredKeys();
@@ -302,6 +304,21 @@ public final class Lease {
     return holds.anyMatch(hold -> hold.keys().overlaps(keys));
   }
 
+  /**
+   * Prepares the lease for a lock with several parts. Further acquisitions find it by its token,
+   * and it is no longer handed off, because the token may own other keys than the next caller's.
+   */
+  public void spanPartitions() {
+    if (!spansPartitions()) {
+      store = new PartitionedStore(store);
+      registry.indexByToken(this);
+    }
+  }
+
+  private boolean spansPartitions() {
+    return store instanceof PartitionedStore;
+  }
+
   void addHold(Hold hold) {
     holds.add(hold);
   }
@@ -316,10 +333,10 @@ public final class Lease {
   }
 
   /** Lost keys are not cleaned up, because another process may hold them with the same token. */
-  void onKeysLost(LockKeys keys) {
-    acquiredKeys.remove(keys);
+  void onKeysLost(Hold hold) {
+    acquiredKeys.remove(hold.keys());
     advance();
-    listener.onKeysFreed(keys, this);
+    hold.parts().forEach(part -> listener.onKeysFreed(part, this));
   }
 
   /** Records that application code knows the token and may use it again. */
@@ -361,6 +378,7 @@ public final class Lease {
   /** Returns whether another caller may take over the token without asking the store. */
   boolean isReusable(LockKeys keys) {
     return !tokenExposed
+        && !spansPartitions()
         && isTransferable(keys)
         && commands.isEmpty()
         && !registry.wasInvalidatedSince(grantTimes.requestedAt());
@@ -372,6 +390,9 @@ public final class Lease {
       return this;
     }
     Lease current = registry.forToken(token, lastAcquisition, store);
+    if (spansPartitions()) {
+      current.spanPartitions();
+    }
     current.latestExpiry = Math.max(current.latestExpiry, latestExpiry);
     if (minimumHolds != null) {
       current.minimumHolds().addAll(minimumHolds);
@@ -400,7 +421,7 @@ public final class Lease {
       if (hold.keys().overlaps(release.keys())) {
         hold.onReleasedByOtherHold();
         acquiredKeys.add(hold.keys());
-        release.addEndedLock(hold.keys());
+        hold.parts().forEach(release::addEndedLock);
       }
     }
     releases.add(release);

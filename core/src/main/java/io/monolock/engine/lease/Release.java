@@ -55,9 +55,7 @@ public final class Release {
   private final long startedAt;
   private final SmallSet<Callback> callbacks = new SmallSet<>();
 
-  /**
-   * The key sets of all locks that this release ends, including those of the token's other holds.
-   */
+  /** The parts of all locks that this release ends, including those of the token's other holds. */
   private final SmallSet<LockKeys> endedLocks = new SmallSet<>();
 
   private boolean started;
@@ -84,7 +82,7 @@ public final class Release {
     this.hold = hold;
     this.holdWasValid = holdWasValid;
     this.startedAt = engine.now();
-    endedLocks.add(keys);
+    (hold == null ? List.of(keys) : hold.parts()).forEach(endedLocks::add);
   }
 
   static Release of(Lease lease, Hold hold, boolean holdWasValid) {

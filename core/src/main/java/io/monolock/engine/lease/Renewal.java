@@ -95,7 +95,9 @@ final class Renewal {
   }
 
   private void onRefreshed(RefreshCommand command) {
-    engine.observer().refreshed(hold.id(), hold.keys());
+    if (hold.isDelivered()) {
+      engine.observer().refreshed(hold.id(), hold.keys());
+    }
     refreshedAt = Math.max(refreshedAt, command.requestedAt());
     lastError = null;
     consecutiveFailures = 0;
@@ -116,7 +118,7 @@ final class Renewal {
     }
     consecutiveFailures++;
     scheduleAt(engine.now() + RefreshPolicy.retryDelay(consecutiveFailures, ttlNanos()));
-    if (error != null) {
+    if (error != null && hold.isDelivered()) {
       engine.observer().refreshFailed(hold.id(), hold.keys(), error);
     }
   }

@@ -3,8 +3,6 @@ package io.monolock.engine.queue;
 
 import static java.util.Objects.requireNonNull;
 
-import io.monolock.Lock;
-import io.monolock.LockActivity;
 import io.monolock.LockException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
@@ -20,49 +18,28 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.Optional;
-import java.util.concurrent.Executor;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.reactivestreams.Subscription;
-import reactor.core.CoreSubscriber;
-import reactor.core.publisher.Operators;
 
 /**
- * One subscription to {@code acquire} or {@code tryAcquire}, and a waiter in a {@link WaitQueue}.
- *
- * <p>This is a custom source because several Reactor operators silently drop a value that arrives
- * after cancellation, which would leak the lock. Here a granted lock is either delivered or given
- * back.
+ * A waiter in a {@link WaitQueue}. It waits on behalf of an {@link AcquireSubscription}, for all
+ * keys of the lock or for one of its parts.
  */
-public final class AcquireRequest implements Subscription {
-
-  private enum State {
-    NEW,
-    QUEUED,
-    /** Has a hold and waits for the callback scheduler to deliver it. */
-    GRANTED,
-    DELIVERED,
-    FAILED,
-    CANCELLED
-  }
+final class AcquireRequest {
 
   private final EngineContext engine;
   private final WaitQueues queues;
+  private final AcquireSubscription caller;
   private final Acquisition acquisition;
-  private final LockStore store;
-  private final boolean emptyIfBusy;
-  private final Function<Hold, Lock> handleFactory;
-  private final CoreSubscriber<? super Lock> subscriber;
-  private final Executor callbacks;
+  private final long startedAt;
+  private final long arrival;
 
-  private State state = State.NEW;
-  private long startedAt;
-  private long arrival;
+  /** Whether the caller has already spent some of its time waiting for an earlier part. */
+  private final boolean followsWait;
+
+  private boolean queued;
   private long enqueuedAs;
   private int attempts;
-  private boolean waitingReported;
 
   /** Whether the request counts toward the {@link WaitLimits}. */
   private boolean admitted;
@@ -71,52 +48,25 @@ public final class AcquireRequest implements Subscription {
   private long earlierReleases = PendingReleases.NONE;
 
   private @Nullable WaitQueue queue;
-  private @Nullable Hold hold;
   private @Nullable RetryDriver retryDriver;
   private TimerWheel.@Nullable Timeout timeout;
 
-  /**
-   * Creates a request, without the engine lock. It starts when the subscriber signals demand.
-   *
-   * @param store the view of the store for the requested lock mode
-   * @param emptyIfBusy whether to make a single attempt and complete empty if the keys are busy
-   * @param handleFactory wraps the hold on delivery, under the engine lock
-   */
-  public AcquireRequest(
-      WaitQueues queues,
-      Acquisition acquisition,
-      LockStore store,
-      boolean emptyIfBusy,
-      Function<Hold, Lock> handleFactory,
-      CoreSubscriber<? super Lock> subscriber) {
+  /** Creates a request that ranks behind all existing ones. It starts with {@link #enqueue}. */
+  AcquireRequest(WaitQueues queues, AcquireSubscription caller, Acquisition acquisition) {
     this.engine = queues.engine();
     this.queues = queues;
+    this.caller = caller;
     this.acquisition = acquisition;
-    this.store = store;
-    this.emptyIfBusy = emptyIfBusy;
-    this.handleFactory = handleFactory;
-    this.subscriber = subscriber;
-    this.callbacks = engine.callbacks().forSubscriber();
-  }
-
-  @Override
-  public void request(long n) {
-    if (Operators.validate(n)) {
-      engine.lock().run(this::start);
+    this.followsWait = caller.hasWaited();
+    this.startedAt = engine.now();
+    this.arrival = queues.nextSequence();
+    if (caller.isSingleAttempt()) {
+      earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
-  }
-
-  @Override
-  public void cancel() {
-    engine.lock().run(this::onCancel);
   }
 
   Acquisition acquisition() {
     return acquisition;
-  }
-
-  long id() {
-    return acquisition.id();
   }
 
   LockKeys keys() {
@@ -128,7 +78,7 @@ public final class AcquireRequest implements Subscription {
   }
 
   LockStore store() {
-    return store;
+    return caller.store();
   }
 
   /** Returns the caller-supplied token, if any. */
@@ -140,20 +90,23 @@ public final class AcquireRequest implements Subscription {
     return options().permits();
   }
 
+  /**
+   * Returns whether both requests need the same room, so that either could use the other's turn.
+   */
+  boolean needsSameRoomAs(AcquireRequest other) {
+    return permits() == other.permits() && options().weight() == other.options().weight();
+  }
+
   boolean isReader() {
     return options().shared();
   }
 
   boolean isSingleAttempt() {
-    return emptyIfBusy || options().waitAtMost().isZero();
+    return caller.isSingleAttempt();
   }
 
   long startedAt() {
     return startedAt;
-  }
-
-  Duration waited() {
-    return Duration.ofNanos(engine.now() - startedAt);
   }
 
   /** Returns the sequence number that orders all requests of the locker by age. */
@@ -167,7 +120,7 @@ public final class AcquireRequest implements Subscription {
   }
 
   boolean isDelivered() {
-    return state == State.DELIVERED;
+    return caller.isDelivered();
   }
 
   /** Returns whether the request is waiting for its retry spec to allow the next attempt. */
@@ -175,40 +128,18 @@ public final class AcquireRequest implements Subscription {
     return retryDriver != null && retryDriver.isBackingOff();
   }
 
-  Optional<LockActivity> activity() {
-    return isPending()
-        ? Optional.of(acquisition.toActivity(LockActivity.State.WAITING, waited(), Duration.ZERO))
-        : Optional.empty();
-  }
-
-  private boolean isPending() {
-    return state == State.QUEUED || state == State.GRANTED;
-  }
-
   // Waiting
 
-  private void start() {
-    if (state == State.NEW) {
-      startedAt = engine.now();
-      arrival = queues.nextSequence();
-      if (isSingleAttempt()) {
-        earlierReleases = queues.leases().pendingReleases().mark(keys());
-      }
-      queues.register(this);
-      engine.observer().asked(id(), keys(), options(), acquisition.context());
-      enqueue();
-    }
-  }
-
-  private void enqueue() {
-    state = State.QUEUED;
+  /** Joins the queue, or joins it again with the original rank. */
+  void enqueue() {
+    queued = true;
     if (engine.isClosed()) {
-      onLockerClosed();
+      caller.onLockerClosed();
     } else if (isSingleAttempt() && queues.wouldOvertakeWaiter(this)) {
-      fail(notAcquired(queues.retryAfter(keys())));
+      caller.fail(notAcquired(queues.retryAfter(keys())));
     } else {
       if (!isSingleAttempt()) {
-        timeout = engine.timers().at(waitDeadline(), () -> giveUp(null));
+        timeout = engine.timers().at(caller.waitDeadline(), () -> giveUp(null));
       }
       enqueuedAs = queues.nextSequence();
       queue = queues.queueFor(this);
@@ -216,12 +147,9 @@ public final class AcquireRequest implements Subscription {
     }
   }
 
-  private long waitDeadline() {
-    return Nanos.after(startedAt, options().waitAtMost());
-  }
-
   void countAttempt() {
     attempts++;
+    caller.countAttempt();
   }
 
   /** Records that the request cannot be served at once, and returns whether it may wait. */
@@ -232,14 +160,11 @@ public final class AcquireRequest implements Subscription {
     LockStoreException limitExceeded = queue.tryAdmitWaiter();
     if (limitExceeded != null) {
       // Failing in this transition would cascade recursively through the waiters behind.
-      engine.dispatch(callbacks, () -> engine.lock().run(() -> giveUp(limitExceeded)));
+      engine.dispatch(caller.callbacks(), () -> engine.lock().run(() -> giveUp(limitExceeded)));
       return false;
     }
     admitted = true;
-    if (!waitingReported) {
-      waitingReported = true;
-      engine.observer().waiting(id(), keys());
-    }
+    caller.onWaiting();
     return true;
   }
 
@@ -265,7 +190,7 @@ public final class AcquireRequest implements Subscription {
             keys(),
             mark,
             () -> {
-              if (state == State.QUEUED) {
+              if (queued) {
                 enqueue();
               }
             });
@@ -275,7 +200,7 @@ public final class AcquireRequest implements Subscription {
     if (failure.isTransient()) {
       retryOrFail(() -> storeError(failure));
     } else {
-      fail(storeError(failure));
+      caller.fail(storeError(failure));
     }
   }
 
@@ -286,11 +211,11 @@ public final class AcquireRequest implements Subscription {
 
   private void retryOrFail(Supplier<LockException> reason) {
     if (isSingleAttempt()) {
-      fail(reason.get());
+      caller.fail(reason.get());
     } else if (startWaiting() && !isBackingOff()) {
       RetryDriver driver = retryDriver();
       LockException error = reason.get();
-      engine.dispatch(callbacks, () -> driver.onAttemptFailed(error));
+      engine.dispatch(caller.callbacks(), () -> driver.onAttemptFailed(error));
     }
   }
 
@@ -299,7 +224,7 @@ public final class AcquireRequest implements Subscription {
       retryDriver =
           new RetryDriver(
               options().retry(),
-              engine.callbacks().asScheduler(callbacks),
+              engine.callbacks().asScheduler(caller.callbacks()),
               acquisition.context(),
               () -> engine.lock().run(this::onRetryDue),
               error -> engine.lock().run(() -> giveUp(error)));
@@ -327,114 +252,26 @@ public final class AcquireRequest implements Subscription {
     }
   }
 
-  // Success
+  // Ending
 
   /** Accepts a hold. The queue has already removed this request. */
   void onGranted(Hold granted) {
     stopWaiting();
-    state = State.GRANTED;
-    hold = granted;
-    engine.dispatch(
-        callbacks,
-        () -> engine.lock().call(this::takeHandle).ifPresent(handle -> emit(handle, granted)));
-  }
-
-  private Optional<Lock> takeHandle() {
-    if (engine.isClosed()) {
-      onLockerClosed();
-    }
-    Hold granted = hold;
-    if (granted == null) {
-      return Optional.empty();
-    }
-    if (!granted.isValid()) {
-      onEndedBeforeDelivery(granted);
-      return Optional.empty();
-    }
-    hold = null;
-    state = State.DELIVERED;
-    queues.unregister(this);
-    engine.observer().acquired(id(), keys(), waited(), attempts);
-    return Optional.of(handleFactory.apply(granted));
-  }
-
-  /** Runs without the engine lock. */
-  private void emit(Lock handle, Hold granted) {
-    try {
-      subscriber.onNext(handle);
-    } catch (Throwable e) {
-      // Reactor's operators rethrow fatal errors instead of signalling them.
-      engine.lock().run(granted::release);
-      subscriber.onError(e);
-      return;
-    }
-    subscriber.onComplete();
-  }
-
-  private void onEndedBeforeDelivery(Hold granted) {
-    // A single attempt is repeated only if its hold was revoked, not if it merely expired.
-    boolean mayRetry = isSingleAttempt() ? granted.hasEnded() : engine.now() < waitDeadline();
-    if (mayRetry) {
-      hold = null;
-      enqueue(); // Before the keys are given back, so that no younger waiter gets them.
-      granted.abandon();
-    } else {
-      fail(Failures.forCaller("deliver the lock on", keys(), Failures.expiredBeforeDelivery()));
-    }
-  }
-
-  // Failure and cancellation
-
-  void onLockerClosed() {
-    fail(Failures.closed(keys()));
+    queued = false;
+    caller.onGranted(granted);
   }
 
   /** Stops waiting with the given error, or with the outcome of the last attempt. */
   private void giveUp(@Nullable Throwable error) {
-    if (state == State.QUEUED) {
-      fail(error != null ? error : currentError());
+    if (queued) {
+      caller.fail(error != null ? error : currentError());
     }
   }
 
-  private void fail(Throwable error) {
-    if (isPending()) {
-      endWithoutLock(State.FAILED, error);
-      engine.dispatch(callbacks, () -> emitFailure(error));
-    }
-  }
-
-  /** Runs without the engine lock. */
-  private void emitFailure(Throwable error) {
-    if (engine.lock().call(() -> state == State.CANCELLED)) {
-      return;
-    }
-    if (emptyIfBusy && error instanceof LockNotAcquiredException) {
-      subscriber.onComplete();
-    } else {
-      subscriber.onError(error);
-    }
-  }
-
-  private void onCancel() {
-    if (isPending()) {
-      endWithoutLock(
-          State.CANCELLED, LockNotAcquiredException.cancelled(keys().asSet(), attempts, waited()));
-    } else if (state != State.DELIVERED) {
-      state = State.CANCELLED;
-    }
-  }
-
-  private void endWithoutLock(State end, Throwable error) {
-    state = end;
-    queues.unregister(this);
-    engine.observer().notAcquired(id(), keys(), waited(), attempts, error);
-    if (hold != null) {
-      engine.observer().abandoned(id(), keys());
-      hold.abandon();
-      hold = null;
-    } else {
-      leaveQueue();
-    }
+  /** Stops waiting because the caller has failed or cancelled. */
+  void withdraw() {
+    queued = false;
+    leaveQueue();
   }
 
   private void leaveQueue() {
@@ -455,6 +292,9 @@ public final class AcquireRequest implements Subscription {
     if (failure != null) {
       return storeError(failure);
     }
+    if (followsWait) {
+      return notAcquired(Duration.ZERO); // The time went to busy keys, not to this attempt.
+    }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     return neverAttempted
         ? notAcquired(null)
@@ -462,10 +302,11 @@ public final class AcquireRequest implements Subscription {
   }
 
   private LockException notAcquired(@Nullable Duration retryAfter) {
-    return new LockNotAcquiredException(keys().asSet(), attempts, waited(), retryAfter);
+    return new LockNotAcquiredException(
+        caller.keys().asSet(), attempts, caller.waited(), retryAfter);
   }
 
   private LockException storeError(StoreFailure failure) {
-    return Failures.forCaller("lock", keys(), failure);
+    return Failures.forCaller("lock", caller.keys(), failure);
   }
 }

@@ -15,7 +15,7 @@ final class HandOffPolicy {
 
   /** Returns whether the store would refuse both requests under the same conditions. */
   static boolean isSameMode(LockOptions a, LockOptions b) {
-    return a.permits() == b.permits() && a.fair() == b.fair();
+    return a.permits() == b.permits() && a.weight() == b.weight() && a.fair() == b.fair();
   }
 
   /** Returns whether both requests would write the same data to the store, except for the token. */

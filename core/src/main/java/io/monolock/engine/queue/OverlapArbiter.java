@@ -188,6 +188,11 @@ final class OverlapArbiter {
     onHeadChanged(queue);
   }
 
+  /** Records a hold that has replaced those which the queues of its parts granted. */
+  void onHeld(Hold hold) {
+    trackedKeys(hold.keys()).forEach(key -> key.setHolder(hold));
+  }
+
   /** Starving queues are skipped, so each queue is visited at most eight times between resets. */
   private void countOvertakes(KeyState key, long scannedUpTo, long overtaker) {
     long cursor = scannedUpTo;

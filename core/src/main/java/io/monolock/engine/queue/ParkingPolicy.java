@@ -13,7 +13,8 @@ import java.time.Duration;
  * <p>Default locks do not park, because a key that is never free would starve the clients that
  * ignore the queue. A caller-supplied token does not, because another caller could queue it again
  * and so revive an attempt that was given up. Readers do not, because one grant leads all the
- * readers of a locker in, and they need another round trip in any case.
+ * readers of a locker in, and they need another round trip in any case. Weighted waiters do not,
+ * because the store signals one waiter for each free permit.
  */
 final class ParkingPolicy {
 
@@ -31,6 +32,7 @@ final class ParkingPolicy {
       LockKeys keys, LockOptions options, Grant.Busy refusal, Duration commandTimeout) {
     return QueueingPolicy.isOrdered(options)
         && !options.shared()
+        && options.weight() == 1
         && refusal.ahead() < Math.min(options.permits(), MAX_AHEAD)
         && refusal.shared() == (options.permits() > 1)
         && keys.size() == 1

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The {@link Place}s of a wait queue, in the order of their entries in the store's queue.
  *
- * <p>An exclusive head has one place. Permit waiters have as many as could be admitted at once.
- * Readers have one until it is granted, as they all enter or none does, and so do waiters for
- * several keys, as their entries reserve keys that are free.
+ * <p>An exclusive head has one place. Consecutive permit waiters of equal weight have as many as
+ * could be admitted at once. Readers have one until it is granted, as they all enter or none does,
+ * and so do waiters for several keys, as their entries reserve keys that are free.
  */
 final class Places {
 
@@ -86,14 +86,14 @@ final class Places {
     return place.isInFlight()
         && waiter.permits() > 1
         && queue.contains(waiter)
-        && waiter.permits() == waiters.iterator().next().permits();
+        && waiter.needsSameRoomAs(waiters.iterator().next());
   }
 
   private List<AcquireRequest> front(Collection<AcquireRequest> waiters) {
     List<AcquireRequest> front = new ArrayList<>(Math.min(waiters.size(), MAX_PLACES));
     for (AcquireRequest waiter : waiters) {
       if (!front.isEmpty()
-          && (front.size() >= width(waiter) || waiter.permits() != front.get(0).permits())) {
+          && (front.size() >= width(waiter) || !waiter.needsSameRoomAs(front.get(0)))) {
         break;
       }
       front.add(waiter);
@@ -103,7 +103,8 @@ final class Places {
 
   private int width(AcquireRequest waiter) {
     boolean queuesAhead = !waiter.isReader() && waiter.keys().size() == 1;
-    return !queuesAhead && !mayHaveRoom() ? 1 : Math.min(waiter.permits(), MAX_PLACES);
+    int maxHolders = waiter.permits() / waiter.options().weight();
+    return !queuesAhead && !mayHaveRoom() ? 1 : Math.min(maxHolders, MAX_PLACES);
   }
 
   @Nullable Place firstDue(long now) {

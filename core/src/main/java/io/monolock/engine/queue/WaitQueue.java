@@ -579,7 +579,11 @@ final class WaitQueue {
     waiters.remove(waiter.arrival());
     AcquireRequest next = head();
     refusal = null;
-    expectsPermit = passedOn && next != null && next.permits() == lease.permits();
+    expectsPermit =
+        passedOn
+            && next != null
+            && next.permits() == lease.permits()
+            && next.needsSameRoomAs(waiter);
     if (lease.isExclusive()
         && !isPrivate()
         && (isContended() || localHolder != null || next != null)) {

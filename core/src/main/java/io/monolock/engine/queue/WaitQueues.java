@@ -39,7 +39,7 @@ public final class WaitQueues implements LeaseListener {
   private final Map<LockKeys, WaitQueue> queues = new HashMap<>();
 
   /** Modified under the engine lock, but concurrent so that it can be traversed without it. */
-  private final Set<AcquireRequest> pendingRequests = ConcurrentHashMap.newKeySet();
+  private final Set<AcquireSubscription> pendingRequests = ConcurrentHashMap.newKeySet();
 
   private long sequence;
 
@@ -96,11 +96,11 @@ public final class WaitQueues implements LeaseListener {
     return ++sequence;
   }
 
-  void register(AcquireRequest request) {
+  void register(AcquireSubscription request) {
     pendingRequests.add(request);
   }
 
-  void unregister(AcquireRequest request) {
+  void unregister(AcquireSubscription request) {
     pendingRequests.remove(request);
   }
 
@@ -186,7 +186,7 @@ public final class WaitQueues implements LeaseListener {
   /** Fails all pending requests, oldest first. */
   public void closeAll() {
     pendingRequests.stream()
-        .sorted(Comparator.comparingLong(AcquireRequest::id))
+        .sorted(Comparator.comparingLong(AcquireSubscription::id))
         .forEach(request -> engine.lock().run(request::onLockerClosed));
   }
 

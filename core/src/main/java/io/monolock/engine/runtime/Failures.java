@@ -71,6 +71,15 @@ public final class Failures {
         null);
   }
 
+  public static StoreFailure partLost() {
+    return new StoreFailure(
+        StoreProblem.Reason.UNKNOWN_OUTCOME,
+        true,
+        "some keys expired or were deleted while the others were being acquired;"
+            + " check the store's latency, or use a longer TTL",
+        null);
+  }
+
   public static LockerClosedException closed(LockKeys keys) {
     return new LockerClosedException(keys.asSet());
   }

@@ -5,6 +5,7 @@ import io.monolock.redis.support.HashSlots;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.store.LockKeys;
 import java.util.Arrays;
+import java.util.List;
 
 /** The Redis names of lock keys and of their auxiliary keys; see docs/redis-layout.md. */
 public final class KeyNames {
@@ -38,6 +39,10 @@ public final class KeyNames {
     return hashTagged;
   }
 
+  public List<LockKeys> partition(LockKeys keys) {
+    return hashTagged && keys.size() > 1 ? HashSlots.partition(keys, this::name) : List.of(keys);
+  }
+
   public void checkSlots(LockKeys keys, boolean withAuxiliaryKeys) {
     if (hashTagged) {
       HashSlots.check(keys, this::name, withAuxiliaryKeys);
@@ -48,7 +53,7 @@ public final class KeyNames {
     return prefix.isEmpty() ? key : prefix + key;
   }
 
-  /** Returns the name by which a call is routed; all keys of a lock are on one server. */
+  /** Returns the name by which a call is routed; all keys of a call are on one server. */
   String first(LockKeys keys) {
     return name(keys.asList().get(0));
   }

@@ -59,6 +59,10 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
               "^FENCE\\b"),
           lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
           lasting(
+              MISUSE,
+              "A token cannot raise its weight; release its permits before asking for more",
+              "^WEIGHT\\b"),
+          lasting(
               PERMISSION,
               "Redis lacks a command; it must be version 6.2 or newer and must not rename or"
                   + " disable EVAL, EVALSHA, SET, SETRANGE, GETEX, PTTL, PEXPIRE, DEL and TIME",

@@ -4,6 +4,9 @@ package io.monolock.redis.support;
 import io.lettuce.core.cluster.SlotHash;
 import io.monolock.store.LockKeys;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
@@ -19,6 +22,20 @@ public final class HashSlots {
   public static int of(String key) {
     // whatever the default charset is
     return SlotHash.getSlot(key.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Groups keys by slot, in ascending order of the slots.
+   *
+   * @param name the key as it is in Redis
+   */
+  public static List<LockKeys> partition(LockKeys keys, UnaryOperator<String> name) {
+    Map<Integer, List<String>> bySlot =
+        keys.asList().stream()
+            .collect(
+                Collectors.groupingBy(
+                    key -> of(name.apply(key)), TreeMap::new, Collectors.toList()));
+    return bySlot.size() == 1 ? List.of(keys) : bySlot.values().stream().map(LockKeys::of).toList();
   }
 
   /**

@@ -65,23 +65,30 @@ class FairLocks extends DelegatingLockStore {
       QueueGate permitGate,
       ParkedAttempts parked) {}
 
-  private final Queues queues;
+  final Queues queues;
   private final GrantScripts grants;
   private final @Nullable QueueGate gate;
   final ScriptSender scripts;
   final int permits;
+  final int weight;
 
   FairLocks(LockStore store, ScriptSender scripts, Queues queues) {
-    this(store, scripts, queues, FAIR, 1);
+    this(store, scripts, queues, FAIR, 1, 1);
   }
 
   FairLocks(
-      LockStore store, ScriptSender scripts, Queues queues, GrantScripts grants, int permits) {
+      LockStore store,
+      ScriptSender scripts,
+      Queues queues,
+      GrantScripts grants,
+      int permits,
+      int weight) {
     super(store);
     this.scripts = scripts;
     this.queues = queues;
     this.grants = grants;
     this.permits = permits;
+    this.weight = weight;
     this.gate = permits == 1 ? queues.fairGate : isSemaphore() ? queues.permitGate : null;
   }
 
@@ -239,6 +246,7 @@ class FairLocks extends DelegatingLockStore {
     return ScriptStore.grantArgs(
             grants.acquire(), request.token, request.metadata, request.ttl, request.fenced)
         .with("permits", permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits))
+        .with("weight", weight == 1 ? null : Integer.toString(weight))
         .with("waited", waited(turn))
         .with("entry", turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY);
   }

@@ -23,6 +23,7 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -94,9 +95,14 @@ public final class ScriptStore implements LockStore {
   /** Returns the view for a mode of a store that delegates its lock operations to this one. */
   public LockStore view(Mode mode, LockStore owner) {
     if (mode.permits() > 1) {
-      return new SharedLocks(owner, scripts, queues, sharedBatches, mode.permits());
+      return new SharedLocks(owner, scripts, queues, sharedBatches, mode.permits(), 1);
     }
     return mode.fair() ? new FairLocks(owner, scripts, queues) : owner;
+  }
+
+  @Override
+  public List<LockKeys> partition(LockKeys keys) {
+    return keyNames.partition(keys);
   }
 
   @Override

@@ -38,7 +38,7 @@ final class SharedBatches {
 
   private record Reader(Request request, Supplier<Mono<Grant>> alone) {}
 
-  private record Release(LockKeys keys, String token, int permits, String keepFor) {}
+  private record Release(LockKeys keys, String token, int permits, int weight, String keepFor) {}
 
   private final ScriptSender scripts;
   private final ParkedAttempts parked;
@@ -103,8 +103,8 @@ final class SharedBatches {
     return extensions.extend(keys, token, ttl);
   }
 
-  Mono<Boolean> release(LockKeys keys, String token, int permits, Duration keepFor) {
-    Release release = new Release(keys, token, permits, Long.toString(keepFor.toMillis()));
+  Mono<Boolean> release(LockKeys keys, String token, int permits, int weight, Duration keepFor) {
+    Release release = new Release(keys, token, permits, weight, Long.toString(keepFor.toMillis()));
     Executor flusher = keys.size() == 1 && keepFor.isZero() ? scripts.beforeNextWrite(keys) : null;
     return flusher == null ? releaseOne(release) : releases.call(keys, release, flusher);
   }
@@ -123,7 +123,8 @@ final class SharedBatches {
             .toArray(String[]::new);
     Mono<List<Long>> call = scripts.integers(batch.size(), RELEASE, names, args);
     return parked
-        .signalAfter(call, first.keys, first.permits, batch.size())
+        .signalAfter(
+            call, first.keys, first.permits, batch.stream().mapToInt(Release::weight).sum())
         .map(replies -> replies.stream().map(reply -> Mono.just(reply == 1)).toList());
   }
 }

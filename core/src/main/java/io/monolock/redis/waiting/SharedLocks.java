@@ -31,9 +31,19 @@ final class SharedLocks extends FairLocks {
   private final SharedBatches calls;
 
   SharedLocks(
-      LockStore store, ScriptSender scripts, Queues queues, SharedBatches calls, int permits) {
-    super(store, scripts, queues, SHARED, permits);
+      LockStore store,
+      ScriptSender scripts,
+      Queues queues,
+      SharedBatches calls,
+      int permits,
+      int weight) {
+    super(store, scripts, queues, SHARED, permits, weight);
     this.calls = calls;
+  }
+
+  @Override
+  public LockStore weighted(int newWeight) {
+    return new SharedLocks(store, scripts, queues, calls, permits, newWeight);
   }
 
   @Override
@@ -50,7 +60,7 @@ final class SharedLocks extends FairLocks {
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return calls.release(keys, token, permits, keepFor);
+    return calls.release(keys, token, permits, weight, keepFor);
   }
 
   @Override

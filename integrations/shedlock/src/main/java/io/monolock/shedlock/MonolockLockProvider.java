@@ -46,7 +46,8 @@ public final class MonolockLockProvider implements ExtensibleLockProvider {
     this.locker = BlockingLocker.of(locker);
     this.prefix = "job-lock:" + environment + ":";
     // A job can change both limits while it runs, so JobLock applies them instead of the locker.
-    this.options = locker.defaults().permits(1).autoRefresh(false).holdAtLeast(Duration.ZERO);
+    this.options =
+        locker.defaults().permits(1).weight(1).autoRefresh(false).holdAtLeast(Duration.ZERO);
     this.timer = timer;
   }
 

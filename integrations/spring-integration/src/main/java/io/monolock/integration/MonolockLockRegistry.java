@@ -33,6 +33,7 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
   private static final Duration LONGEST_HOLD = Duration.ofDays(365);
 
   private final BlockingLocker locker;
+  private final HandledLosses losses = new HandledLosses();
   private final String prefix;
   private final LockOptions options;
 
@@ -55,6 +56,7 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
         locker
             .defaults()
             .permits(1)
+            .weight(1)
             .autoRefresh(true)
             .maxHold(LONGEST_HOLD)
             .holdAtLeast(Duration.ZERO);
@@ -74,7 +76,7 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
           "lockKey must be a String, was "
               + (lockKey == null ? "null" : lockKey.getClass().getName()));
     }
-    return new RegistryLock(locker.asLock(prefix + key, options));
+    return new RegistryLock(locker.asLock(prefix + key, options), key, losses);
   }
 
   /**

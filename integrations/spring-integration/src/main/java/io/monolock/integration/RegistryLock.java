@@ -6,7 +6,6 @@ import java.util.ConcurrentModificationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
-import org.jspecify.annotations.Nullable;
 import org.springframework.dao.CannotAcquireLockException;
 
 /** Adapts a thread-owned lock to the conventions in {@link MonolockLockRegistry}. */
@@ -14,15 +13,14 @@ import org.springframework.dao.CannotAcquireLockException;
 @SuppressWarnings("LockNotBeforeTry")
 final class RegistryLock implements Lock {
 
-  private record Loss(Thread thread, LockException cause) {}
-
   private final Lock lock;
+  private final String key;
+  private final HandledLosses losses;
 
-  /** The latest loss that tryLock has handled, for an enclosing block that still unlocks. */
-  private volatile @Nullable Loss loss;
-
-  RegistryLock(Lock lock) {
+  RegistryLock(Lock lock, String key, HandledLosses losses) {
     this.lock = lock;
+    this.key = key;
+    this.losses = losses;
   }
 
   @Override
@@ -67,13 +65,13 @@ final class RegistryLock implements Lock {
    */
   private boolean afterAttempt(boolean acquired) {
     boolean mayBeOwner = !acquired;
-    while (mayBeOwner) {
+    for (int holds = 1; mayBeOwner; holds++) {
       try {
         lock.unlock();
       } catch (IllegalMonitorStateException notOwner) {
         mayBeOwner = false;
       } catch (LockException e) {
-        loss = new Loss(Thread.currentThread(), e);
+        losses.record(key, holds, e);
       }
     }
     return acquired;
@@ -84,9 +82,9 @@ final class RegistryLock implements Lock {
     try {
       lock.unlock();
     } catch (IllegalMonitorStateException e) {
-      Loss known = loss;
-      if (known != null && known.thread().equals(Thread.currentThread())) {
-        throw lost(known.cause());
+      LockException loss = losses.takeUnlock(key);
+      if (loss != null) {
+        throw lost(loss);
       }
       throw new IllegalStateException(e.getMessage(), e);
     } catch (LockException e) {

@@ -84,6 +84,23 @@ class MonolockLockRegistryTest {
   }
 
   @Test
+  void lossIsReportedOncePerHoldThroughAnyObject() {
+    registry.obtain("42").lock();
+    registry.obtain("42").lock();
+    lose("orders:42");
+    assertThat(registry.obtain("42").tryLock()).isFalse();
+
+    assertThatThrownBy(registry.obtain("43")::unlock)
+        .isExactlyInstanceOf(IllegalStateException.class);
+    assertThatThrownBy(registry.obtain("42")::unlock)
+        .isInstanceOf(ConcurrentModificationException.class);
+    assertThatThrownBy(registry.obtain("42")::unlock)
+        .isInstanceOf(ConcurrentModificationException.class);
+    assertThatThrownBy(registry.obtain("42")::unlock)
+        .isExactlyInstanceOf(IllegalStateException.class);
+  }
+
+  @Test
   void leaderIsRevokedAfterALossAndElectedAgain() {
     List<String> events = new CopyOnWriteArrayList<>();
     LockRegistryLeaderInitiator initiator =

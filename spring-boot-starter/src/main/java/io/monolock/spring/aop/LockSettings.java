@@ -78,6 +78,7 @@ final class LockSettings {
     parser.flag("finishOnCancel", LockOptions::finishOnCancel);
     parser.flag("shared", LockOptions::shared);
     parser.number("permits", LockOptions::permits);
+    parser.number("weight", LockOptions::weight);
     parser.flag("fair", LockOptions::fair);
     LockSettings parsed =
         new LockSettings(
@@ -88,12 +89,25 @@ final class LockSettings {
     int keys = Math.max(1, locked.getStringArray("keys").length);
     LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
     checkFenced(options, keys);
+    if (locked.getIntArray("permits").length == 1 || options.shared()) {
+      checkWeight(options);
+    }
     if (isSemaphore(options) && Boolean.TRUE.equals(parsed.holdUntilCommit)) {
       throw new IllegalArgumentException(
           "a permit is released when the method ends; remove holdUntilCommit = true or permits = "
               + options.permits());
     }
     return parsed;
+  }
+
+  private static void checkWeight(LockOptions options) {
+    if (options.weight() > (options.shared() ? 1 : options.permits())) {
+      throw new IllegalArgumentException(
+          "weight must not exceed permits, was weight = %d with %s"
+              .formatted(
+                  options.weight(),
+                  options.shared() ? "shared = true" : "permits = " + options.permits()));
+    }
   }
 
   private static void checkFenced(LockOptions options, int keys) {

@@ -435,6 +435,18 @@ class BadlyLockedTest {
     }
   }
 
+  static class TooHeavy {
+    @Locked(key = "a", permits = 5, weight = 6)
+    Mono<String> work() {
+      return Mono.empty();
+    }
+  }
+
+  @Test
+  void weightAboveThePermitsFailsTheStart() {
+    fails(TooHeavy.class, "work()", "weight = 6 with permits = 5");
+  }
+
   static class FencedSharing {
     @Locked(
         keys = {"'a'", "'b'"},

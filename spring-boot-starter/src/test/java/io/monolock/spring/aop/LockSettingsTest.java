@@ -82,7 +82,7 @@ class LockSettingsTest {
     return Mono.empty();
   }
 
-  @Locked(keys = "'a'", fenced = false, permits = 5, fair = true)
+  @Locked(keys = "'a'", fenced = false, permits = 5, weight = 3, fair = true)
   Mono<String> render() {
     return Mono.empty();
   }
@@ -91,6 +91,7 @@ class LockSettingsTest {
   void keysMayHaveSeveralHolders() throws Exception {
     assertThat(of("read")).usingRecursiveComparison().isEqualTo(defaults.shared(true));
     assertThat(of("render").permits()).isEqualTo(5);
+    assertThat(of("render").weight()).isEqualTo(3);
     assertThat(of("render").fair()).isTrue();
   }
 

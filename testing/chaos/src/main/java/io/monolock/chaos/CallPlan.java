@@ -3,6 +3,7 @@ package io.monolock.chaos;
 
 import io.monolock.LockOptions;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -118,7 +119,7 @@ record CallPlan(
   private static LockOptions inMode(
       int permits, LockOptions options, List<String> keys, ChaosTopology topology) {
     boolean isFenced =
-        permits == 1
+        (permits == 1 && topology.keys().stream().anyMatch(together -> together.containsAll(keys)))
             || (permits == LockOptions.UNLIMITED
                 && keys.size() == 1
                 && topology != ChaosTopology.QUORUM);
@@ -168,8 +169,20 @@ record CallPlan(
     if (random.nextInt(4) != 0) {
       return List.of(together.get(first));
     }
+    if (all.size() > 1 && random.nextBoolean()) {
+      return keysOfSeveralMasters(random, all);
+    }
     int second = (first + 1) % together.size();
     return List.of(together.get(first), together.get(second));
+  }
+
+  /** Returns one key each of two or three masters, in any order. */
+  private static List<String> keysOfSeveralMasters(Random random, List<List<String>> all) {
+    List<List<String>> masters = new ArrayList<>(all);
+    Collections.shuffle(masters, random);
+    return masters.subList(0, between(random, 2, all.size())).stream()
+        .map(together -> together.get(random.nextInt(together.size())))
+        .toList();
   }
 
   private static int between(Random random, int least, int most) {

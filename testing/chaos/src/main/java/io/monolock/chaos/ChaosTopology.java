@@ -31,10 +31,7 @@ enum ChaosTopology {
     this.longestTtl = longestTtl;
   }
 
-  /**
-   * Few keys, so that the workers contend. The keys of one list can be locked together, and have
-   * one master.
-   */
+  /** Few keys, so that the workers contend. The keys of one list have one hash slot. */
   List<List<String>> keys() {
     return this == CLUSTER ? Keys.OF_THREE_MASTERS : Keys.OF_ONE_SERVER;
   }

@@ -44,7 +44,11 @@ record CallOptions(LockOptions options, long longestPause) {
       }
     }
     Mode mode = swarm.modes().size() == 1 ? swarm.modes().get(0) : random.pick(swarm.modes());
-    return new CallOptions(in(mode, options, swarm), pause.toNanos());
+    options = in(mode, options, swarm);
+    if (swarm.weights() == Weights.MIXED && mode.permits() > 1 && !options.shared()) {
+      options = options.weight(random.between(1, mode.permits()));
+    }
+    return new CallOptions(options, pause.toNanos());
   }
 
   /** In another mode, and without a fencing number if there is none for that. */
@@ -54,6 +58,7 @@ record CallOptions(LockOptions options, long longestPause) {
             || (mode.permits() == Mode.UNLIMITED && swarm.keys() == 1 && swarm.servers() == 1);
     return options
         .permits(mode.permits())
+        .weight(1)
         .fair(mode.fair())
         .fenced(options.fenced() && mayBeFenced);
   }

@@ -19,6 +19,7 @@ enum Plant {
   BUSY_IS_GRANTED("Exclusion: two valid handles"),
   SHARERS_LET_IN("Exclusion: an exclusive handle beside one that shares"),
   ONE_TOO_MANY("Limit: more holders than permits"),
+  WEIGHT_IS_IGNORED("Limit: more holders than permits"),
   MEMBERS_ALWAYS_VOTE("Exclusion: two valid handles in an old quorum"),
   HOLDER_IS_ROBBED("Exclusion: two valid handles"),
   EXTENDED_IS_FREED("Backed: a valid lock was released"),

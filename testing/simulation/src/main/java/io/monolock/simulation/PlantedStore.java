@@ -41,6 +41,13 @@ final class PlantedStore extends DelegatingLockStore {
   }
 
   @Override
+  public LockStore weighted(int weight) {
+    return plant == Plant.WEIGHT_IS_IGNORED
+        ? this
+        : new PlantedStore(store.weighted(weight), plant, chance, timer);
+  }
+
+  @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
     return planted(store.acquire(keys, token, metadata, ttl, fenced), keys, fenced);

@@ -41,6 +41,7 @@ record Swarm(
     List<Mode> modes,
     TokenAccess tokenAccess,
     Parking parking,
+    Weights weights,
     List<Settings> settings,
     List<Operation> operations,
     List<Use> uses,
@@ -66,7 +67,8 @@ record Swarm(
   /**
    * Draws one.
    *
-   * @param ofModes decides the modes of locks, the access to tokens and parking, and nothing else
+   * @param ofModes decides the modes of locks, the access to tokens, parking and weights, and
+   *     nothing else
    */
   static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
     boolean mayBeQuorum = random.oneIn(3);
@@ -98,6 +100,7 @@ record Swarm(
         parksOften ? withOrderedMode(modes, ofModes) : modes,
         tokenAccess,
         parking,
+        catalog.pick(Weights.UNIFORM, ofModes),
         settings(tight, parksOften ? 2_000 : longestCommand(speed, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
@@ -134,6 +137,7 @@ record Swarm(
         List.of(Mode.EXCLUSIVE),
         TokenAccess.UNREAD,
         parking,
+        Weights.UNIFORM,
         List.of(new Settings(millis(2_000), turn)),
         List.of(),
         List.of(),

@@ -51,6 +51,10 @@ class PlantTest {
               && swarm.servers() == 1
               && swarm.keys() > 1
               && swarm.operations().contains(Operation.CROWD);
+      case WEIGHT_IS_IGNORED ->
+          swarm.weights() == Weights.MIXED
+              && swarm.modes().stream()
+                  .allMatch(mode -> mode.permits() > 1 && mode.permits() < Mode.UNLIMITED);
       case FORGOTTEN_PLACE, DOOR_LEFT_OPEN ->
           swarm.servers() == 1 && swarm.modes().stream().anyMatch(Mode::fair);
       case SHARERS_ARE_NUMBERED ->

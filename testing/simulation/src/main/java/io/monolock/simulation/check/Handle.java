@@ -21,6 +21,8 @@ public final class Handle {
   /** How many may hold its keys at a time, as its caller sees it. */
   final int permits;
 
+  final int weight;
+
   final long deliveredAt;
   final long grantedAt;
 
@@ -48,6 +50,7 @@ public final class Handle {
     this.takenAt = facts.freshlyGrantedAt;
     this.grantedOrder = facts.grantedOrder;
     this.permits = call.options.permits();
+    this.weight = call.options.weight();
     this.isUsers = call.options.token().isPresent() || call.kind == Call.Kind.ATTACH;
   }
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
-import java.util.LinkedHashSet;
-import java.util.Set;
+import io.monolock.store.Mode;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
- * A permit is granted only while fewer hold the key than the caller allows; one with a token that
- * its user gave or attached may have had it before.
+ * A permit is granted only while the weights of the holders leave room for it; one with a token
+ * that its user gave or attached may have had it before.
  */
 final class Limit extends Rule {
 
@@ -31,23 +32,24 @@ final class Limit extends Rule {
 
   /** Counts those that were granted before this one, and hold the key still. */
   private void count(Handle handle, Handle newcomer, String key) {
-    if (handle.isUsers || handle.permits == 1 || handle.permits > checker.open.size()) {
+    if (handle.isUsers || handle.permits == 1 || handle.permits == Mode.UNLIMITED) {
       return;
     }
-    Set<String> tokens = new LinkedHashSet<>();
+    Map<String, Integer> tokens = new HashMap<>();
     for (Handle other : checker.open) {
       add(other, handle, key, tokens);
     }
     add(newcomer, handle, key, tokens);
-    if (tokens.size() >= handle.permits) {
+    int taken = tokens.values().stream().mapToInt(Integer::intValue).sum();
+    if (taken + handle.weight > handle.permits) {
       broken(
           "more holders than permits" + checker.settings.kind(),
           key,
-          handle + " of " + handle.permits + " beside " + tokens.size());
+          handle + " of " + handle.permits + " with weight " + handle.weight + " beside " + taken);
     }
   }
 
-  private void add(Handle other, Handle handle, String key, Set<String> tokens) {
+  private void add(Handle other, Handle handle, String key, Map<String, Integer> tokens) {
     // a user's token that is granted what it has in part may have the key since then only
     boolean isOrderKnown = !other.isUsers || other.grantedAt == other.takenAt;
     if (other != handle
@@ -55,7 +57,7 @@ final class Limit extends Rule {
         && other.grantedOrder < handle.grantedOrder
         && other.hasValid(key)
         && !checker.isExcused(other, handle, key)) {
-      tokens.add(other.token);
+      tokens.merge(other.token, other.weight, Math::max);
     }
   }
 }

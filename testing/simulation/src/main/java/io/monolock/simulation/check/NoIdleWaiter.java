@@ -179,7 +179,10 @@ final class NoIdleWaiter extends Rule {
       boolean all = true;
       for (String key : call.keys.asList()) {
         Entry held = server.data().get(key);
-        all &= held == null || (permits > 1 && held.isOpenTo(permits)) || isAttempt(held, server);
+        all &=
+            held == null
+                || (permits > 1 && held.isOpenTo(permits, call.options.weight()))
+                || isAttempt(held, server);
         all &= !server.data().isAwaited(key, waited);
       }
       free += all && checker.isCalm(server, call.instance, checker.world.now()) ? 1 : 0;

@@ -186,7 +186,10 @@ final class Turns extends Rule {
     return newcomer.permits > 1
         && older.permits > 1
         && older.keys.asList().stream()
-            .allMatch(key -> newcomer.facts.holdersAtGrant.getOrDefault(key, 0) < newcomer.permits);
+            .allMatch(
+                key ->
+                    newcomer.facts.holdersAtGrant.getOrDefault(key, 0)
+                        <= newcomer.permits - older.weight);
   }
 
   private static boolean isOrdered(LockOptions options) {

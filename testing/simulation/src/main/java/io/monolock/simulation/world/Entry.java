@@ -6,7 +6,7 @@ import java.util.List;
 /**
  * A lock key that exists.
  *
- * @param shares the holders whose time has not ended
+ * @param shares the holders whose time has not ended, once for each permit
  */
 public record Entry(boolean isShared, List<Share> shares) {
 
@@ -18,8 +18,8 @@ public record Entry(boolean isShared, List<Share> shares) {
     return isShared == shared && shares.stream().anyMatch(share -> share.token.equals(token));
   }
 
-  /** Whether one more holder may join that allows so many. */
-  public boolean isOpenTo(int permits) {
-    return isShared && shares.size() < permits;
+  /** Whether one more holder may join that allows so many and has that weight. */
+  public boolean isOpenTo(int permits, int weight) {
+    return isShared && shares.size() <= permits - weight;
   }
 }

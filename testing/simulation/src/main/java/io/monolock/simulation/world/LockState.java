@@ -53,8 +53,12 @@ public final class LockState {
     long now = keyspace.millis();
     scores(key + KeyNames.HOLDERS)
         .forEach(
-            (token, expiry) -> {
+            (member, expiry) -> {
               if (expiry > now) {
+                String token =
+                    member.startsWith("#")
+                        ? member.substring(1, 1 + LockStore.TOKEN_LENGTH)
+                        : member;
                 shares.add(new Entry.Share(token, expiry.longValue()));
               }
             });

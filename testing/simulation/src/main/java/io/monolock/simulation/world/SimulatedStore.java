@@ -55,6 +55,11 @@ public final class SimulatedStore extends DelegatingLockStore {
   }
 
   @Override
+  public LockStore weighted(int weight) {
+    return new SimulatedStore(store.weighted(weight), transport, transfers, mode);
+  }
+
+  @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     return store
         .extend(keys, token, ttl)

@@ -13,6 +13,7 @@ import io.monolock.store.SharingContract;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import io.monolock.store.TurnsContract;
+import io.monolock.store.WeightsContract;
 import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -30,7 +31,7 @@ import reactor.core.scheduler.Schedulers;
  */
 @ExtendWith(LuaAvailable.class)
 class SimulatedStoreTest
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, WeightsContract {
 
   private static final Link.Speed SPEED = new Link.Speed(10_000, 100_000, 0, 1, false);
 

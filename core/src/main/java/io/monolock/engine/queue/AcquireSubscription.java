@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.monolock.Lock;
+import io.monolock.LockActivity;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.engine.lease.Acquisition;
+import io.monolock.engine.lease.Hold;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Subscription;
+import reactor.core.CoreSubscriber;
+import reactor.core.publisher.Operators;
+
+/**
+ * One subscription to {@code acquire} or {@code tryAcquire}. It gets a hold from an {@link
+ * AcquireRequest}, or from a {@link PartSequence} if the store cannot take all keys at once.
+ *
+ * <p>This is a custom source because several Reactor operators silently drop a value that arrives
+ * after cancellation, which would leak the lock. Here a granted lock is either delivered or given
+ * back.
+ */
+public final class AcquireSubscription implements Subscription {
+
+  private enum State {
+    NEW,
+    /** Waits for the keys, or for the callback scheduler to deliver them. */
+    PENDING,
+    DELIVERED,
+    FAILED,
+    CANCELLED
+  }
+
+  private final EngineContext engine;
+  private final WaitQueues queues;
+  private final Acquisition acquisition;
+  private final LockStore store;
+  private final boolean emptyIfBusy;
+  private final Function<Hold, Lock> handleFactory;
+  private final CoreSubscriber<? super Lock> subscriber;
+  private final Executor callbacks;
+
+  private State state = State.NEW;
+  private int attempts;
+  private boolean hasWaited;
+
+  /** The request for the first or only part. Null until the subscription starts. */
+  private @Nullable AcquireRequest first;
+
+  private @Nullable PartSequence parts;
+  private @Nullable Hold hold;
+
+  /**
+   * Creates a subscription, without the engine lock. It starts when the subscriber signals demand.
+   *
+   * @param store the view of the store for the requested lock mode
+   * @param emptyIfBusy whether to make a single attempt and complete empty if the keys are busy
+   * @param handleFactory wraps the hold on delivery, under the engine lock
+   */
+  public AcquireSubscription(
+      WaitQueues queues,
+      Acquisition acquisition,
+      LockStore store,
+      boolean emptyIfBusy,
+      Function<Hold, Lock> handleFactory,
+      CoreSubscriber<? super Lock> subscriber) {
+    this.engine = queues.engine();
+    this.queues = queues;
+    this.acquisition = acquisition;
+    this.store = store;
+    this.emptyIfBusy = emptyIfBusy;
+    this.handleFactory = handleFactory;
+    this.subscriber = subscriber;
+    this.callbacks = engine.callbacks().forSubscriber();
+  }
+
+  @Override
+  public void request(long n) {
+    if (Operators.validate(n)) {
+      engine.lock().run(this::start);
+    }
+  }
+
+  @Override
+  public void cancel() {
+    engine.lock().run(this::onCancel);
+  }
+
+  long id() {
+    return acquisition.id();
+  }
+
+  LockKeys keys() {
+    return acquisition.keys();
+  }
+
+  LockStore store() {
+    return store;
+  }
+
+  Executor callbacks() {
+    return callbacks;
+  }
+
+  boolean isSingleAttempt() {
+    return emptyIfBusy || acquisition.options().waitAtMost().isZero();
+  }
+
+  boolean isDelivered() {
+    return state == State.DELIVERED;
+  }
+
+  boolean hasWaited() {
+    return hasWaited;
+  }
+
+  Duration waited() {
+    return Duration.ofNanos(engine.now() - first().startedAt());
+  }
+
+  long waitDeadline() {
+    return Nanos.after(first().startedAt(), acquisition.options().waitAtMost());
+  }
+
+  Optional<LockActivity> activity() {
+    return state == State.PENDING
+        ? Optional.of(acquisition.toActivity(LockActivity.State.WAITING, waited(), Duration.ZERO))
+        : Optional.empty();
+  }
+
+  private AcquireRequest first() {
+    return requireNonNull(first);
+  }
+
+  // Waiting
+
+  private void start() {
+    if (state != State.NEW) {
+      return;
+    }
+    state = State.PENDING;
+    if (acquisition.hasSeveralParts()) {
+      parts = new PartSequence(queues, this, acquisition);
+      first = new AcquireRequest(queues, this, acquisition.part(0, acquisition.options()));
+    } else {
+      first = new AcquireRequest(queues, this, acquisition);
+    }
+    queues.register(this);
+    engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
+    first().enqueue();
+  }
+
+  void countAttempt() {
+    attempts++;
+  }
+
+  void onWaiting() {
+    if (parts != null) {
+      parts.onWaiting();
+    }
+    if (!hasWaited) {
+      hasWaited = true;
+      engine.observer().waiting(id(), keys());
+    }
+  }
+
+  // Success
+
+  /** Accepts the hold that a request was granted. */
+  void onGranted(Hold granted) {
+    if (parts != null) {
+      parts.onGranted(granted);
+    } else {
+      deliver(granted);
+    }
+  }
+
+  /** Delivers a hold on all keys. */
+  void deliver(Hold granted) {
+    hold = granted;
+    engine.dispatch(
+        callbacks,
+        () -> engine.lock().call(this::takeHandle).ifPresent(handle -> emit(handle, granted)));
+  }
+
+  private Optional<Lock> takeHandle() {
+    if (engine.isClosed()) {
+      onLockerClosed();
+    }
+    Hold granted = hold;
+    if (granted == null) {
+      return Optional.empty();
+    }
+    if (!granted.isValid()) {
+      onEndedBeforeDelivery(granted);
+      return Optional.empty();
+    }
+    hold = null;
+    state = State.DELIVERED;
+    queues.unregister(this);
+    engine.observer().acquired(id(), keys(), waited(), attempts);
+    return Optional.of(handleFactory.apply(granted));
+  }
+
+  /** Runs without the engine lock. */
+  private void emit(Lock handle, Hold granted) {
+    try {
+      subscriber.onNext(handle);
+    } catch (Throwable e) {
+      // Reactor's operators rethrow fatal errors instead of signalling them.
+      engine.lock().run(granted::release);
+      subscriber.onError(e);
+      return;
+    }
+    subscriber.onComplete();
+  }
+
+  private void onEndedBeforeDelivery(Hold granted) {
+    // A single attempt is repeated only if its hold was revoked, not if it merely expired.
+    boolean mayRetry = isSingleAttempt() ? granted.hasEnded() : engine.now() < waitDeadline();
+    if (mayRetry) {
+      hold = null;
+      first().enqueue(); // Before the keys are given back, so that no younger waiter gets them.
+      granted.abandon();
+    } else {
+      fail(Failures.forCaller("deliver the lock on", keys(), Failures.expiredBeforeDelivery()));
+    }
+  }
+
+  /** Starts over if there is time, because one of the acquired parts has been lost. */
+  void onPartLost() {
+    if (!isSingleAttempt() && engine.now() < waitDeadline()) {
+      first().enqueue();
+    } else {
+      fail(Failures.forCaller("lock", keys(), Failures.partLost()));
+    }
+  }
+
+  // Failure and cancellation
+
+  void onLockerClosed() {
+    fail(Failures.closed(keys()));
+  }
+
+  void fail(Throwable error) {
+    if (state == State.PENDING) {
+      endWithoutLock(State.FAILED, error);
+      engine.dispatch(callbacks, () -> emitFailure(error));
+    }
+  }
+
+  /** Runs without the engine lock. */
+  private void emitFailure(Throwable error) {
+    if (engine.lock().call(() -> state == State.CANCELLED)) {
+      return;
+    }
+    if (emptyIfBusy && error instanceof LockNotAcquiredException) {
+      subscriber.onComplete();
+    } else {
+      subscriber.onError(error);
+    }
+  }
+
+  private void onCancel() {
+    if (state == State.PENDING) {
+      endWithoutLock(
+          State.CANCELLED, LockNotAcquiredException.cancelled(keys().asSet(), attempts, waited()));
+    } else if (state != State.DELIVERED) {
+      state = State.CANCELLED;
+    }
+  }
+
+  private void endWithoutLock(State end, Throwable error) {
+    state = end;
+    queues.unregister(this);
+    engine.observer().notAcquired(id(), keys(), waited(), attempts, error);
+    first().withdraw();
+    if (parts != null) {
+      parts.giveBack();
+    }
+    if (hold != null) {
+      engine.observer().abandoned(id(), keys());
+      hold.abandon();
+      hold = null;
+    }
+  }
+}

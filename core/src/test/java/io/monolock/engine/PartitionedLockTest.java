@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
+import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static io.monolock.engine.ScriptedStore.executedButFails;
+import static io.monolock.engine.ScriptedStore.fails;
+import static io.monolock.engine.ScriptedStore.works;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.monolock.Lock;
+import io.monolock.LockException;
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.InVirtualTime;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+/** Locks on a store that can take only the keys with the same first letter in one call. */
+class PartitionedLockTest extends InVirtualTime {
+
+  private static final Duration TTL = Duration.ofSeconds(3);
+  private static final LockOptions OPTIONS = LockOptions.of(TTL).waitAtMost(Duration.ofMinutes(1));
+  private static final List<String> KEYS = List.of("c", "b", "a");
+
+  private final ScriptedStore store = new ScriptedStore(new ByFirstLetter(memory));
+  private final RecordingObserver observed = new RecordingObserver();
+  private final ReactiveLocker locker = builder(store).observer(observed).build();
+
+  private static final class ByFirstLetter extends DelegatingLockStore {
+
+    ByFirstLetter(LockStore store) {
+      super(store);
+    }
+
+    @Override
+    public List<LockKeys> partition(LockKeys keys) {
+      return keys.asList().stream()
+          .collect(Collectors.groupingBy(key -> key.charAt(0), TreeMap::new, Collectors.toList()))
+          .values()
+          .stream()
+          .map(LockKeys::of)
+          .toList();
+    }
+
+    private LockKeys onePart(LockKeys keys) {
+      assertThat(partition(keys)).hasSize(1);
+      return keys;
+    }
+
+    @Override
+    public Mono<Grant> acquire(
+        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+      return store.acquire(onePart(keys), token, metadata, ttl, fenced);
+    }
+
+    @Override
+    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      return store.extend(onePart(keys), token, ttl);
+    }
+
+    @Override
+    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+      return store.release(onePart(keys), token, keepFor);
+    }
+
+    @Override
+    public Mono<Duration> remaining(LockKeys keys, String token) {
+      return store.remaining(onePart(keys), token);
+    }
+  }
+
+  private Lock block(String key) {
+    return run(another().acquire(key, OPTIONS.ttl(Duration.ofHours(1)))).value();
+  }
+
+  private void unblock(Lock blocker) {
+    run(blocker.release());
+    blocker.keys().forEach(store::wakeUp);
+    pass(Duration.ofMillis(20));
+  }
+
+  private List<String> held() {
+    return Stream.of("a", "b", "c").filter(key -> !isFree(key)).toList();
+  }
+
+  private Duration ttl(String key) {
+    return run(memory.inspect(key)).value().remaining().orElseThrow();
+  }
+
+  @Test
+  void oneHandleWithOneTokenCoversAllParts() {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+
+    assertThat(lock.keys()).containsExactly("a", "b", "c");
+    assertThat(store.tokens()).containsExactly(lock.token(), lock.token(), lock.token());
+    assertThat(locker.activity()).singleElement().matches(one -> one.keys().size() == 3);
+    run(lock.extend(List.of("a", "c"), Duration.ofHours(1)));
+    assertThat(ttl("c")).isEqualTo(Duration.ofHours(1));
+    assertThat(run(lock.ttl()).value()).isEqualTo(TTL);
+    assertThat(run(lock.release()).value()).isTrue();
+    assertThat(held()).isEmpty();
+    assertThat(observed.events)
+        .containsExactly("acquired [a, b, c] attempts=3", "released [a, b, c] wasOurs=true");
+  }
+
+  @Test
+  void keysOfOnePartTakeOneCall() {
+    run(locker.withLock(List.of("a1", "a2"), OPTIONS.fenced(true), Mono.empty()));
+
+    assertThat(store.calls()).containsExactly(ACQUIRE, RELEASE);
+  }
+
+  @Test
+  void fencingIsRefusedWithTheReason() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> locker.acquire(KEYS, OPTIONS.fenced(true)))
+        .withMessageContaining("no single counter")
+        .withMessageContaining("[a, b, c] in 3 slots");
+  }
+
+  @Test
+  void anotherProcessAttachesWithTheToken() {
+    String token = run(locker.acquire(KEYS, OPTIONS)).value().token();
+    ReactiveLocker other = builder(new ByFirstLetter(memory)).build();
+
+    assertThat(run(other.attach(List.of("a", "d"), token, OPTIONS)).values).isEmpty();
+    assertThat(run(run(other.attach(KEYS, token, OPTIONS)).value().release()).value()).isTrue();
+    assertThat(held()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"timeout", "single attempt", "cancellation", "close"})
+  void acquisitionThatEndsEarlyLeavesNothing(String end) {
+    block("c");
+    LockOptions options =
+        OPTIONS
+            .holdAtLeast(Duration.ofHours(1))
+            .waitAtMost(end.equals("single attempt") ? Duration.ZERO : TTL);
+    var waiter = run(locker.acquire(KEYS, options));
+
+    switch (end) {
+      case "cancellation" -> cancel(waiter);
+      case "close" -> run(locker.close());
+      default -> pass(options.waitAtMost());
+    }
+
+    assertThat(waiter.isPending()).isFalse();
+    if (end.equals("close")) {
+      assertThat(store.count(RELEASE)).isGreaterThanOrEqualTo(2);
+    } else {
+      assertThat(held()).containsExactly("c");
+    }
+    assertThat(observed.reasons)
+        .singleElement()
+        .matches(e -> ((LockException) e).keys().size() == 3);
+    assertThat(locker.activity()).isEmpty();
+  }
+
+  @Test
+  void partWhoseReplyWasLostIsReleasedToo() {
+    store.next(ACQUIRE, works(), executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, false));
+
+    run(locker.acquire(KEYS, OPTIONS)).error(LockStoreException.class);
+
+    assertThat(held()).isEmpty();
+  }
+
+  @Test
+  void failureKeepsTheKeysThatASuppliedTokenAlreadyHad() {
+    LockOptions own = OPTIONS.token("t".repeat(22));
+    Lock outer = run(locker.acquire("a", own)).value();
+    block("c");
+
+    assertThat(run(locker.tryAcquire(KEYS, own)).values).isEmpty();
+
+    assertThat(held()).containsExactly("a", "c");
+    assertThat(outer.isValid()).isTrue();
+  }
+
+  @Test
+  void waitingUsesUpNeitherTheTtlNorTheHoldLimits() {
+    Lock blocker = block("c");
+    var waiter =
+        run(
+            locker.acquire(
+                KEYS, OPTIONS.autoRefresh(false).maxHold(TTL).holdAtLeast(TTL.multipliedBy(2))));
+    pass(Duration.ofMillis(20_500));
+    assertThat(held()).hasSize(3);
+
+    unblock(blocker);
+
+    assertThat(store.tokens()).containsOnly(waiter.value().token());
+    assertThat(ttl("a")).isEqualTo(ttl("c"));
+    assertThat(waiter.value().remaining()).isGreaterThan(TTL.minusMillis(100));
+    assertThat(observed.events).hasSize(2).startsWith("waiting [a, b, c]");
+    run(waiter.value().release());
+    assertThat(ttl("a")).isGreaterThan(TTL);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2_000})
+  void partThatIsLostWhileWaitingIsAcquiredAgainWithANewToken(int millisUntilGrant) {
+    Lock blocker = block("c");
+    var waiter = run(locker.acquire(KEYS, OPTIONS));
+    String firstToken = store.tokens().get(0);
+    run(memory.forceRelease("a"));
+    pass(Duration.ofMillis(millisUntilGrant));
+
+    unblock(blocker);
+
+    assertThat(waiter.value().token()).isNotEqualTo(firstToken);
+    assertThat(run(waiter.value().ttl()).value()).isPositive();
+  }
+
+  @Test
+  void timeSpentOnABusyPartEndsAsNotAcquired() {
+    Lock blocker = block("a");
+    var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofMillis(30))));
+    store.next(ACQUIRE, works(), ScriptedStore.HeldBack.answer());
+
+    unblock(blocker);
+    pass(Duration.ofMillis(10));
+
+    waiter.error(LockNotAcquiredException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void losingOnePartCancelsTheWorkAndReleasesTheRest(boolean inAScope) {
+    List<List<String>> heldAtCancellation = new ArrayList<>();
+    Mono<String> work = Mono.<String>never().doOnCancel(() -> heldAtCancellation.add(held()));
+    var call =
+        run(
+            inAScope
+                ? locker.withLock(KEYS, OPTIONS, work)
+                : locker.acquire(KEYS, OPTIONS).flatMap(lock -> lock.whileHeld(work)));
+    pass(TTL.multipliedBy(3));
+
+    run(memory.forceRelease("b"));
+    pass(TTL.dividedBy(2));
+
+    assertThat(call.error(LockLostException.class).keys()).hasSize(3);
+    assertThat(heldAtCancellation).containsExactly(List.of("a", "c"));
+    assertThat(held()).isEmpty();
+    assertThat(observed.count("lost [a, b, c] TAKEN")).isOne();
+  }
+
+  @Test
+  void failingPartDoesNotHideTheLossOfAnother() {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+    run(memory.forceRelease("c"));
+    store.next(EXTEND, fails(StoreProblem.Reason.UNAVAILABLE, true));
+
+    run(lock.extend(TTL)).error(LockLostException.class);
+  }
+
+  @Test
+  void releaseIsRepeatedForAPartThatFailed() {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+    store.next(RELEASE, works(), fails(StoreProblem.Reason.UNAVAILABLE, true));
+
+    var release = run(lock.release());
+    assertThat(held()).containsExactly("b");
+    pass(Duration.ofMillis(100));
+
+    assertThat(release.value()).isTrue();
+    assertThat(held()).isEmpty();
+  }
+
+  @Test
+  void localWaitersOfEveryPartGoOnAtOnce() {
+    Lock lock = run(locker.acquire(List.of("a1", "a2", "b"), OPTIONS)).value();
+    var both = run(locker.acquire(List.of("a1", "a2"), OPTIONS));
+    var single = run(locker.acquire("b", OPTIONS));
+
+    run(lock.release());
+
+    assertThat(both.value().isValid()).isTrue();
+    assertThat(single.value().isValid()).isTrue();
+  }
+
+  @Test
+  void tokenOfAnAbandonedAcquisitionIsNotHandedOn() {
+    block("b");
+    var split =
+        run(
+            locker
+                .acquire(KEYS, OPTIONS.waitAtMost(Duration.ZERO).ttl(Duration.ofMinutes(1)))
+                .doOnSubscribe(
+                    any ->
+                        store.next(
+                            ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time))));
+    var next = run(locker.acquire("a", OPTIONS.ttl(Duration.ofMinutes(1))));
+    pass(Duration.ofMillis(5));
+
+    split.error(LockNotAcquiredException.class);
+    assertThat(next.value().token()).isNotEqualTo(store.tokens().get(0));
+  }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.InVirtualTime;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+class WeightedPermitsTest extends InVirtualTime {
+
+  private static final LockOptions TEN =
+      LockOptions.of(Duration.ofSeconds(30)).permits(10).waitAtMost(Duration.ofMinutes(1));
+
+  private final ReactiveLocker locker = another();
+
+  private int inUse;
+  private int mostInUse;
+
+  private Mono<Void> hold(ReactiveLocker on, int weight, long millis) {
+    return on.withLock(
+        "a",
+        TEN.weight(weight),
+        lock -> {
+          inUse += lock.weight();
+          mostInUse = Math.max(mostInUse, inUse);
+          return Mono.delay(Duration.ofMillis(millis), time)
+              .doOnNext(any -> inUse -= weight)
+              .then();
+        });
+  }
+
+  @Test
+  void impossibleWeightsFailAtTheCall() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> locker.acquire("a", TEN.weight(11)))
+        .withMessageContaining("weight(11) exceeds permits(10)");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> locker.acquire("a", TEN.weight(2).shared(true)))
+        .withMessageContaining("remove weight(2)");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> TEN.weight(0))
+        .withMessageContaining("between 1 and 10,000, was 0");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> TEN.weight(10_001))
+        .withMessageContaining("was 10,001");
+  }
+
+  @Test
+  void storeWithoutWeightsSaysSo() {
+    ReactiveLocker decorated = builder(new ScriptedStore(memory)).build();
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> decorated.acquire("a", TEN.weight(2)))
+        .withMessageContaining("ScriptedStore does not support weight(2)");
+    assertThat(run(decorated.acquire("a", TEN)).value().weight()).isOne();
+  }
+
+  @Test
+  void lighterLeaseIsNotHandedToAHeavierWaiter() {
+    run(another().acquire("a", TEN.weight(8))).value();
+    Lock light = run(locker.acquire("a", TEN.weight(2))).value();
+    var heavy = run(locker.acquire("a", TEN.weight(3)));
+
+    run(light.release());
+
+    assertThat(heavy.isPending()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void steadySmallCallersDoNotStarveALargeOne(boolean inTheSameLocker) {
+    for (int i = 0; i < 8; i++) {
+      run(hold(locker, 1, 50 + 7L * i).repeat());
+    }
+    pass(Duration.ofMillis(500));
+
+    var large = run(hold(inTheSameLocker ? locker : another(), 9, 1));
+    pass(Duration.ofMillis(150));
+
+    assertThat(large.error).isNull();
+    assertThat(large.isPending()).isFalse();
+    assertThat(mostInUse).isBetween(9, 10);
+  }
+
+  @Test
+  void mixedWeightsOfSeveralLockersAllFinishWithinTheLimit() {
+    Random random = new Random(1);
+    List<ReactiveLocker> lockers = List.of(locker, another(), another());
+
+    var all =
+        run(
+            Flux.range(0, 300)
+                .flatMap(
+                    i -> hold(lockers.get(i % 3), 1 + random.nextInt(10), 1 + random.nextInt(20)),
+                    300));
+    pass(Duration.ofSeconds(6));
+
+    assertThat(all.error).isNull();
+    assertThat(all.isPending()).isFalse();
+    assertThat(mostInUse).isEqualTo(10);
+    assertThat(isFree("a")).isTrue();
+  }
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.LockType.token;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.store.Grant;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.Turn;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** How weights are stored, and that released versions count them. */
+@ExtendWith(RedisExtension.class)
+class WeightsOnRedisTest extends StoreOnRedis {
+
+  private final RedisServer server;
+  private final RedisLockStore store;
+
+  WeightsOnRedisTest(RedisServer server) {
+    this.server = server;
+    this.store = storeOn(server);
+  }
+
+  private LockStore taking(int weight, int limit) {
+    return store.in(new Mode(limit, false)).weighted(weight);
+  }
+
+  private boolean waits(String token, int weight) {
+    Turn turn = new Turn(Duration.ofSeconds(5), true);
+    return result(taking(weight, 100).acquire(A, token, "", LONG, false, turn))
+        instanceof Grant.Busy;
+  }
+
+  private boolean format3Takes(String token, int limit) {
+    List<?> reply =
+        (List<?>)
+            server.command(
+                "EVAL",
+                PreviousVersion.script("846e7d9c", "acquire_shared"),
+                "5",
+                "lock:a",
+                "lock:a:shared",
+                "lock:a:about",
+                "lock:a:queue",
+                "lock:a:queue:overflow",
+                token,
+                "",
+                "" + LONG.toMillis(),
+                "0",
+                "0",
+                "" + limit,
+                "0",
+                "0");
+    return (Long) reply.get(0) > 0;
+  }
+
+  private void format3Releases(String token) {
+    server.command(
+        "EVAL",
+        PreviousVersion.script("846e7d9c", "release_shared"),
+        "3",
+        "lock:a",
+        "lock:a:shared",
+        "lock:a:about",
+        token,
+        "0");
+  }
+
+  private List<String> weightFields() {
+    return ((List<?>) server.command("HKEYS", "lock:a:queue"))
+        .stream().map(Object::toString).filter(field -> field.startsWith("weight:")).toList();
+  }
+
+  @Test
+  void releasedVersionsCountTheFullWeight() {
+    result(taking(2, 3).acquire(A, ALICE, "", LONG, false));
+
+    assertThat(format3Takes(BOB, 3)).isTrue();
+    assertThat(format3Takes(token(1), 3)).isFalse();
+    assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
+    format3Releases(BOB);
+    assertThat(format3Takes(token(1), 2)).isFalse();
+
+    result(taking(2, 3).release(A, ALICE, Duration.ZERO));
+    assertThat(server.commandAsLong("DBSIZE")).isZero();
+  }
+
+  @Test
+  void releasedVersionsCanReadAQueueWithWeights() {
+    result(taking(60, 100).acquire(A, ALICE, "", LONG, false));
+    assertThat(waits(BOB, 50)).isTrue();
+
+    assertThat(format3Takes(token(1), 100)).isFalse();
+    assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
+    assertThat(waits(BOB, 50)).isTrue();
+    assertThat(weightFields()).containsExactly("weight:50");
+  }
+
+  @Test
+  void queueHasOneFieldForSimilarWeightsAndNoneOnceItIsEmpty() {
+    result(taking(100, 100).acquire(A, ALICE, "", LONG, false));
+    List<Integer> weights = List.of(5, 8, 6, 9, 2, 3);
+    weights.forEach(weight -> waits(token(weight), weight));
+
+    assertThat(weightFields())
+        .containsExactlyInAnyOrder("weight:2", "weight:3", "weight:8", "weight:9");
+    weights.forEach(weight -> result(taking(weight, 100).leave(A, token(weight))));
+    assertThat(server.commandAsLong("EXISTS", "lock:a:queue")).isZero();
+  }
+
+  @Test
+  void largestWeightIsExtendedListedAndReleased() {
+    LockStore heavy = taking(10_000, 20_000);
+    result(heavy.acquire(A, ALICE, "first", LONG, false));
+    result(heavy.acquire(A, BOB, "second", LONG, false));
+    result(heavy.extend(A, ALICE, LONG.multipliedBy(2)));
+
+    assertThat(result(store.holders("lock:a").collectList()))
+        .extracting(holder -> holder.metadata().orElseThrow())
+        .containsExactly("first", "second");
+    assertThat(result(heavy.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(10_000);
+    assertThat(server.commandAsLong("PTTL", "lock:a")).isLessThanOrEqualTo(LONG.toMillis());
+  }
+
+  @Test
+  void permitsOfACrashedHolderAreRemovedByTheNextOne() {
+    LockStore heavy = taking(1_000, 2_000);
+    result(heavy.acquire(A, ALICE, "", LONG, false));
+    result(heavy.acquire(A, BOB, "", Duration.ofMillis(10), false));
+
+    await()
+        .until(() -> result(heavy.acquire(A, token(1), "", LONG, false)) instanceof Grant.Granted);
+    assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(2_000);
+  }
+}

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.store;
+
+import static io.monolock.store.LockStoreContract.A;
+import static io.monolock.store.LockStoreContract.AB;
+import static io.monolock.store.LockStoreContract.ALICE;
+import static io.monolock.store.LockStoreContract.B;
+import static io.monolock.store.LockStoreContract.BOB;
+import static io.monolock.store.LockStoreContract.LONG;
+import static io.monolock.store.LockStoreContract.LONGER;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import java.time.Duration;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+/**
+ * What a {@link LockStore} with {@linkplain LockStore#weighted weights} has to do, beside {@link
+ * TurnsContract}. The test class of a store gets all tests by implementing this interface.
+ */
+public interface WeightsContract {
+
+  /**
+   * The store under test.
+   *
+   * @return the same store throughout a test; empty at its beginning
+   */
+  LockStore store();
+
+  private LockStore taking(int weight, int limit) {
+    LockStore permits = store().in(new Mode(limit, false));
+    return weight == 1 ? permits : permits.weighted(weight);
+  }
+
+  private static <T> T result(Mono<T> call) {
+    return call.single().block(Duration.ofSeconds(20));
+  }
+
+  private static String token(int number) {
+    return "%022d".formatted(number);
+  }
+
+  private boolean takes(String token, int weight, Duration ttl) {
+    return result(taking(weight, 10).acquire(A, token, "w" + weight, ttl, false))
+        instanceof Grant.Granted;
+  }
+
+  private boolean waiterTakes(String token, int weight, int limit, int waitedSeconds) {
+    Turn turn = new Turn(Duration.ofSeconds(waitedSeconds), true);
+    return result(taking(weight, limit).acquire(A, token, "", LONG, false, turn))
+        instanceof Grant.Granted;
+  }
+
+  private boolean release(String token) {
+    return result(taking(1, 10).release(A, token, Duration.ZERO));
+  }
+
+  /** Returns the largest weight that a new caller would be granted. */
+  private int freePermits(LockKeys keys) {
+    for (int weight = 10; weight > 0; weight--) {
+      if (result(taking(weight, 10).acquire(keys, token(99), "", LONG, false))
+          instanceof Grant.Granted) {
+        result(taking(1, 10).release(keys, token(99), Duration.ZERO));
+        return weight;
+      }
+    }
+    return 0;
+  }
+
+  @Test
+  default void weightIsTakenAndReleasedAsAWhole() {
+    assertThat(takes(ALICE, 3, LONG)).isTrue();
+    assertThat(takes(BOB, 6, LONGER)).isTrue();
+    assertThat(takes(token(1), 2, LONG)).isFalse();
+    assertThat(freePermits(A)).isEqualTo(1);
+
+    assertThat(release(BOB)).isTrue();
+    assertThat(freePermits(A)).isEqualTo(7);
+    assertThat(release(ALICE)).isTrue();
+    assertThat(result(store().acquire(A, BOB, "", LONG, false))).isInstanceOf(Grant.Granted.class);
+  }
+
+  @Test
+  default void weightIsTakenOnAllKeysOrNone() {
+    takes(ALICE, 8, LONG);
+
+    assertThat(result(taking(3, 10).acquire(AB, BOB, "", LONG, false)))
+        .isInstanceOf(Grant.Busy.class);
+    assertThat(freePermits(B)).isEqualTo(10);
+    assertThat(result(taking(2, 10).acquire(AB, BOB, "", LONG, false)))
+        .isInstanceOf(Grant.Granted.class);
+    assertThat(freePermits(B)).isEqualTo(8);
+  }
+
+  @Test
+  default void weightedHolderIsListedOnce() {
+    takes(ALICE, 5, LONGER);
+    takes(BOB, 4, LONG);
+    takes(token(1), 1, LONG.dividedBy(2));
+    String key = A.asList().get(0);
+
+    assertThat(result(store().holders(key).collectList()))
+        .extracting(holder -> holder.metadata().orElseThrow())
+        .containsExactly("w5", "w4", "w1");
+    assertThat(result(store().inspect(key)).metadata()).contains("w5");
+  }
+
+  /** The remaining time of a refusal is the time until the first permit in use expires. */
+  @ParameterizedTest
+  @ValueSource(strings = {"extend", "reenter", "reenter as a reader", "keep"})
+  default void everyViewProlongsTheWholeWeight(String how) {
+    takes(ALICE, 10, LONG);
+    LockStore view = taking(1, how.endsWith("reader") ? Mode.UNLIMITED : 10);
+
+    switch (how) {
+      case "extend" -> result(view.extend(A, ALICE, LONGER));
+      case "keep" -> result(view.release(A, ALICE, LONGER));
+      default -> result(view.acquire(A, ALICE, "", LONGER, false));
+    }
+
+    assertThat(result(taking(1, 10).acquire(A, BOB, "", LONG, false)))
+        .isInstanceOfSatisfying(
+            Grant.Busy.class,
+            busy -> assertThat(busy.remaining().orElseThrow()).isGreaterThan(LONG));
+  }
+
+  @Test
+  default void tokenThatReentersKeepsItsWeightAndCannotRaiseIt() {
+    takes(ALICE, 4, LONG);
+
+    assertThat(takes(ALICE, 4, LONG)).isTrue();
+    assertThat(takes(ALICE, 2, LONG)).isTrue();
+    assertThatExceptionOfType(StoreFailure.class)
+        .isThrownBy(() -> takes(ALICE, 5, LONG))
+        .withMessageContaining("cannot raise its weight")
+        .matches(failure -> failure.reason() == StoreProblem.Reason.MISUSE);
+    assertThat(freePermits(A)).isEqualTo(6);
+  }
+
+  @Test
+  default void transferExchangesOneWeightForAnother() {
+    takes(ALICE, 5, LONG);
+    takes(token(1), 3, LONG);
+
+    assertThat(result(taking(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
+        .isInstanceOf(Grant.Granted.class);
+    assertThat(freePermits(A)).isZero();
+    Transfer tooHeavy = result(taking(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
+    assertThat(tooHeavy.released()).isTrue();
+    assertThat(tooHeavy.grant()).isInstanceOf(Grant.Busy.class);
+    assertThat(freePermits(A)).isEqualTo(7);
+  }
+
+  @Test
+  default void smallCallersLeaveRoomForAnEarlierLargeOne() {
+    takes(ALICE, 4, LONG);
+    assertThat(waiterTakes(BOB, 8, 10, 20)).isFalse();
+
+    assertThat(takes(token(1), 1, LONG)).isFalse();
+    assertThat(waiterTakes(token(2), 1, 10, 10)).isFalse();
+    release(ALICE);
+    assertThat(waiterTakes(token(3), 2, 10, 5)).isFalse();
+    assertThat(waiterTakes(token(2), 1, 10, 10)).isTrue();
+    assertThat(waiterTakes(BOB, 8, 10, 20)).isTrue();
+  }
+
+  @Test
+  default void largeWaiterFarBackInALongQueueKeepsItsTurn() {
+    result(taking(100, 100).acquire(A, ALICE, "", LONG, false));
+    for (int i = 0; i < 20; i++) {
+      waiterTakes(token(i), 1, 100, 60 - i);
+    }
+    waiterTakes(BOB, 80, 100, 30);
+    release(ALICE);
+
+    assertThat(waiterTakes(token(50), 1, 100, 10)).isFalse();
+  }
+
+  @Test
+  default void waitersThatFitTogetherEnterInAnyOrder() {
+    takes(ALICE, 10, LONG);
+    for (int i = 0; i < 4; i++) {
+      waiterTakes(token(i), 3, 10, 40 - 10 * i);
+    }
+    release(ALICE);
+
+    assertThat(IntStream.of(3, 2, 1, 0).mapToObj(i -> waiterTakes(token(i), 3, 10, 40 - 10 * i)))
+        .containsExactly(false, true, true, true);
+  }
+}
