@@ -969,7 +969,8 @@ public interface ReactiveLocker {
    *
    * <p>If the options are {@linkplain LockOptions#fenced(boolean) fenced}, the handle has the
    * fencing token of the original acquisition, and the stored metadata is replaced by that of the
-   * options.
+   * options. A {@linkplain LockOptions#weight(int) weight} also replaces the metadata, and must not
+   * exceed the weight that the token holds.
    *
    * <p>Handles with the same token do not exclude each other, so the caller must ensure that the
    * previous owner has stopped. Cancellation does not release the keys.

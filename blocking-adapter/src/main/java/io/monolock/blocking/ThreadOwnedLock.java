@@ -3,7 +3,9 @@ package io.monolock.blocking;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 final class ThreadOwnedLock implements Lock {
 
   private static final Duration LONGEST_WAIT = Duration.ofDays(365);
+
+  private static final Duration SLOW_ROUND_TRIP = Duration.ofSeconds(1);
 
   /** The read lock and the write lock of one key. */
   record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
@@ -69,7 +73,20 @@ final class ThreadOwnedLock implements Lock {
     throwIfInterrupted();
     ThreadHold hold = currentHold();
     long nanos = Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos()));
-    return hold != null ? tryReenter(hold) : acquire(Duration.ofNanos(nanos));
+    return hold != null ? tryReenter(hold) : acquireWithin(Duration.ofNanos(nanos));
+  }
+
+  /** A free key must be acquired even if the time is too short for a round trip. */
+  private boolean acquireWithin(Duration limit) throws InterruptedException {
+    try {
+      return acquire(limit);
+    } catch (LockStoreException e) {
+      boolean wasCutShort = !limit.isZero() && limit.compareTo(SLOW_ROUND_TRIP) < 0;
+      if (wasCutShort && e.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME) {
+        return acquire(Duration.ZERO);
+      }
+      throw e;
+    }
   }
 
   @Override

@@ -248,4 +248,23 @@ class StandardLockTest {
     waiter.get();
     assertThat(isHeld()).isTrue();
   }
+
+  @Test
+  void freeKeyIsAcquiredEvenIfTheTimeIsShorterThanARoundTrip() throws Exception {
+    LockStore slow =
+        new DelegatingLockStore(InMemoryLockStore.create()) {
+          @Override
+          public Mono<Grant> acquire(
+              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            return super.acquire(keys, token, metadata, ttl, fenced)
+                .delayElement(Duration.ofMillis(100));
+          }
+        };
+    ReactiveLocker distant = ReactiveLocker.create(slow);
+    try {
+      assertThat(BlockingLocker.of(distant).asLock("a").tryLock(1, TimeUnit.MILLISECONDS)).isTrue();
+    } finally {
+      distant.close().block(LIMIT);
+    }
+  }
 }

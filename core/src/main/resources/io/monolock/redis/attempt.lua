@@ -83,11 +83,11 @@ function Attempt.check(attempt, lock, arrival, waitForHolders)
     return position
   end
   local wait, holders, untilFirstExpiry = waitForHolders(lock)
-  position.isReserved = not wait and (position.needed or 1) + (holders or 0) > position.permits
+  position.isReserved = not wait and position.reserved + (holders or 0) + Request.weight > position.permits
   if not (wait or position.blocker or position.isReserved) then
     return nil
   elseif mayPass then
-    local rounds = math.max(1, math.floor(position.rank / position.room))
+    local rounds = math.max(1, math.floor(position.reserved / position.permits))
     position.delay = math.min(rounds * Attempt.DELAY_PER_ROUND, Attempt.MAX_DELAY)
     -- Nothing reports that an entry or a holder has expired.
     wait = wait or math.min(position.expiry - attempt.now, untilFirstExpiry and untilFirstExpiry() or math.huge)
@@ -156,9 +156,7 @@ function Attempt.enqueue(attempt, lock)
     Queue.put(queue, entry, own)
     redis.call('SET', KEYS[ticket], mayUnblock and Ticket.MOVED or Ticket.IN_PLACE, 'PX', Queue.ENTRY_TTL)
   end
-  if Request.weight > 1 then
-    Queue.declareWeight(queue, Request.weight)
-  end
+  Queue.declareWeight(queue, Request.token, Request.weight)
 end
 
 -- Before 7.2, Redis tracks all declared keys of a script and remembers each until it changes. The

@@ -20,9 +20,13 @@ end
 local expiry = Clock.format(now + ttl)
 for lock = 1, count do
   local holders, about = count + lock, 2 * count + lock
+  -- Even if the token lasts long enough, because a version without weights may have extended it alone.
+  local weight = Share.weight(holders, token, now)
+  if weight > 1 then
+    Holders.setExtras(holders, token, weight, Clock.format(math.max(heldUntil[lock], now + ttl)))
+  end
   if heldUntil[lock] < now + ttl then
     redis.call('ZADD', KEYS[holders], expiry, token)
-    Holders.setExtras(holders, token, Share.weight(holders, token, now), expiry)
     if redis.call('PTTL', KEYS[lock]) <= tonumber(ttl) then
       redis.call('PEXPIREAT', KEYS[lock], expiry)
       redis.call('PEXPIREAT', KEYS[holders], expiry)

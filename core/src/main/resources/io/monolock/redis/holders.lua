@@ -81,8 +81,7 @@ function Holders.clear(set)
           or key == set.about and redis.call('HGETALL', KEYS[key])
           or redis.call('ZRANGE', KEYS[key], 0, Holders.MAX_PRUNED, 'WITHSCORES')
       for i = 1, #entries, 2 do
-        isOurs = isOurs and (#entries[i] == Lock.TOKEN_LENGTH
-            or #entries[i] > Lock.TOKEN_LENGTH and Share.isExtra(entries[i]))
+        isOurs = isOurs and #entries[i] == Lock.TOKEN_LENGTH
       end
       if not isOurs then
         return redis.error_reply('WRONGTYPE an auxiliary key contains application data: ' .. KEYS[key])
@@ -103,10 +102,10 @@ end
 -- Gives the extra members of a holder the expiry that its token has.
 function Holders.setExtras(key, token, weight, expiry)
   for first = 2, weight, Holders.MAX_MEMBERS do
-    local scores = {}
+    local prefix, scores = Share.extraPrefix(token), {}
     for index = first, math.min(weight, first + Holders.MAX_MEMBERS - 1) do
       scores[#scores + 1] = expiry
-      scores[#scores + 1] = Share.extra(token, index)
+      scores[#scores + 1] = Share.extra(prefix, index)
     end
     redis.call('ZADD', KEYS[key], unpack(scores))
   end
@@ -153,8 +152,10 @@ end
 function Holders.remove(set, leaving)
   local members, isLeaving, last = {}, {}, 0
   for token in pairs(leaving) do
-    for index = 1, Share.weight(set.key, token, set.now) do
-      local member = index == 1 and token or Share.extra(token, index)
+    local weight = Share.weight(set.key, token, set.now)
+    local prefix = weight > 1 and Share.extraPrefix(token)
+    for index = 1, weight do
+      local member = index == 1 and token or Share.extra(prefix, index)
       members[#members + 1], isLeaving[member] = member, true
     end
   end

@@ -12,14 +12,15 @@
 -- A permit waiter that later ones must not starve has a second field, 'limit:<token>', with the value
 -- '<its limit> 0 p'. Other versions take it for an expired entry.
 --
--- The overflow set has no room for weights, so every earlier permit waiter counts as much as the
--- heaviest one in the queue. Weighted waiters renew a field 'weight:<weight>' with the value
--- '<expiry in ms> 0 p'. Weights between two powers of two share the field of the largest, which bounds
--- the number of fields. Other versions take these for expired entries too.
+-- A waiter in the hash that needs several permits has the field 'weight:<token>' with '<its weight> 0 p'.
+-- The overflow set has no room for weights, so each waiter there counts as much as the heaviest. These
+-- waiters renew a field 'heaviest:<weight>' with '<expiry in ms> 0 p'; weights between two powers of two
+-- share the field of the largest, which bounds their number. Other versions delete both kinds of field.
 -- Requires: lock, clock, overflow
 local Queue = {
   EXCLUSIVE = 'x', PERMIT = 'p', SHARED = 's',
-  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', WEIGHT = 'weight:', LAST = '9999999999999999',
+  FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', WEIGHT = 'weight:', HEAVIEST = 'heaviest:',
+  LAST = '9999999999999999',
   ENTRY_TTL = 3000, KEY_TTL = 6000,
   -- An entry that expires later than this many ms from now predates a change of the server's clock.
   MAX_ENTRY_TTL = 10000,
@@ -59,6 +60,24 @@ function Queue.putInHash(queue, entry)
   redis.call('PEXPIREAT', KEYS[queue.key], Clock.format(queue.now + Queue.KEY_TTL))
 end
 
+function Queue.setWeight(queue, token, weight)
+  if weight > 1 and queue.weights[token] ~= weight then
+    redis.call('HSET', KEYS[queue.key], Queue.WEIGHT .. token, string.format('%d 0 %s', weight, Queue.PERMIT))
+  elseif weight == 1 and queue.weights[token] then
+    redis.call('HDEL', KEYS[queue.key], Queue.WEIGHT .. token)
+  end
+  queue.weights[token] = weight > 1 and weight or nil
+end
+
+-- Returns an upper bound for the weights of the waiters in the overflow set.
+function Queue.heaviest(queue)
+  local heaviest = 1
+  for weight in pairs(queue.overflowWeights) do
+    heaviest = math.max(heaviest, weight)
+  end
+  return heaviest
+end
+
 function Queue.setBoundary(queue, kind, boundary)
   queue.boundaries[kind] = boundary
   if boundary then
@@ -81,6 +100,8 @@ function Queue.refill(queue, kind)
     Overflow.remove(queue.overflow, entry)
     if Queue.isLive(entry.expiry, queue.now) then
       Queue.putInHash(queue, entry)
+      -- The waiter corrects this with its next attempt.
+      Queue.setWeight(queue, entry.token, kind == Queue.PERMIT and Queue.heaviest(queue) or 1)
       missing = missing - 1
     end
     entry = Overflow.first(queue.overflow, kind)
@@ -100,18 +121,21 @@ function Queue.pruneOverflow(queue)
 end
 
 function Queue.dropUnusedWeights(queue)
-  if next(queue.weights) and not next(queue.entries) and not next(queue.boundaries) then
-    for weight in pairs(queue.weights) do
-      redis.call('HDEL', KEYS[queue.key], Queue.WEIGHT .. weight)
+  if not queue.boundaries[Queue.PERMIT] then
+    for weight in pairs(queue.overflowWeights) do
+      redis.call('HDEL', KEYS[queue.key], Queue.HEAVIEST .. weight)
+      queue.overflowWeights[weight] = nil
     end
-    queue.weights = {}
   end
 end
 
 -- Reads a queue and drops expired entries. If the hash contains application data, changes nothing
 -- and returns nil and an error reply.
 function Queue.open(key, overflow, now)
-  local queue = {key = key, overflow = overflow, now = now, entries = {}, boundaries = {}, limits = {}, weights = {}}
+  local queue = {
+    key = key, overflow = overflow, now = now,
+    entries = {}, boundaries = {}, limits = {}, weights = {}, overflowWeights = {},
+  }
   local fields, expired = redis.call('HGETALL', KEYS[key]), {}
   for i = 1, #fields, 2 do
     local token, arrival, time, kind = fields[i], string.match(fields[i + 1], Queue.FORMAT)
@@ -125,8 +149,11 @@ function Queue.open(key, overflow, now)
       queue.entries[token] = {token = token, kind = kind, arrival = tonumber(arrival), expiry = time}
     elseif time == 0 and string.sub(token, 1, #Queue.LIMIT) == Queue.LIMIT then
       queue.limits[string.sub(token, #Queue.LIMIT + 1)] = tonumber(arrival)
-    elseif time == 0 and string.sub(token, 1, #Queue.WEIGHT) == Queue.WEIGHT and Queue.isLive(tonumber(arrival), now) then
-      queue.weights[tonumber(string.sub(token, #Queue.WEIGHT + 1))] = tonumber(arrival)
+    elseif time == 0 and string.sub(token, 1, #Queue.WEIGHT) == Queue.WEIGHT then
+      queue.weights[string.sub(token, #Queue.WEIGHT + 1)] = tonumber(arrival)
+    elseif time == 0 and string.sub(token, 1, #Queue.HEAVIEST) == Queue.HEAVIEST
+        and Queue.isLive(tonumber(arrival), now) then
+      queue.overflowWeights[tonumber(string.sub(token, #Queue.HEAVIEST + 1))] = tonumber(arrival)
     else
       table.insert(expired, token)
     end
@@ -134,6 +161,11 @@ function Queue.open(key, overflow, now)
   for token in pairs(queue.limits) do
     if not queue.entries[token] then
       table.insert(expired, Queue.LIMIT .. token)
+    end
+  end
+  for token in pairs(queue.weights) do
+    if not queue.entries[token] then
+      Queue.setWeight(queue, token, 1)
     end
   end
   for _, token in ipairs(expired) do
@@ -189,12 +221,14 @@ end
 --   expiry   for a permit waiter, the time before which no earlier one expires
 --   rank     for a permit waiter, the number of earlier ones in the whole queue; otherwise 0
 --   permits  the limit that applies to it
---   needed   for a permit waiter, at least the sum of its weight and those of the earlier ones
---   room     for a permit waiter, how many earlier ones would leave no room for it on a free key
+--   reserved the permits that those earlier ones need
 --   blocker  the last entry that must leave before it can be admitted, even if the key is free
 --   last     if the blocker is a permit waiter, the one just before the waiter, which may pass the blocker
 function Queue.position(queue, waiter)
-  local position = {ahead = 0, wait = 0, expiry = queue.overflowExpiry or math.huge, rank = 0, permits = waiter.permits}
+  local position = {
+    ahead = 0, wait = 0, expiry = queue.overflowExpiry or math.huge, rank = 0, reserved = 0,
+    permits = waiter.permits,
+  }
   local earlier = {}
   local function blockBy(entry)
     if entry and entry.token ~= waiter.token and (not position.blocker or Queue.isBefore(position.blocker, entry)) then
@@ -207,6 +241,7 @@ function Queue.position(queue, waiter)
       position.ahead, position.wait = position.ahead + 1, math.max(position.wait, entry.expiry - queue.now)
       if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then
         table.insert(earlier, entry)
+        position.reserved = position.reserved + (queue.weights[token] or 1)
         position.expiry = math.min(position.expiry, entry.expiry)
         position.permits = math.min(position.permits, queue.limits[token] or math.huge)
       else
@@ -229,24 +264,27 @@ function Queue.position(queue, waiter)
   end
 
   position.rank = #earlier + overflowed
-  if waiter.kind ~= Queue.PERMIT then
+  if position.rank == 0 then
     return position
   end
-  local heaviest = 1
-  for weight in pairs(queue.weights) do
-    heaviest = math.max(heaviest, weight)
-  end
-  position.needed = position.rank * heaviest + waiter.weight
-  position.room = math.max(1, math.floor((position.permits - waiter.weight) / heaviest) + 1)
-  if position.rank >= position.room then
-    if position.room > overflowed then
+  local heaviest, spare = Queue.heaviest(queue), math.max(0, position.permits - waiter.weight)
+  position.reserved = position.reserved + overflowed * heaviest
+  if position.reserved > spare then
+    -- Counts back to the first waiter that leaves no room.
+    local nth, needed = math.floor(spare / heaviest) + 1, overflowed * heaviest
+    if needed <= spare then
       table.sort(earlier, function(entry, other) return Queue.isBefore(entry, other) end)
+      nth = overflowed
+      while needed <= spare do
+        nth = nth + 1
+        needed = needed + (queue.weights[earlier[position.rank - nth + 1].token] or 1)
+      end
     end
-    local function nthAhead(nth)
-      return nth <= overflowed and Overflow.before(queue.overflow, Queue.PERMIT, waiter.arrival, nth)
-          or earlier[position.rank - nth + 1]
+    local function nthAhead(n)
+      return n <= overflowed and Overflow.before(queue.overflow, Queue.PERMIT, waiter.arrival, n)
+          or earlier[position.rank - n + 1]
     end
-    blockBy(nthAhead(position.room))
+    blockBy(nthAhead(nth))
     local last = position.blocker and position.blocker.kind == Queue.PERMIT and nthAhead(1)
     position.last = last and last.token ~= waiter.token and last or nil
   end
@@ -261,20 +299,26 @@ function Queue.imposeLimit(queue, token, permits)
 end
 
 -- Makes later permit waiters leave room for a queued waiter of this weight.
-function Queue.declareWeight(queue, weight)
+function Queue.declareWeight(queue, token, weight)
+  if queue.entries[token] then
+    Queue.setWeight(queue, token, weight)
+    return
+  elseif weight == 1 then
+    return
+  end
   local classEnd, largest = 2, weight
   while classEnd < weight do
     classEnd = 2 * classEnd
   end
-  for other in pairs(queue.weights) do
+  for other in pairs(queue.overflowWeights) do
     if other > largest and other <= classEnd then
       largest = other
     elseif other < weight and 2 * other > classEnd then
-      redis.call('HDEL', KEYS[queue.key], Queue.WEIGHT .. other)
+      redis.call('HDEL', KEYS[queue.key], Queue.HEAVIEST .. other)
     end
   end
-  if (queue.weights[largest] or 0) < queue.now + Queue.ENTRY_TTL / 2 then
-    redis.call('HSET', KEYS[queue.key], Queue.WEIGHT .. largest,
+  if (queue.overflowWeights[largest] or 0) < queue.now + Queue.ENTRY_TTL / 2 then
+    redis.call('HSET', KEYS[queue.key], Queue.HEAVIEST .. largest,
       string.format('%s 0 %s', Clock.format(queue.now + Queue.ENTRY_TTL), Queue.PERMIT))
   end
 end
@@ -283,7 +327,7 @@ function Queue.remove(queue, entry)
   if queue.entries[entry.token] then
     queue.entries[entry.token], queue.limits[entry.token] = nil, nil
     redis.call('HDEL', KEYS[queue.key], entry.token, Queue.LIMIT .. entry.token)
-    Queue.dropUnusedWeights(queue)
+    Queue.setWeight(queue, entry.token, 1)
   else
     Overflow.remove(queue.overflow, entry)
   end

@@ -1,8 +1,9 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Share: looks up one holder in a :shared key, a sorted set of owner token -> expiry in ms.
 --
--- Every member counts as one permit, in all versions. A holder of weight n therefore has the extra
--- members '#<token>2' to '#<token><n>' with the same expiry. They sort before all tokens.
+-- Every member counts as one permit, in all versions. A holder of weight n therefore has extra members
+-- with the same expiry, numbered from 2 to n: '#', 17 hex digits of the token's SHA-1, and the number as
+-- 4 hex digits. They sort before all tokens, and are as long as one, which other versions insist on.
 -- Requires: lock
 local Share = {
   -- The member that stands in for the holders of a :shared key that was lost. It is not a valid token.
@@ -17,8 +18,12 @@ function Share.expiry(key, token, now)
   return expiry > now and expiry or nil
 end
 
-function Share.extra(token, index)
-  return Share.EXTRA .. token .. index
+function Share.extraPrefix(token)
+  return Share.EXTRA .. string.sub(redis.sha1hex(token), 1, 17)
+end
+
+function Share.extra(prefix, index)
+  return string.format('%s%04x', prefix, index)
 end
 
 function Share.isExtra(member)
@@ -27,13 +32,13 @@ end
 
 -- Returns the weight of a holder, by a binary search for its last extra member.
 function Share.weight(key, token, now)
-  local present, absent = 1, 2
-  while Share.expiry(key, Share.extra(token, absent), now) do
+  local prefix, present, absent = Share.extraPrefix(token), 1, 2
+  while Share.expiry(key, Share.extra(prefix, absent), now) do
     present, absent = absent, 2 * absent
   end
   while absent - present > 1 do
     local middle = math.floor((present + absent) / 2)
-    if Share.expiry(key, Share.extra(token, middle), now) then
+    if Share.expiry(key, Share.extra(prefix, middle), now) then
       present = middle
     else
       absent = middle

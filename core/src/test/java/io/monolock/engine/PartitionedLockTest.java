@@ -22,6 +22,7 @@ import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Locks on a store that can take only the keys with the same first letter in one call. */
@@ -59,6 +61,11 @@ class PartitionedLockTest extends InVirtualTime {
           .stream()
           .map(LockKeys::of)
           .toList();
+    }
+
+    @Override
+    public LockStore in(Mode mode) {
+      return store.in(mode);
     }
 
     private LockKeys onePart(LockKeys keys) {
@@ -234,11 +241,11 @@ class PartitionedLockTest extends InVirtualTime {
   @Test
   void timeSpentOnABusyPartEndsAsNotAcquired() {
     Lock blocker = block("a");
-    var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofMillis(30))));
+    var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofMillis(60))));
+    pass(Duration.ofMillis(40));
     store.next(ACQUIRE, works(), ScriptedStore.HeldBack.answer());
 
     unblock(blocker);
-    pass(Duration.ofMillis(10));
 
     waiter.error(LockNotAcquiredException.class);
   }
@@ -299,20 +306,131 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void tokenOfAnAbandonedAcquisitionIsNotHandedOn() {
-    block("b");
-    var split =
-        run(
-            locker
-                .acquire(KEYS, OPTIONS.waitAtMost(Duration.ZERO).ttl(Duration.ofMinutes(1)))
-                .doOnSubscribe(
-                    any ->
-                        store.next(
-                            ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time))));
-    var next = run(locker.acquire("a", OPTIONS.ttl(Duration.ofMinutes(1))));
+  void releaseRetiresTheQueuesOfAllParts() {
+    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time));
+    var split = run(locker.acquire(KEYS, OPTIONS));
+    var behind = run(locker.acquire("a", OPTIONS));
+    pass(Duration.ofMillis(1));
+    cancel(behind);
+
+    run(split.value().release());
+
+    assertThat(((StoreLocker) locker).queues().size()).isZero();
+  }
+
+  @Test
+  void tokenOfAFailedAcquisitionIsNotHandedOn() {
+    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time));
+    var split = run(locker.acquire(KEYS, OPTIONS));
+    var sameKeys = run(locker.acquire(KEYS, OPTIONS));
+    store.next(ACQUIRE, fails(StoreProblem.Reason.PERMISSION, false));
+
     pass(Duration.ofMillis(5));
 
-    split.error(LockNotAcquiredException.class);
-    assertThat(next.value().token()).isNotEqualTo(store.tokens().get(0));
+    split.error(LockStoreException.class);
+    assertThat(sameKeys.value().token()).isNotEqualTo(store.tokens().get(0));
+  }
+
+  @Test
+  void releaseIsNotRepeatedForPartsThatAreDone() {
+    LockOptions own = OPTIONS.token("t".repeat(22));
+    Lock lock = run(locker.acquire(List.of("a", "b"), own)).value();
+    store.next(RELEASE, works()).always(RELEASE, fails(StoreProblem.Reason.UNAVAILABLE, true));
+    run(lock.release());
+
+    Lock again = run(locker.acquire("a", own)).value();
+    store.heal(RELEASE);
+    pass(Duration.ofSeconds(1));
+
+    assertThat(held()).containsExactly("a");
+    assertThat(again.isValid()).isTrue();
+  }
+
+  @Test
+  void lossThatOnlyTheReleaseFindsIsReportedOnce() {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+    run(memory.forceRelease("a"));
+    run(memory.forceRelease("b"));
+
+    assertThat(run(lock.release()).value()).isFalse();
+
+    assertThat(store.count(RELEASE)).isEqualTo(3);
+    assertThat(observed.events)
+        .hasSize(3)
+        .endsWith("released [a, b, c] wasOurs=false", "lost [a, b, c] TAKEN");
+  }
+
+  @Test
+  void silentPartDoesNotHideTheLossOfAnother() {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+    run(memory.forceRelease("c"));
+    store.next(EXTEND, ScriptedStore.swallowed());
+
+    run(lock.extend(TTL)).error(LockLostException.class);
+  }
+
+  @Test
+  void silentPartIsAStoreErrorEvenAfterAShortWait() {
+    Lock blocker = block("a");
+    var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+    store.next(ACQUIRE, works(), ScriptedStore.swallowed());
+
+    unblock(blocker);
+    pass(Duration.ofSeconds(1));
+
+    waiter.error(LockStoreException.class);
+  }
+
+  @Test
+  void callerThatStartsOverKeepsNoLaterPart() {
+    Lock blocker = block("c");
+    var waiter = run(locker.acquire(KEYS, OPTIONS.token("t".repeat(22))));
+    run(memory.forceRelease("a"));
+    block("a");
+
+    unblock(blocker);
+
+    assertThat(waiter.isPending()).isTrue();
+    assertThat(held()).containsExactly("a");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void unreachablePartFreesTheRestUnlessAnotherProcessMayHaveAttached(boolean tokenWasRead) {
+    Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
+    if (tokenWasRead) {
+      assertThat(lock.token()).hasSize(22);
+    }
+    store.always(EXTEND, executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, true));
+
+    var alive = run(lock.keepAlive());
+    pass(TTL);
+
+    alive.error(LockLostException.class);
+    assertThat(held()).hasSize(tokenWasRead ? 3 : 0);
+  }
+
+  @Test
+  void loopWithChangingFirstKeysTakesTurnsOnASharedOne() {
+    LockStore near = new ByFirstLetter(new DistantStore(memory, Duration.ofNanos(100_000), time));
+    ReactiveLocker looping = builder(near).build();
+    ReactiveLocker distant = builder(new DistantStore(memory, Duration.ofMillis(2), time)).build();
+    run(
+        Flux.range(0, 100_000)
+            .concatMap(
+                i ->
+                    looping.withLock(
+                        List.of("a" + i, "b"), OPTIONS, Mono.delay(Duration.ofMillis(50), time))));
+    pass(Duration.ofMillis(200));
+
+    var turns =
+        run(
+            distant
+                .withLock("b", OPTIONS, Mono.just(1))
+                .delayElement(Duration.ofSeconds(1), time)
+                .repeat(4));
+    pass(Duration.ofSeconds(7));
+
+    assertThat(turns.values).hasSize(5);
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.InVirtualTime;
 import java.time.Duration;
@@ -69,10 +70,14 @@ class WeightedPermitsTest extends InVirtualTime {
   @Test
   void lighterLeaseIsNotHandedToAHeavierWaiter() {
     run(another().acquire("a", TEN.weight(8))).value();
-    Lock light = run(locker.acquire("a", TEN.weight(2))).value();
+    Lock blocker = run(another().acquire("a", TEN.weight(2))).value();
+    var light = run(locker.acquire("a", TEN.weight(2)));
     var heavy = run(locker.acquire("a", TEN.weight(3)));
+    pass(Duration.ofMillis(1));
+    run(blocker.release());
+    pass(Duration.ofMillis(5));
 
-    run(light.release());
+    run(light.value().release());
 
     assertThat(heavy.isPending()).isTrue();
   }
@@ -110,5 +115,17 @@ class WeightedPermitsTest extends InVirtualTime {
     assertThat(all.isPending()).isFalse();
     assertThat(mostInUse).isEqualTo(10);
     assertThat(isFree("a")).isTrue();
+  }
+
+  @Test
+  void attachingCannotClaimMoreThanTheTokenHolds() {
+    String token = run(locker.acquire("a", TEN.weight(3))).value().token();
+
+    assertThat(run(another().attach(List.of("a"), token, TEN.weight(3))).value().weight())
+        .isEqualTo(3);
+    assertThat(
+            run(another().attach(List.of("a"), token, TEN.weight(4)))
+                .error(LockStoreException.class))
+        .hasMessageContaining("cannot raise its weight");
   }
 }

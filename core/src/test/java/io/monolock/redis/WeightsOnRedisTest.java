@@ -13,6 +13,8 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -73,9 +75,9 @@ class WeightsOnRedisTest extends StoreOnRedis {
         "0");
   }
 
-  private List<String> weightFields() {
+  private List<String> fields(String prefix) {
     return ((List<?>) server.command("HKEYS", "lock:a:queue"))
-        .stream().map(Object::toString).filter(field -> field.startsWith("weight:")).toList();
+        .stream().map(Object::toString).filter(field -> field.startsWith(prefix)).toList();
   }
 
   @Test
@@ -100,19 +102,42 @@ class WeightsOnRedisTest extends StoreOnRedis {
     assertThat(format3Takes(token(1), 100)).isFalse();
     assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
     assertThat(waits(BOB, 50)).isTrue();
-    assertThat(weightFields()).containsExactly("weight:50");
+    assertThat(server.commandAsString("HGET", "lock:a:queue", "weight:" + BOB)).isEqualTo("50 0 p");
   }
 
   @Test
-  void queueHasOneFieldForSimilarWeightsAndNoneOnceItIsEmpty() {
+  void overflowHasOneFieldForSimilarWeightsAndAnEmptyQueueHasNone() {
     result(taking(100, 100).acquire(A, ALICE, "", LONG, false));
+    List<Integer> waiters = IntStream.range(100, 116).boxed().toList();
+    waiters.forEach(number -> waits(token(number), 50));
     List<Integer> weights = List.of(5, 8, 6, 9, 2, 3);
     weights.forEach(weight -> waits(token(weight), weight));
 
-    assertThat(weightFields())
-        .containsExactlyInAnyOrder("weight:2", "weight:3", "weight:8", "weight:9");
-    weights.forEach(weight -> result(taking(weight, 100).leave(A, token(weight))));
+    assertThat(fields("heaviest:"))
+        .containsExactlyInAnyOrder("heaviest:2", "heaviest:3", "heaviest:8", "heaviest:9");
+    Stream.concat(waiters.stream(), weights.stream())
+        .forEach(number -> result(taking(2, 100).leave(A, token(number))));
     assertThat(server.commandAsLong("EXISTS", "lock:a:queue")).isZero();
+  }
+
+  @Test
+  void releasedVersionTakesAKeyWhoseWeightedLockWasDeleted() {
+    result(taking(3, 3).acquire(A, ALICE, "", LONG, false));
+    server.command("DEL", "lock:a");
+
+    assertThat(format3Takes(BOB, 3)).isTrue();
+  }
+
+  @Test
+  void weightFollowsATokenThatAReleasedVersionHasExtended() {
+    result(taking(3, 3).acquire(A, ALICE, "", LONG.dividedBy(4), false));
+    new PreviousVersion(server).extend(LockType.PERMIT, ALICE);
+
+    result(taking(3, 3).extend(A, ALICE, LONG.dividedBy(2)));
+
+    Grant.Busy busy =
+        (Grant.Busy) result(store.in(new Mode(3, false)).acquire(A, BOB, "", LONG, false));
+    assertThat(busy.remaining().orElseThrow()).isGreaterThan(LONG.dividedBy(4));
   }
 
   @Test

@@ -178,6 +178,25 @@ public interface WeightsContract {
     release(ALICE);
 
     assertThat(waiterTakes(token(50), 1, 100, 10)).isFalse();
+    for (int i = 0; i < 20; i++) {
+      assertThat(waiterTakes(token(i), 1, 100, 60 - i)).isTrue();
+    }
+    assertThat(waiterTakes(token(50), 1, 100, 10)).isFalse();
+    assertThat(waiterTakes(BOB, 80, 100, 30)).isTrue();
+  }
+
+  @Test
+  default void waiterThatLacksAnotherKeyReservesOnlyItsOwnWeight() {
+    takes(ALICE, 10, LONG);
+    result(store().acquire(B, ALICE, "", LONG, false));
+    result(
+        taking(1, 10)
+            .acquire(AB, token(1), "", LONG, false, new Turn(Duration.ofSeconds(30), true)));
+    waiterTakes(BOB, 6, 10, 20);
+    waiterTakes(token(2), 10, 10, 10);
+    release(ALICE);
+
+    assertThat(waiterTakes(BOB, 6, 10, 20)).isTrue();
   }
 
   @Test

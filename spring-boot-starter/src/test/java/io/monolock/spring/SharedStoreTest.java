@@ -47,6 +47,9 @@ class SharedStoreTest {
   }
 
   private static Object any(Class<?> type) {
+    if (type == int.class) {
+      return 3;
+    }
     return type == boolean.class ? (Object) true : type == long.class ? (Object) 7L : null;
   }
 }

@@ -26,9 +26,9 @@ import reactor.core.publisher.Signal;
 /**
  * One subscription to {@code ReactiveLocker.attach}, which takes over a lock by its token.
  *
- * <p>An extension verifies that the token owns all keys. A fenced lock is then acquired again,
- * which returns the fencing token of the original grant. Instance methods run under the engine
- * lock.
+ * <p>An extension verifies that the token owns all keys. A fenced or weighted lock is then acquired
+ * again, which returns the fencing token of the original grant, or verifies the weight. Instance
+ * methods run under the engine lock.
  */
 public final class AttachRequest extends ResultSubscription<Lock> {
 
@@ -124,8 +124,8 @@ public final class AttachRequest extends ResultSubscription<Lock> {
       if (!owned) {
         endStaleHolds();
         complete(null);
-      } else if (options.fenced() && isRunning() && !isStale()) {
-        submit(new FencingTokenCommand(lease()));
+      } else if ((options.fenced() || options.weight() > 1) && isRunning() && !isStale()) {
+        submit(new ReenterCommand(lease(), 0));
       } else {
         attach(this, OptionalLong.empty());
       }
@@ -146,15 +146,19 @@ public final class AttachRequest extends ResultSubscription<Lock> {
     }
   }
 
-  private final class FencingTokenCommand extends LeaseCommand<Grant> {
+  private final class ReenterCommand extends LeaseCommand<Grant> {
 
-    FencingTokenCommand(Lease lease) {
-      super(lease, Kind.ACQUIRE, keys, acquisition.context());
+    private final int part;
+
+    ReenterCommand(Lease lease, int part) {
+      super(lease, Kind.ACQUIRE, acquisition.parts().get(part), acquisition.context());
+      this.part = part;
     }
 
     @Override
     protected Mono<Grant> call() {
-      return store.acquire(keys, lease().token(), options.metadata(), options.ttl(), true);
+      return store.acquire(
+          keys(), lease().token(), options.metadata(), options.ttl(), options.fenced());
     }
 
     @Override
@@ -163,8 +167,10 @@ public final class AttachRequest extends ResultSubscription<Lock> {
         complete(null);
       } else if (grant.fresh()) {
         // The lock ended between the two commands, and attaching must not acquire a new one.
-        lease().releaseIfUnused(keys);
+        lease().releaseIfUnused(keys());
         complete(null);
+      } else if (part + 1 < acquisition.parts().size() && isRunning() && !isStale()) {
+        submit(new ReenterCommand(lease(), part + 1));
       } else {
         attach(this, grant.fencingToken());
       }

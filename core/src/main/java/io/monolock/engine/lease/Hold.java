@@ -308,11 +308,15 @@ public final class Hold {
     }
   }
 
-  /** Returns whether the hold was lost through one of its parts, while others may be intact. */
+  /**
+   * Returns whether the hold was lost through one of its parts, and the others are of no more use.
+   * A process that has attached with the token may still reach a part that this one cannot.
+   */
   public boolean hasLostAPart() {
     Reason reason = endReason;
+    boolean refreshFailed = reason == Reason.UNREACHABLE || reason == Reason.REFUSED;
     return acquisition.hasSeveralParts()
-        && (reason == Reason.TAKEN || reason == Reason.UNREACHABLE || reason == Reason.REFUSED);
+        && (reason == Reason.TAKEN || (refreshFailed && !lease.isTokenExposed()));
   }
 
   /** Logs a loss and notifies the observer, unless no caller ever received the hold. */
@@ -378,8 +382,7 @@ public final class Hold {
       end(Reason.RELEASED);
       boolean tokenMayBeReused = !lease.hasGeneratedToken() || exposedToken != null;
       Lease owner = tokenMayBeReused ? lease.current() : lease;
-      release = Release.of(owner, this, wasValid);
-      owner.addRelease(release);
+      release = Release.open(owner, this, wasValid);
     }
     return release;
   }

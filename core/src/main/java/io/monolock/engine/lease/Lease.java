@@ -124,6 +124,14 @@ public final class Lease {
     return everHeld;
   }
 
+  /**
+   * Returns whether the locker must respect the store's queue after this lease, whatever is left of
+   * its time slice. A lease with several parts knows the time slice only of the first.
+   */
+  public boolean endsTurn() {
+    return wasQueued() || spansPartitions();
+  }
+
   public boolean wasQueued() {
     return grantTimes.wasQueued();
   }
@@ -306,7 +314,7 @@ public final class Lease {
 
   /**
    * Prepares the lease for a lock with several parts. Further acquisitions find it by its token,
-   * and it is no longer handed off, because the token may own other keys than the next caller's.
+   * and its keys no longer go directly to a local waiter, because the token may own others too.
    */
   public void spanPartitions() {
     if (!spansPartitions()) {
@@ -332,9 +340,14 @@ public final class Lease {
     acquiredKeys.remove(keys);
   }
 
-  /** Lost keys are not cleaned up, because another process may hold them with the same token. */
+  /**
+   * Lost keys are not cleaned up, because another process may hold them with the same token. The
+   * exception is a lock with several parts, whose caller must not keep some while it starts over.
+   */
   void onKeysLost(Hold hold) {
-    acquiredKeys.remove(hold.keys());
+    if (hold.parts().size() == 1) {
+      acquiredKeys.remove(hold.keys());
+    }
     advance();
     hold.parts().forEach(part -> listener.onKeysFreed(part, this));
   }
@@ -372,13 +385,12 @@ public final class Lease {
 
   /** Returns whether released keys may go directly to another token. */
   boolean isTransferable(LockKeys keys) {
-    return holds.isEmpty() && !inDoubt && remainingMinimumHold(keys).isZero();
+    return holds.isEmpty() && !inDoubt && !spansPartitions() && remainingMinimumHold(keys).isZero();
   }
 
   /** Returns whether another caller may take over the token without asking the store. */
   boolean isReusable(LockKeys keys) {
     return !tokenExposed
-        && !spansPartitions()
         && isTransferable(keys)
         && commands.isEmpty()
         && !registry.wasInvalidatedSince(grantTimes.requestedAt());
@@ -420,7 +432,7 @@ public final class Lease {
     for (Hold hold : holds.toList()) {
       if (hold.keys().overlaps(release.keys())) {
         hold.onReleasedByOtherHold();
-        acquiredKeys.add(hold.keys());
+        hold.parts().forEach(acquiredKeys::add);
         hold.parts().forEach(release::addEndedLock);
       }
     }

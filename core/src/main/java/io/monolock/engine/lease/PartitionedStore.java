@@ -9,78 +9,72 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.MonoSink;
 import reactor.core.publisher.Signal;
 
 /**
- * Lets a lease extend, release and read keys of several partitions as if they were one lock. Each
- * call goes to all parts at once, and waits for all of them, because store calls are not cancelled.
+ * Lets a lease extend and read keys of several partitions as if they were one lock. Each call goes
+ * to all parts at once. Releases need no such help, because each part has its own {@link Release}.
  */
 final class PartitionedStore extends DelegatingLockStore {
-
-  private record Outcomes<T>(List<T> results, List<StoreFailure> failures) {
-
-    /** Prefers a transient failure, so that the call is repeated while any part could succeed. */
-    StoreFailure failure() {
-      StoreFailure failure =
-          failures.stream().filter(StoreFailure::isTransient).findFirst().orElse(failures.get(0));
-      return results.isEmpty() && failures.stream().noneMatch(StoreFailure::isInDoubt)
-          ? failure
-          : failure.halfDone();
-    }
-
-    List<T> resultsOfAll() {
-      if (!failures.isEmpty()) {
-        throw failure();
-      }
-      return results;
-    }
-  }
 
   PartitionedStore(LockStore store) {
     super(store);
   }
 
-  /** One lost part decides, whatever has happened to the others. */
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return callEach(keys, part -> store.extend(part, token, ttl))
-        .map(all -> !all.results.contains(false) && !all.resultsOfAll().isEmpty());
-  }
-
-  @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return callEach(keys, part -> store.release(part, token, keepFor))
-        .map(all -> !all.resultsOfAll().contains(false));
+    return least(keys, part -> store.extend(part, token, ttl), false);
   }
 
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
-    return callEach(keys, part -> store.remaining(part, token))
-        .map(all -> Collections.min(all.resultsOfAll()));
+    return least(keys, part -> store.remaining(part, token), Duration.ZERO);
   }
 
-  private <T> Mono<Outcomes<T>> callEach(LockKeys keys, Function<LockKeys, Mono<T>> call) {
+  /**
+   * Returns the least result of all parts. A lost part decides at once, whether the others fail or
+   * never respond. Their calls continue, because store calls are not cancelled.
+   */
+  private <T extends Comparable<T>> Mono<T> least(
+      LockKeys keys, Function<LockKeys, Mono<T>> call, T lost) {
     List<Mono<Signal<T>>> calls =
         store.partition(keys).stream()
             .map(part -> Mono.defer(() -> call.apply(part)).single().materialize())
             .toList();
-    return Flux.merge(Flux.fromIterable(calls), calls.size())
-        .collect(
-            () -> new Outcomes<T>(new ArrayList<>(), new ArrayList<>()), PartitionedStore::add);
+    return Mono.create(
+        sink ->
+            Flux.merge(Flux.fromIterable(calls), calls.size())
+                .doOnNext(
+                    outcome -> {
+                      if (lost.equals(outcome.get())) {
+                        sink.success(lost);
+                      }
+                    })
+                .collectList()
+                .filter(all -> all.stream().noneMatch(outcome -> lost.equals(outcome.get())))
+                .contextWrite(sink.contextView())
+                .subscribe(all -> complete(sink, all), sink::error));
   }
 
-  private static <T> void add(Outcomes<T> outcomes, Signal<T> signal) {
-    Throwable error = signal.getThrowable();
-    if (error == null) {
-      outcomes.results.add(requireNonNull(signal.get()));
-    } else {
-      outcomes.failures.add(Failures.fromStore(error));
-    }
+  private static <T extends Comparable<T>> void complete(
+      MonoSink<T> sink, List<Signal<T>> outcomes) {
+    outcomes.stream()
+        .flatMap(outcome -> Stream.ofNullable(outcome.getThrowable()))
+        .map(Failures::fromStore)
+        .max(Comparator.comparing(StoreFailure::isInDoubt))
+        .ifPresentOrElse(
+            sink::error,
+            () ->
+                sink.success(
+                    Collections.min(
+                        outcomes.stream().map(outcome -> requireNonNull(outcome.get())).toList())));
   }
 }

@@ -32,6 +32,9 @@ import reactor.util.context.Context;
  *
  * <p>A release cannot be cancelled. It is retried until the store responds, the error is permanent,
  * or the keys must have expired.
+ *
+ * <p>The release of a lock with several parts sends nothing itself. It starts one release for each
+ * part and combines their results, so that a failing part neither delays nor repeats the others.
  */
 public final class Release {
 
@@ -58,6 +61,12 @@ public final class Release {
   /** The parts of all locks that this release ends, including those of the token's other holds. */
   private final SmallSet<LockKeys> endedLocks = new SmallSet<>();
 
+  /** The release that this one is a part of. It reports to the callers and the observer. */
+  private final @Nullable Release whole;
+
+  private List<Release> parts = List.of();
+  private int finishedParts;
+
   private boolean started;
   private boolean transferTried;
   private boolean keptKeys;
@@ -72,9 +81,16 @@ public final class Release {
 
   private boolean finished;
   private boolean wasOwned;
+  private boolean foundLoss;
   private @Nullable LockStoreException error;
 
-  private Release(Lease lease, LockKeys keys, @Nullable Hold hold, boolean holdWasValid) {
+  private Release(
+      Lease lease,
+      LockKeys keys,
+      @Nullable Hold hold,
+      boolean holdWasValid,
+      @Nullable Release whole) {
+    this.whole = whole;
     this.engine = lease.engine();
     this.lease = lease;
     this.listener = lease.listener();
@@ -82,15 +98,26 @@ public final class Release {
     this.hold = hold;
     this.holdWasValid = holdWasValid;
     this.startedAt = engine.now();
-    (hold == null ? List.of(keys) : hold.parts()).forEach(endedLocks::add);
+    endedLocks.add(keys);
   }
 
-  static Release of(Lease lease, Hold hold, boolean holdWasValid) {
-    return new Release(lease, hold.keys(), hold, holdWasValid);
+  /** Makes a new release responsible for the keys of a hold that has ended. */
+  static Release open(Lease lease, Hold hold, boolean holdWasValid) {
+    Release release = new Release(lease, hold.keys(), hold, holdWasValid, null);
+    if (hold.parts().size() == 1) {
+      lease.addRelease(release);
+    } else {
+      release.parts =
+          hold.parts().stream()
+              .map(part -> new Release(lease, part, hold, holdWasValid, release))
+              .toList();
+      release.parts.forEach(lease::addRelease);
+    }
+    return release;
   }
 
   static Release ofUnusedKeys(Lease lease, LockKeys keys) {
-    return new Release(lease, keys, null, false);
+    return new Release(lease, keys, null, false, null);
   }
 
   /** Returns a release that sends nothing and reports that the keys were no longer owned. */
@@ -150,6 +177,10 @@ public final class Release {
       return;
     }
     started = true;
+    if (!parts.isEmpty()) {
+      parts.forEach(Release::start);
+      return;
+    }
     if (hold != null && canHandOff(hold)) {
       // The releasing caller is notified first. If it loops, it is then queued again by the time
       // its successor releases, and the handoffs can continue.
@@ -224,7 +255,22 @@ public final class Release {
   }
 
   private StoreFailure currentFailure() {
+    for (Release part : parts) {
+      if (part.lastFailure != null && (!part.finished || part.error != null)) {
+        return part.lastFailure;
+      }
+    }
     return lastFailure != null ? lastFailure : Failures.timeout(engine.commandTimeout());
+  }
+
+  private void onPartFinished() {
+    if (++finishedParts == parts.size()) {
+      boolean failed = parts.stream().anyMatch(part -> part.error != null);
+      setResult(parts.stream().allMatch(part -> part.wasOwned), failed ? currentError() : null);
+      if (parts.stream().anyMatch(part -> part.foundLoss)) {
+        requireNonNull(hold).reportLoss(LockLostException.Reason.TAKEN);
+      }
+    }
   }
 
   private void leaveToExpire(@Nullable LockStoreException error) {
@@ -242,7 +288,9 @@ public final class Release {
       callbacks.remove(callback);
       report(callback);
     }
-    if (hold != null) {
+    if (whole != null) {
+      whole.onPartFinished();
+    } else if (hold != null) {
       hold.onReleaseFinished(startedAt, wasOwned);
     }
   }
@@ -289,8 +337,9 @@ public final class Release {
     protected void onResponse(Boolean owned) {
       lease.onReleaseResponse(Release.this, owned);
       if (!finished) {
+        foundLoss = holdWasValid && !owned && !possiblyFreed;
         setResult(owned || possiblyFreed, null);
-        if (!wasOwned && holdWasValid) {
+        if (foundLoss && whole == null) {
           requireNonNull(hold).reportLoss(LockLostException.Reason.TAKEN);
         }
         lease.onReleaseFinished(Release.this);

@@ -34,8 +34,8 @@ final class AcquireRequest {
   private final long startedAt;
   private final long arrival;
 
-  /** Whether the caller has already spent some of its time waiting for an earlier part. */
-  private final boolean followsWait;
+  /** How long the caller took for earlier parts, if it had to wait for any of them. */
+  private final long earlierWait;
 
   private boolean queued;
   private long enqueuedAs;
@@ -57,7 +57,7 @@ final class AcquireRequest {
     this.queues = queues;
     this.caller = caller;
     this.acquisition = acquisition;
-    this.followsWait = caller.hasWaited();
+    this.earlierWait = caller.hasWaited() ? caller.waited().toNanos() : Nanos.PAST;
     this.startedAt = engine.now();
     this.arrival = queues.nextSequence();
     if (caller.isSingleAttempt()) {
@@ -292,8 +292,8 @@ final class AcquireRequest {
     if (failure != null) {
       return storeError(failure);
     }
-    if (followsWait) {
-      return notAcquired(Duration.ZERO); // The time went to busy keys, not to this attempt.
+    if (earlierWait > engine.now() - startedAt) {
+      return notAcquired(Duration.ZERO); // Most of the time went to busy keys.
     }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     return neverAttempted

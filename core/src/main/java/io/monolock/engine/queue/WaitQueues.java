@@ -172,7 +172,7 @@ public final class WaitQueues implements LeaseListener {
   private void recordSlice(LockKeys keys, @Nullable Lease owner) {
     if (owner != null && owner.isExclusive()) {
       // A locker that had to queue has no claim to overtake the waiters behind it.
-      long startedAt = owner.wasQueued() ? RecentSlices.OVER : owner.sliceStartedAt();
+      long startedAt = owner.endsTurn() ? RecentSlices.OVER : owner.sliceStartedAt();
       recentSlices.onReleased(keys, startedAt, engine.now());
     }
   }

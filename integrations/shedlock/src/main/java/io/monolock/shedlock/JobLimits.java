@@ -22,6 +22,8 @@ final class JobLimits {
   private static final Duration SHORTEST = Duration.ofMillis(10);
   private static final Duration LONGEST = Duration.ofDays(365);
 
+  private static final Duration SLOW_ROUND_TRIP = Duration.ofSeconds(1);
+
   private final Duration ttl;
   private final Scheduler timer;
   private final long startedAt;
@@ -52,6 +54,11 @@ final class JobLimits {
   /** Returns the TTL to request now. It covers the minimum, which must survive a crash. */
   Duration lease() {
     return clamp(clamp(ttl, untilMinimum(), untilMaximum()), SHORTEST, LONGEST);
+  }
+
+  /** Returns the TTL for the acquisition, which must outlast its round trip. */
+  Duration firstLease() {
+    return Collections.max(List.of(lease(), Collections.min(List.of(ttl, SLOW_ROUND_TRIP))));
   }
 
   /** Extends the lock until the maximum is reached, and then completes. */

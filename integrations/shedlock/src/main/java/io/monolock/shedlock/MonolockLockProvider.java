@@ -62,7 +62,7 @@ public final class MonolockLockProvider implements ExtensibleLockProvider {
   public Optional<SimpleLock> lock(LockConfiguration configuration) {
     JobLimits limits = new JobLimits(configuration, options.ttl(), timer);
     return locker
-        .tryAcquire(prefix + configuration.getName(), options.ttl(limits.lease()))
+        .tryAcquire(prefix + configuration.getName(), options.ttl(limits.firstLease()))
         .map(handle -> new JobLock(configuration, handle, limits));
   }
 }

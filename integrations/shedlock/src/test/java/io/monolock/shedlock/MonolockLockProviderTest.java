@@ -177,4 +177,14 @@ class MonolockLockProviderTest {
     assertThat(lock.extend(minutes(60), minutes(5))).isEmpty();
     assertThat(remaining()).isZero();
   }
+
+  @Test
+  void tinyMaximumGetsALeaseThatOutlastsTheRoundTripAndStillEndsOnTime() {
+    assertThat(provider.lock(job(Duration.ofMillis(5), Duration.ZERO))).isPresent();
+    assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(1));
+
+    time.advanceTimeBy(Duration.ofMillis(5));
+
+    assertThat(store.inspect(KEY).blockOptional()).isEmpty();
+  }
 }

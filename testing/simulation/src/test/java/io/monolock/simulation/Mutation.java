@@ -11,7 +11,7 @@ enum Mutation {
   EXTENSION_HAS_NO_EFFECT("redis/extend.lua", "< tonumber(ttl) then", "< 0 then"),
   SHARED_EXTENSION_OMITS_LOCK_KEY(
       "redis/extend_shared.lua", "redis.call('PEXPIREAT', KEYS[lock], expiry)", ""),
-  ONE_PERMIT_TOO_MANY("redis/holders.lua", "live >= permits", "live > permits"),
+  ONE_PERMIT_TOO_MANY("redis/holders.lua", "live + weight > permits", "live > permits"),
   READERS_PASS_WRITERS("redis/queue.lua", " or earlier == Queue.EXCLUSIVE", ""),
   LEAVING_KEEPS_ENTRY("redis/leave.lua", "Queue.remove(queue, entry)", ""),
   FENCING_TOKEN_IS_REUSED(

@@ -22,7 +22,7 @@ public final class LuaInterpreter {
   /** A call crosses into Java as one string, because each native call is expensive. */
   private static final String PRELUDE =
       """
-      local execute = execute
+      local execute, sha1hex = execute, sha1hex
       local function try(...)
         local words = {...}
         for i = 1, select('#', ...) do
@@ -37,6 +37,7 @@ public final class LuaInterpreter {
       end
       redis = {
         pcall = try,
+        sha1hex = sha1hex,
         call = function(...)
           local reply = try(...)
           if type(reply) == 'table' and reply.err then error(reply) end
@@ -73,6 +74,8 @@ public final class LuaInterpreter {
     List.of("string", "table", "math").forEach(lua::openLibrary);
     lua.push((JFunction) this::execute);
     lua.setGlobal("execute");
+    lua.push((JFunction) LuaInterpreter::sha1hex);
+    lua.setGlobal("sha1hex");
     lua.run(PRELUDE);
   }
 
@@ -118,6 +121,11 @@ public final class LuaInterpreter {
   private int compile(LuaScript script) {
     lua.load(new String(script.text(), UTF_8));
     return lua.ref();
+  }
+
+  private static int sha1hex(Lua caller) {
+    caller.push(LuaScript.sha1(Objects.requireNonNull(caller.toString(1))));
+    return 1;
   }
 
   private int execute(Lua caller) {

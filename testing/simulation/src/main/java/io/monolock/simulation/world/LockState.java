@@ -2,6 +2,7 @@
 package io.monolock.simulation.world;
 
 import io.monolock.redis.command.KeyNames;
+import io.monolock.redis.support.LuaScript;
 import io.monolock.simulation.redis.Keyspace;
 import io.monolock.simulation.redis.Value;
 import io.monolock.store.LockStore;
@@ -51,17 +52,13 @@ public final class LockState {
     }
     List<Entry.Share> shares = new ArrayList<>();
     long now = keyspace.millis();
-    scores(key + KeyNames.HOLDERS)
-        .forEach(
-            (member, expiry) -> {
-              if (expiry > now) {
-                String token =
-                    member.startsWith("#")
-                        ? member.substring(1, 1 + LockStore.TOKEN_LENGTH)
-                        : member;
-                shares.add(new Entry.Share(token, expiry.longValue()));
-              }
-            });
+    Map<String, Double> members = scores(key + KeyNames.HOLDERS);
+    members.forEach(
+        (member, expiry) -> {
+          if (expiry > now) {
+            shares.add(new Entry.Share(ownerOf(member, members.keySet()), expiry.longValue()));
+          }
+        });
     shares.sort(Comparator.comparing(Entry.Share::token));
     return new Entry(true, shares);
   }
@@ -120,6 +117,18 @@ public final class LockState {
     }
     waiters.removeIf(waiter -> waiter.expiry <= keyspace.millis());
     return waiters;
+  }
+
+  /** The extra members of a weighted holder start with part of its token's SHA-1. */
+  private static String ownerOf(String member, Set<String> members) {
+    if (!member.startsWith("#")) {
+      return member;
+    }
+    String digest = member.substring(1, 18);
+    return members.stream()
+        .filter(token -> LuaScript.sha1(token).startsWith(digest))
+        .findFirst()
+        .orElse(member);
   }
 
   private static long time(Map<String, Double> overflow, String member) {

@@ -78,6 +78,11 @@ class SimulatedStoreTest
       return new OnThread(store.in(mode), thread);
     }
 
+    @Override
+    public LockStore weighted(int weight) {
+      return new OnThread(store.weighted(weight), thread);
+    }
+
     private <T> Mono<T> on(Mono<T> call) {
       return call.subscribeOn(thread);
     }
