@@ -165,4 +165,13 @@ class WeightsOnRedisTest extends StoreOnRedis {
         .until(() -> result(heavy.acquire(A, token(1), "", LONG, false)) instanceof Grant.Granted);
     assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(2_000);
   }
+
+  @Test
+  void raisingAWeightFailsWithTheHeldWeightAndTheFix() {
+    result(taking(2, 5).acquire(A, ALICE, "", LONG, false));
+
+    assertThat(failure(taking(3, 5).acquire(A, ALICE, "", LONG, false)))
+        .hasMessageContaining("release its permits before asking for more")
+        .hasMessageContaining("holds 2 of the permits");
+  }
 }

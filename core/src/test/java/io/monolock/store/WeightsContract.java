@@ -136,7 +136,6 @@ public interface WeightsContract {
     assertThat(takes(ALICE, 2, LONG)).isTrue();
     assertThatExceptionOfType(StoreFailure.class)
         .isThrownBy(() -> takes(ALICE, 5, LONG))
-        .withMessageContaining("cannot raise its weight")
         .matches(failure -> failure.reason() == StoreProblem.Reason.MISUSE);
     assertThat(freePermits(A)).isEqualTo(6);
   }
