@@ -5,7 +5,6 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.store.LockKeys;
-import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -82,7 +81,7 @@ final class ThreadOwnedLock implements Lock {
       return acquire(limit);
     } catch (LockStoreException e) {
       boolean wasCutShort = !limit.isZero() && limit.compareTo(SLOW_ROUND_TRIP) < 0;
-      if (wasCutShort && e.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME) {
+      if (wasCutShort && e.isTransient()) {
         return acquire(Duration.ZERO);
       }
       throw e;
