@@ -41,12 +41,47 @@ final class History {
     } else if (event instanceof CallEnded e) {
       ended.add(e);
     } else if (event instanceof HandleHeld e) {
-      held.add(e);
+      held.add(spansSlots(e) ? sentWhenItBegan(e) : e);
     } else if (event instanceof CommandWasSlow e) {
       slow.add(e);
     } else if (event instanceof AttemptWasUnparked e) {
       parkedAttempts.merge(e.outcome(), 1L, Long::sum);
     }
+  }
+
+  private static boolean spansSlots(HandleHeld handle) {
+    return handle.keys().stream()
+            .map(key -> key.substring(0, key.indexOf('}') + 1))
+            .distinct()
+            .count()
+        > 1;
+  }
+
+  /**
+   * The deadline of a lock across slots counts from its renewal after the last grant, so it does
+   * not tell when the earlier slots were granted. That may have been at any time during the call.
+   */
+  private HandleHeld sentWhenItBegan(HandleHeld handle) {
+    long sent =
+        began.stream()
+            .filter(one -> one.call().equals(handle.call()))
+            .mapToLong(CallBegan::at)
+            .findAny()
+            .orElse(handle.sent());
+    return new HandleHeld(
+        handle.at(),
+        sent,
+        handle.call(),
+        handle.keys(),
+        handle.permits(),
+        handle.inTurn(),
+        handle.fence(),
+        handle.validUntil(),
+        handle.invalidSince(),
+        handle.notified(),
+        handle.late(),
+        handle.listens(),
+        handle.revived());
   }
 
   /** Adds all other events of the same calls. */

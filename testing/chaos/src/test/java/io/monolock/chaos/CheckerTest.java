@@ -329,4 +329,37 @@ class CheckerTest {
                 new CallEnded(1, "x", "io.monolock.store.StoreFailure")))
         .containsExactly(Checker.OWN_ERRORS);
   }
+
+  @Test
+  void lockAcrossSlotsMayHaveHadAKeySinceItsCallBegan() {
+    assertThat(brokenByPermitAfterTwoReaders("{a}1", "{b}1")).isEmpty();
+    assertThat(brokenByPermitAfterTwoReaders("{a}1", "{a}2")).containsExactly(Checker.LIMIT);
+  }
+
+  private static List<String> brokenByPermitAfterTwoReaders(String key, String otherKey) {
+    long never = HandleHeld.NEVER;
+    int unlimited = Integer.MAX_VALUE;
+    return rules(
+        soFar(
+            History.of(
+                new CallEvent.CallBegan(0, "z", "a permit"),
+                new HandleHeld(
+                    2, 2, "x", List.of(key), unlimited, true, 0, 20, never, 20, 0, true, false),
+                new HandleHeld(
+                    3, 3, "y", List.of(key), unlimited, true, 0, 20, never, 20, 0, true, false),
+                new HandleHeld(
+                    9,
+                    8,
+                    "z",
+                    List.of(key, otherKey),
+                    2,
+                    true,
+                    0,
+                    20,
+                    never,
+                    20,
+                    0,
+                    true,
+                    false))));
+  }
 }
