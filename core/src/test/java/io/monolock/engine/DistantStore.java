@@ -37,6 +37,11 @@ final class DistantStore extends DelegatingLockStore {
   }
 
   @Override
+  public LockStore weighted(int weight) {
+    return new DistantStore(store.weighted(weight), latency, time, attempts);
+  }
+
+  @Override
   public LockStore in(Mode mode) {
     return new DistantStore(store.in(mode), latency, time, attempts);
   }

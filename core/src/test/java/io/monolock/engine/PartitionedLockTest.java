@@ -24,14 +24,19 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem;
+import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -53,6 +58,12 @@ class PartitionedLockTest extends InVirtualTime {
       super(store);
     }
 
+    /** Other lockers go on using the delegate. */
+    @Override
+    public Mono<Void> close() {
+      return Mono.empty();
+    }
+
     @Override
     public List<LockKeys> partition(LockKeys keys) {
       return keys.asList().stream()
@@ -65,7 +76,18 @@ class PartitionedLockTest extends InVirtualTime {
 
     @Override
     public LockStore in(Mode mode) {
-      return store.in(mode);
+      return new ByFirstLetter(store.in(mode));
+    }
+
+    @Override
+    public LockStore weighted(int weight) {
+      return new ByFirstLetter(store.weighted(weight));
+    }
+
+    @Override
+    public Mono<Grant> acquire(
+        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
+      return store.acquire(onePart(keys), token, metadata, ttl, fenced, turn);
     }
 
     private LockKeys onePart(LockKeys keys) {
@@ -171,11 +193,7 @@ class PartitionedLockTest extends InVirtualTime {
     }
 
     assertThat(waiter.isPending()).isFalse();
-    if (end.equals("close")) {
-      assertThat(store.count(RELEASE)).isGreaterThanOrEqualTo(2);
-    } else {
-      assertThat(held()).containsExactly("c");
-    }
+    assertThat(held()).containsExactly("c");
     assertThat(observed.reasons)
         .singleElement()
         .matches(e -> ((LockException) e).keys().size() == 3);
@@ -432,5 +450,162 @@ class PartitionedLockTest extends InVirtualTime {
     pass(Duration.ofSeconds(7));
 
     assertThat(turns.values).hasSize(5);
+  }
+
+  @Test
+  void waitersForALaterPartAreServedInArrivalOrder() {
+    Lock blocker = run(locker.acquire("b", OPTIONS)).value();
+    List<Integer> served = new ArrayList<>();
+    for (int i = 0; i < 30; i++) {
+      List<String> keys = i % 3 == 0 ? List.of("b") : List.of("a" + i, "b");
+      run(locker.withLock(keys, OPTIONS, Mono.just(i).doOnNext(served::add)));
+    }
+
+    unblock(blocker);
+    pass(Duration.ofSeconds(1));
+
+    assertThat(served).hasSize(30).isSorted();
+  }
+
+  @Test
+  void onlyTheFirstWaiterForALaterPartAsksTheStore() {
+    block("b");
+    for (int i = 0; i < 100; i++) {
+      run(locker.acquire(List.of("a" + i, "b"), OPTIONS));
+    }
+
+    pass(Duration.ofSeconds(5));
+
+    assertThat(store.count(ACQUIRE)).isBetween(101L, 150L);
+  }
+
+  @Test
+  void singleAttemptDoesNotOvertakeAWaiterForALaterPart() {
+    block("b");
+    run(locker.acquire("b", OPTIONS));
+    run(memory.forceRelease("b"));
+
+    assertThat(run(locker.tryAcquire(List.of("a", "b"), OPTIONS)).values).isEmpty();
+  }
+
+  @Test
+  void grantForAWaiterThatLeftDoesNotGiveItsTokenToTheNext() {
+    store.next(ACQUIRE, works(), ScriptedStore.answersAfter(Duration.ofMillis(5), time));
+    var leaving = run(locker.acquire(List.of("a", "b"), OPTIONS));
+    var next = run(locker.acquire("b", OPTIONS));
+
+    cancel(leaving);
+    pass(Duration.ofMillis(20));
+
+    assertThat(next.value().token()).isNotEqualTo(store.tokens().get(0));
+    assertThat(held()).containsExactly("b");
+  }
+
+  @Test
+  void grantForALaterPartServesItsOwnWaiter() {
+    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(50), time));
+    var head = run(locker.acquire("b", OPTIONS.permits(3)));
+
+    var split = run(locker.acquire(List.of("a", "b"), OPTIONS.permits(3)));
+
+    assertThat(split.value().isValid()).isTrue();
+    pass(Duration.ofMillis(50));
+    assertThat(head.value().token()).isNotEqualTo(split.value().token());
+  }
+
+  @Test
+  void callerThatStartsOverDoesNotStrandTheAttemptOfALaterPart() {
+    Lock blocker = block("c");
+    var restarting = run(locker.withLock(List.of("b", "c"), OPTIONS, Mono.just(1)));
+    run(memory.forceRelease("b"));
+    pass(Duration.ofSeconds(2));
+    var slow = ScriptedStore.answersAfter(Duration.ofMillis(50), time);
+    store.next(ACQUIRE, slow, works(), slow);
+    LockOptions permit = OPTIONS.permits(3).ttl(Duration.ofHours(1));
+    run(locker.withLock("b", permit, Mono.just(1)));
+    var split = run(locker.withLock(List.of("a", "b"), permit, Mono.just(1)));
+
+    unblock(blocker);
+    pass(Duration.ofSeconds(2));
+
+    assertThat(restarting.value()).isOne();
+    assertThat(split.value()).isOne();
+  }
+
+  @Test
+  void permitCallerDoesNotOvertakeAnEarlierFairWaiterOnALaterPart() {
+    LockOptions permit = OPTIONS.permits(3);
+    Lock holder = run(another().acquire("b", permit)).value();
+    var fair = run(another().acquire("b", OPTIONS.fair(true)));
+    pass(Duration.ofMillis(50));
+    ReactiveLocker late = builder(new ByFirstLetter(memory)).build();
+
+    var split = run(late.acquire(List.of("a", "b"), permit));
+    pass(Duration.ofMillis(500));
+    assertThat(split.isPending()).isTrue();
+    unblock(holder);
+    assertThat(split.isPending()).isTrue();
+    unblock(fair.value());
+
+    assertThat(split.value().isValid()).isTrue();
+  }
+
+  /** The TTL outlasts the test, so a key that is kept by mistake makes a caller time out. */
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void randomCallersAllFinishOnOneTokenAndLeaveNothing(int seed) {
+    Random random = new Random(seed);
+    List<ReactiveLocker> lockers =
+        Stream.of(1, 3)
+            .map(millis -> new DistantStore(memory, Duration.ofMillis(millis), time))
+            .map(distant -> builder(new ByFirstLetter(distant)).build())
+            .toList();
+    LockOptions base = OPTIONS.ttl(Duration.ofHours(1));
+    List<LockOptions> modes =
+        List.of(
+                base,
+                base.fair(true),
+                base.shared(true),
+                base.permits(3),
+                base.permits(3).weight(2))
+            .subList(seed % 5, seed % 5 + 1 + random.nextInt(5 - seed % 5));
+    boolean losesKeys = seed % 3 == 0;
+    List<SignalProbe<Duration>> patient = new ArrayList<>();
+    for (int i = 0; i < 40; i++) {
+      List<String> keys = new ArrayList<>(List.of("a", "a" + i, "b", "c"));
+      Collections.shuffle(keys, random);
+      Mono<Duration> call =
+          lockers
+              .get(random.nextInt(2))
+              .withLock(
+                  keys.subList(0, 1 + random.nextInt(3)),
+                  modes.get(random.nextInt(modes.size())),
+                  lock -> Mono.delay(Duration.ofMillis(5), time).then(lock.ttl()));
+      if (random.nextInt(3) == 0) {
+        run(call.take(Duration.ofMillis(random.nextInt(60)), time));
+      } else {
+        patient.add(run(call));
+      }
+      pass(Duration.ofMillis(random.nextInt(6)));
+      if (losesKeys) {
+        // Callers that start over overtake the attempts of younger ones.
+        run(
+            Mono.delay(Duration.ofMillis(random.nextInt(600)), time)
+                .then(memory.forceRelease("b")));
+      }
+      if (seed % 2 == 0 && random.nextInt(8) == 0) {
+        lockers.forEach(each -> run(each.tryWithLock(KEYS, base, Mono.empty())));
+      }
+    }
+
+    pass(Duration.ofSeconds(20));
+
+    assertThat(patient).allMatch(call -> call.value().toMinutes() > 50 || losesKeys);
+    assertThat(run(Flux.fromIterable(KEYS).concatMap(memory::list)).values).isEmpty();
+    assertThat(lockers).allMatch(each -> ((StoreLocker) each).queues().size() == 0);
+  }
+
+  static IntStream seeds() {
+    return IntStream.range(0, Integer.getInteger("monolock.parts.seeds", 40));
   }
 }

@@ -199,7 +199,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
    */
   @Override
   protected boolean mayBeOvertaken() {
-    return isOverdue() && request.token() == null;
+    return isOverdue() && !request.isBoundToToken();
   }
 
   @Override

@@ -83,7 +83,12 @@ final class AcquireRequest {
 
   /** Returns the caller-supplied token, if any. */
   @Nullable String token() {
-    return options().token().orElse(null);
+    return caller.suppliedToken();
+  }
+
+  /** Returns whether only one token will do: the caller's, or that of its earlier parts. */
+  boolean isBoundToToken() {
+    return options().token().isPresent();
   }
 
   int permits() {

@@ -54,7 +54,9 @@ public final class AcquireSubscription implements Subscription {
   private int attempts;
   private boolean hasWaited;
 
-  /** The request for the first or only part. Null until the subscription starts. */
+  private long startedAt;
+
+  /** The request for the first or only part. Null before the start and after the delivery. */
   private @Nullable AcquireRequest first;
 
   private @Nullable PartSequence parts;
@@ -104,6 +106,10 @@ public final class AcquireSubscription implements Subscription {
     return acquisition.keys();
   }
 
+  @Nullable String suppliedToken() {
+    return acquisition.options().token().orElse(null);
+  }
+
   LockStore store() {
     return store;
   }
@@ -125,11 +131,11 @@ public final class AcquireSubscription implements Subscription {
   }
 
   Duration waited() {
-    return Duration.ofNanos(engine.now() - first().startedAt());
+    return Duration.ofNanos(engine.now() - startedAt);
   }
 
   long waitDeadline() {
-    return Nanos.after(first().startedAt(), acquisition.options().waitAtMost());
+    return Nanos.after(startedAt, acquisition.options().waitAtMost());
   }
 
   Optional<LockActivity> activity() {
@@ -155,6 +161,7 @@ public final class AcquireSubscription implements Subscription {
     } else {
       first = new AcquireRequest(queues, this, acquisition);
     }
+    startedAt = first().startedAt();
     queues.register(this);
     engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
     first().enqueue();
@@ -206,6 +213,8 @@ public final class AcquireSubscription implements Subscription {
       return Optional.empty();
     }
     hold = null;
+    first = null;
+    parts = null;
     state = State.DELIVERED;
     queues.unregister(this);
     engine.observer().acquired(id(), keys(), waited(), attempts);

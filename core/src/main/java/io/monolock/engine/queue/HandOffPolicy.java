@@ -18,9 +18,14 @@ final class HandOffPolicy {
     return a.permits() == b.permits() && a.weight() == b.weight() && a.fair() == b.fair();
   }
 
-  /** Returns whether both requests would write the same data to the store, except for the token. */
+  /** Returns whether one lease could serve both requests. */
+  static boolean mayShareLease(LockOptions a, LockOptions b) {
+    return isSameMode(a, b) && a.token().equals(b.token());
+  }
+
+  /** Returns whether both requests would write the same data to the store. */
   static boolean isInterchangeable(LockOptions a, LockOptions b) {
-    return isSameMode(a, b)
+    return mayShareLease(a, b)
         && a.ttl().equals(b.ttl())
         && a.metadata().equals(b.metadata())
         && a.fenced() == b.fenced();

@@ -19,9 +19,10 @@ import org.jspecify.annotations.Nullable;
  * next is awaited. A caller therefore waits only for partitions above those it holds, which rules
  * out a deadlock, and it never has to win the same part twice.
  *
- * <p>The first part is an ordinary acquisition, and the others join its lease. In the end, their
- * holds are merged into one, so everything after the grant works as for any other lock. A generated
- * token is never used again once parts were given back, because a delayed release could hit it.
+ * <p>Each part waits in the ordinary queue for its keys, and the later ones use the lease of the
+ * first. In the end, their holds are merged into one, so everything after the grant works as for
+ * any other lock. A generated token is never used again once parts were given back, because a
+ * delayed release could hit it.
  */
 final class PartSequence {
 

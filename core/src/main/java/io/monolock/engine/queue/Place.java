@@ -99,11 +99,11 @@ final class Place {
   }
 
   /**
-   * Returns whether the waiter can continue with the lease of an attempt. It cannot if the mode
-   * differs, or if a parked attempt could still get a grant that the waiter cannot use.
+   * Returns whether the waiter can continue with the lease of an attempt. It cannot if the mode or
+   * the token differs, or if a parked attempt could still get a grant that the waiter cannot use.
    */
   private boolean suitsWaiter(AcquireCommand attempt) {
-    return HandOffPolicy.isSameMode(attempt.options(), waiter.options())
+    return HandOffPolicy.mayShareLease(attempt.options(), waiter.options())
         && (parked == null || HandOffPolicy.isInterchangeable(parked.options(), waiter.options()));
   }
 

@@ -28,8 +28,9 @@ import org.jspecify.annotations.Nullable;
  * The local waiters for one key set, in FIFO order.
  *
  * <p>Only the waiters at the front have a {@link Place} and talk to the store, so its load does not
- * depend on the number of waiters. A grant to any place serves the head, and a refusal applies to
- * all waiters of the same mode that were queued when it was sent.
+ * depend on the number of waiters. A grant to any place serves the head, unless it is for the token
+ * of a particular waiter. A refusal applies to all waiters of the same mode that were queued when
+ * it was sent.
  *
  * <p>Events only record what has happened and then call {@link #advance}, which derives from the
  * queue's state what must be in flight or scheduled.
@@ -550,7 +551,7 @@ final class WaitQueue {
       return false;
     }
     AcquireRequest head = requireNonNull(head());
-    AcquireRequest recipient = head.isReader() ? place.waiter() : head;
+    AcquireRequest recipient = recipientOf(attempt, head);
     places.onGranted(attempt);
     queueing.onGranted(attempt.queueing());
     refusal = null;
@@ -572,6 +573,14 @@ final class WaitQueue {
     // A lease that no waiter took now transfers the keys to the head, with the head's options.
     place.close(!served);
     return true;
+  }
+
+  private AcquireRequest recipientOf(AcquireCommand attempt, AcquireRequest head) {
+    AcquireRequest requester = attempt.request();
+    if (requester.isBoundToToken() && contains(requester)) {
+      return requester;
+    }
+    return head.isReader() ? attempt.place().waiter() : head;
   }
 
   /** Removes a waiter that gets the keys. A contended queue remembers it as the local holder. */
