@@ -317,6 +317,8 @@ public final class BlockingLocker {
    *
    * <ul>
    *   <li>{@code lock} and {@code lockInterruptibly} wait without limit, also through an outage.
+   *   <li>A reentrant {@code tryLock} checks the lock in the store; a reentrant {@code lock} does
+   *       not.
    *   <li>After a loss, and until the thread has unlocked as often as it locked, {@code tryLock}
    *       returns {@code false} and {@code lock} throws {@link LockLostException}. The last {@code
    *       unlock} throws it too.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import io.monolock.LockException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 final class ThreadHold {
 
   private static final Map<Owner, ThreadHold> ALL = new ConcurrentHashMap<>();
+
+  private static final Duration SHORTEST_TTL = Duration.ofMillis(10);
 
   private record Owner(ReactiveLocker locker, String key, Thread thread) {}
 
@@ -56,6 +60,18 @@ final class ThreadHold {
   /** Returns whether the handle excludes every caller that the given mode excludes. */
   boolean covers(LockOptions mode) {
     return permits == 1 || (permits == mode.permits() && weight >= mode.weight());
+  }
+
+  /**
+   * Asks the store, with an extension that adds no time. If the store fails, the deadline decides.
+   */
+  boolean isStillHeld() {
+    Duration remaining = handle.remaining();
+    if (remaining.compareTo(SHORTEST_TTL) >= 0) {
+      Awaiter.subscribeTo(handle.reactive().extend(remaining).onErrorComplete(LockException.class))
+          .awaitUninterruptibly();
+    }
+    return handle.isValid();
   }
 
   void enter(int mode) {

@@ -115,7 +115,7 @@ final class ThreadOwnedLock implements Lock {
   }
 
   private boolean tryReenter(ThreadHold hold) {
-    boolean mayEnter = hold.covers(options) && hold.handle().isValid();
+    boolean mayEnter = hold.covers(options) && hold.isStillHeld();
     if (mayEnter) {
       hold.enter(options.permits());
     }

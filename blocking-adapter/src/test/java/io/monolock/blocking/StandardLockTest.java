@@ -108,6 +108,50 @@ class StandardLockTest {
   }
 
   @Test
+  void reentrantAttemptFindsALossBeforeTheNextRefresh() {
+    lock.lock();
+    store.forceRelease("a").block();
+
+    assertThat(lock.tryLock()).isFalse();
+    assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
+  }
+
+  @Test
+  void reentrantAttemptsDoNotExtendTheLock() {
+    Lock fixed = blocking.asLock("a", LockOptions.of(TTL).autoRefresh(false));
+    for (int i = 0; i < 29; i++) {
+      assertThat(fixed.tryLock()).isTrue();
+      time.advanceTimeBy(Duration.ofSeconds(1));
+    }
+
+    time.advanceTimeBy(Duration.ofMillis(1_001));
+
+    assertThat(isHeld()).isFalse();
+  }
+
+  @Test
+  void validLockIsReenteredDuringAnOutage() {
+    LockStore failing =
+        new DelegatingLockStore(store) {
+          @Override
+          public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+            return Mono.error(
+                new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null));
+          }
+        };
+    Lock held =
+        BlockingLocker.of(
+                ReactiveLocker.builder(failing)
+                    .timer(time)
+                    .publishOn(Schedulers.immediate())
+                    .build())
+            .asLock("a");
+    held.lock();
+
+    assertThat(held.tryLock()).isTrue();
+  }
+
+  @Test
   void lockOutlastsTheOptionsForWaitingAndAnInterrupt() throws Exception {
     Lock impatient = blocking.asLock("a", LockOptions.of(TTL).retry(Retry.max(0)).waitAtMost(TTL));
     lock.lock();
