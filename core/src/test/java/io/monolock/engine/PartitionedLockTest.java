@@ -4,6 +4,7 @@ package io.monolock.engine;
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.TRANSFER;
 import static io.monolock.engine.ScriptedStore.executedButFails;
 import static io.monolock.engine.ScriptedStore.fails;
 import static io.monolock.engine.ScriptedStore.works;
@@ -29,6 +30,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -40,6 +42,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 /** Locks on a store that can take only the keys with the same first letter in one call. */
 class PartitionedLockTest extends InVirtualTime {
@@ -528,6 +531,86 @@ class PartitionedLockTest extends InVirtualTime {
     unblock(blocker);
     pass(Duration.ofSeconds(2));
 
+    assertThat(restarting.value()).isOne();
+    assertThat(split.value()).isOne();
+  }
+
+  @Test
+  void unansweredAttemptIsCleanedUpAlthoughTheEarlierPartWasLost() {
+    Lock blocker = block("b");
+    var ahead = run(locker.acquire("b", OPTIONS));
+    var split = run(locker.acquire(List.of("a", "b"), OPTIONS));
+    run(memory.forceRelease("a"));
+    pass(Duration.ofSeconds(2));
+    run(blocker.release());
+    store.always(ACQUIRE, ScriptedStore.answerLost());
+    cancel(ahead);
+    store.wakeUp("b");
+    pass(Duration.ofMillis(20));
+    assertThat(held()).containsExactly("b");
+
+    cancel(split);
+    pass(Duration.ofMillis(20));
+
+    assertThat(held()).isEmpty();
+  }
+
+  @Test
+  void laterPartThatLosesItsPlaceAfterALostReplyBlocksNoOne() {
+    Lock blocker = block("c");
+    var restarting = run(locker.withLock(List.of("b", "c"), OPTIONS, Mono.just(1)));
+    run(memory.forceRelease("b"));
+    pass(Duration.ofSeconds(2));
+    store.next(ACQUIRE, works(), ScriptedStore.answerLost());
+    LockOptions slowRetry =
+        OPTIONS.ttl(Duration.ofHours(1)).retry(Retry.fixedDelay(9, Duration.ofMillis(500)));
+    var split = run(locker.withLock(List.of("a", "b"), slowRetry, Mono.just(1)));
+    assertThat(held()).containsExactly("a", "b", "c");
+
+    unblock(blocker);
+    pass(Duration.ofSeconds(2));
+
+    assertThat(restarting.value()).isOne();
+    assertThat(split.value()).isOne();
+    assertThat(held()).isEmpty();
+  }
+
+  @Test
+  void laterPartThatLosesItsPlaceAfterARefusalKeepsItsEarlierParts() {
+    LockOptions shared = OPTIONS.shared(true);
+    var quick = ScriptedStore.answersAfter(Duration.ofMillis(5), time);
+    var slow = ScriptedStore.answersAfter(Duration.ofMillis(50), time);
+    var refused = ScriptedStore.answers(new Grant.Busy(Optional.of(TTL)));
+    store.next(ACQUIRE, quick, works(), slow, refused);
+    run(locker.acquire("b", shared));
+    run(locker.acquire("b", shared));
+    var split = run(locker.acquire(List.of("a", "b"), shared));
+
+    pass(Duration.ofSeconds(1));
+
+    assertThat(split.value().isValid()).isTrue();
+    assertThat(store.count(RELEASE)).isZero();
+  }
+
+  @Test
+  void permitsAreNotTransferredToAnExclusiveLaterPart() {
+    LockOptions permit = OPTIONS.permits(3);
+    LockOptions lasting = permit.ttl(Duration.ofHours(1));
+    Lock blocker = block("c");
+    var restarting = run(locker.withLock(List.of("b", "c"), permit, Mono.just(1)));
+    run(memory.forceRelease("b"));
+    pass(Duration.ofSeconds(2));
+    Lock first = run(locker.acquire("b", lasting)).value();
+    Lock second = run(locker.acquire("b", lasting)).value();
+    var slow = ScriptedStore.answersAfter(Duration.ofMillis(200), time);
+    store.next(ACQUIRE, works(), slow, works(), slow).next(TRANSFER, slow);
+    var split = run(locker.withLock(List.of("a", "b"), OPTIONS, Mono.just(1)));
+    unblock(blocker);
+
+    var releases = run(Flux.merge(first.release(), second.release()));
+    pass(Duration.ofSeconds(3));
+
+    assertThat(releases.values).containsExactly(true, true);
     assertThat(restarting.value()).isOne();
     assertThat(split.value()).isOne();
   }

@@ -20,6 +20,10 @@ final class AcquiredKeys {
     return groups.isEmpty();
   }
 
+  boolean containsAny(LockKeys keys) {
+    return groups.anyMatch(keys::overlaps);
+  }
+
   void add(LockKeys keys) {
     groups.add(keys);
   }

@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
  * Everything that one token owns, or may own, in the store.
  *
  * <p>A lease sends the token's commands in a safe order and tracks who needs its keys: requesters
- * (wait queues that are acquiring with the token), {@linkplain Hold holds} and {@linkplain Release
- * releases}. After each change, {@link #advance} releases acquired keys that are no longer needed.
- * This one rule cleans up after cancellations, timeouts and late responses. When nothing is left,
- * the lease is <em>settled</em> and leaves the registry.
+ * (whoever is acquiring with the token), {@linkplain Hold holds} and {@linkplain Release releases}.
+ * After each change, {@link #advance} releases acquired keys that are no longer needed. This one
+ * rule cleans up after cancellations, timeouts and late responses. When nothing is left, the lease
+ * is <em>settled</em> and leaves the registry.
  *
  * <p>A generated token usually has one hold, or several in sequence through local handoff. A
  * caller-supplied token can have many holds at once, and other processes may use it too. Its keys
@@ -223,6 +223,15 @@ public final class Lease {
       commands.keysOfAttempts().forEach(this::announceRelease);
     }
     advance();
+  }
+
+  /**
+   * Returns whether an attempt may have acquired the keys, or still may, without a hold on them.
+   */
+  public boolean mayOwnUnheld(LockKeys keys) {
+    return !holdsAny(keys)
+        && (acquiredKeys.containsAny(keys)
+            || commands.keysBeingAcquired().anyMatch(keys::overlaps));
   }
 
   /** Submits an acquire or transfer command on behalf of an acquisition. */

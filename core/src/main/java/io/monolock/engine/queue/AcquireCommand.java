@@ -165,6 +165,9 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       throttle.acknowledge(throttleNumber, false);
     }
     if (withLease) {
+      if (request.isBoundToToken()) {
+        request.onAttemptAbandoned();
+      }
       lease().removeRequester(place.queue());
     }
     if (withdrawn && source != null) {

@@ -279,6 +279,10 @@ final class AcquireRequest {
     leaveQueue();
   }
 
+  void onAttemptAbandoned() {
+    caller.onAttemptAbandoned(this);
+  }
+
   private void leaveQueue() {
     WaitQueue left = queue;
     stopWaiting();

@@ -246,12 +246,18 @@ public final class AcquireSubscription implements Subscription {
     }
   }
 
-  /** Starts over if there is time, because one of the acquired parts has been lost. */
+  /** Starts over if there is time, because the acquired parts had to be given back. */
   void onPartLost() {
     if (!isSingleAttempt() && engine.now() < waitDeadline()) {
       first().enqueue();
     } else {
       fail(Failures.forCaller("lock", keys(), Failures.partLost()));
+    }
+  }
+
+  void onAttemptAbandoned(AcquireRequest request) {
+    if (parts != null) {
+      parts.onAttemptAbandoned(request);
     }
   }
 

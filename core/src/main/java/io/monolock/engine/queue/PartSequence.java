@@ -21,8 +21,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each part waits in the ordinary queue for its keys, and the later ones use the lease of the
  * first. In the end, their holds are merged into one, so everything after the grant works as for
- * any other lock. A generated token is never used again once parts were given back, because a
- * delayed release could hit it.
+ * any other lock.
+ *
+ * <p>The sequence keeps the lease open from the first grant until it merges or gives back, so that
+ * the lease cleans up every part. A generated token is never used again once a part was given back,
+ * because a delayed release could hit it. To free one part, the caller therefore starts over.
  */
 final class PartSequence {
 
@@ -52,8 +55,10 @@ final class PartSequence {
   }
 
   void onGranted(Hold part) {
+    request = null;
     holds.add(part);
     part.lease().spanPartitions();
+    part.lease().addRequester(this);
     part.startRefreshing();
     // In a transition of its own, because the queue of this part is still at work.
     engine.lock().afterUnlock(() -> engine.lock().run(this::advance));
@@ -64,8 +69,7 @@ final class PartSequence {
       return; // The caller has left.
     }
     if (!holds.stream().allMatch(Hold::isValid)) {
-      giveBack();
-      caller.onPartLost();
+      startOver();
     } else if (holds.size() < acquisition.parts().size()) {
       LockOptions options = acquisition.options().token(holds.get(0).lease().token());
       request = new AcquireRequest(queues, caller, acquisition.part(holds.size(), options));
@@ -75,8 +79,26 @@ final class PartSequence {
     }
   }
 
+  /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
+  void onAttemptAbandoned(AcquireRequest displaced) {
+    Runnable startOverIfWaiting =
+        () -> {
+          if (displaced == request && holds.get(0).lease().mayOwnUnheld(displaced.keys())) {
+            startOver();
+          }
+        };
+    // In a later transition, when a refusal that caused this no longer counts as in flight.
+    engine.lock().afterUnlock(() -> engine.lock().run(startOverIfWaiting));
+  }
+
+  private void startOver() {
+    giveBack();
+    caller.onPartLost();
+  }
+
   private void merge() {
     Hold whole = Hold.merge(holds, acquisition);
+    whole.lease().removeRequester(this);
     queues.arbiter().onHeld(whole);
     holds.clear();
     holds.add(whole);
@@ -102,9 +124,11 @@ final class PartSequence {
     engine.timers().cancel(renewalLimit);
     if (request != null) {
       request.withdraw();
+      request = null;
     }
     List<Hold> acquired = List.copyOf(holds);
     holds.clear();
+    acquired.forEach(hold -> hold.lease().removeRequester(this));
     acquired.forEach(Hold::abandon);
   }
 

@@ -80,16 +80,13 @@ final class Places {
     return spare == null ? List.of() : List.copyOf(spare);
   }
 
-  /**
-   * An attempt to share the keys with the head is not given up because another was refused. Nor is
-   * one whose grant no other waiter could use.
-   */
+  /** An attempt to share the keys with the head is not given up because another was refused. */
   private boolean continues(Place place, Collection<AcquireRequest> waiters) {
     AcquireRequest waiter = place.waiter();
     return place.isInFlight()
+        && waiter.permits() > 1
         && queue.contains(waiter)
-        && (waiter.isBoundToToken()
-            || (waiter.permits() > 1 && waiter.needsSameRoomAs(waiters.iterator().next())));
+        && waiter.needsSameRoomAs(waiters.iterator().next());
   }
 
   private List<AcquireRequest> front(Collection<AcquireRequest> waiters) {
