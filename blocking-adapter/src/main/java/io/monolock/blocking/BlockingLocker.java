@@ -318,7 +318,7 @@ public final class BlockingLocker {
    * <ul>
    *   <li>{@code lock} and {@code lockInterruptibly} wait without limit, also through an outage.
    *   <li>A reentrant {@code tryLock} checks the lock in the store; a reentrant {@code lock} does
-   *       not.
+   *       not. With a time limit, it waits that long for the reply, but at least one second.
    *   <li>After a loss, and until the thread has unlocked as often as it locked, {@code tryLock}
    *       returns {@code false} and {@code lock} throws {@link LockLostException}. The last {@code
    *       unlock} throws it too.

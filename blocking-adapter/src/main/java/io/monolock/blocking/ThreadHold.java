@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
 
 /**
  * What one thread holds on one key through the standard lock interfaces. It exists only from the
@@ -62,16 +63,12 @@ final class ThreadHold {
     return permits == 1 || (permits == mode.permits() && weight >= mode.weight());
   }
 
-  /**
-   * Asks the store, with an extension that adds no time. If the store fails, the deadline decides.
-   */
-  boolean isStillHeld() {
+  /** Lets the handle find a loss, with an extension that adds no time. Ignores store errors. */
+  Mono<Void> checkWithStore() {
     Duration remaining = handle.remaining();
-    if (remaining.compareTo(SHORTEST_TTL) >= 0) {
-      Awaiter.subscribeTo(handle.reactive().extend(remaining).onErrorComplete(LockException.class))
-          .awaitUninterruptibly();
-    }
-    return handle.isValid();
+    return remaining.compareTo(SHORTEST_TTL) < 0
+        ? Mono.empty()
+        : handle.reactive().extend(remaining).onErrorComplete(LockException.class);
   }
 
   void enter(int mode) {

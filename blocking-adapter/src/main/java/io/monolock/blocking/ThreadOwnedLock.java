@@ -64,7 +64,11 @@ final class ThreadOwnedLock implements Lock {
   @Override
   public boolean tryLock() {
     ThreadHold hold = currentHold();
-    return hold != null ? tryReenter(hold) : acquireUninterruptibly(Duration.ZERO);
+    if (hold == null) {
+      return acquireUninterruptibly(Duration.ZERO);
+    }
+    Awaiter.subscribeTo(hold.checkWithStore()).awaitUninterruptibly();
+    return tryReenter(hold);
   }
 
   @Override
@@ -72,7 +76,13 @@ final class ThreadOwnedLock implements Lock {
     throwIfInterrupted();
     ThreadHold hold = currentHold();
     long nanos = Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos()));
-    return hold != null ? tryReenter(hold) : acquireWithin(Duration.ofNanos(nanos));
+    if (hold == null) {
+      return acquireWithin(Duration.ofNanos(nanos));
+    }
+    Duration limit = Duration.ofNanos(Math.max(nanos, SLOW_ROUND_TRIP.toNanos()));
+    var unused =
+        Awaiter.subscribeTo(hold.checkWithStore().take(limit)).awaitInterruptibly(none -> {});
+    return tryReenter(hold);
   }
 
   /** A free key must be acquired even if the time is too short for a round trip. */
@@ -115,7 +125,7 @@ final class ThreadOwnedLock implements Lock {
   }
 
   private boolean tryReenter(ThreadHold hold) {
-    boolean mayEnter = hold.covers(options) && hold.isStillHeld();
+    boolean mayEnter = hold.covers(options) && hold.handle().isValid();
     if (mayEnter) {
       hold.enter(options.permits());
     }

@@ -129,26 +129,51 @@ class StandardLockTest {
     assertThat(isHeld()).isFalse();
   }
 
-  @Test
-  void validLockIsReenteredDuringAnOutage() {
-    LockStore failing =
+  private Lock lockWhoseExtensionsReturn(Mono<Boolean> reply) {
+    LockStore faulty =
         new DelegatingLockStore(store) {
           @Override
           public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-            return Mono.error(
-                new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null));
+            return reply;
           }
         };
+    return BlockingLocker.of(
+            ReactiveLocker.builder(faulty).timer(time).publishOn(Schedulers.immediate()).build())
+        .asLock("a");
+  }
+
+  @Test
+  void validLockIsReenteredDuringAnOutage() {
     Lock held =
-        BlockingLocker.of(
-                ReactiveLocker.builder(failing)
-                    .timer(time)
-                    .publishOn(Schedulers.immediate())
-                    .build())
-            .asLock("a");
+        lockWhoseExtensionsReturn(
+            Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null)));
     held.lock();
 
     assertThat(held.tryLock()).isTrue();
+  }
+
+  /** The locker's clock stands still, so only the time limit can end the wait. */
+  @Test
+  void timedReentryEndsAlthoughTheStoreIsSilent() {
+    Lock held = lockWhoseExtensionsReturn(Mono.never());
+
+    FutureTask<Boolean> result =
+        elsewhere(() -> held.tryLock() && held.tryLock(10, TimeUnit.MILLISECONDS));
+
+    assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(true);
+  }
+
+  @Test
+  void timedReentryCanBeInterrupted() {
+    Lock held = lockWhoseExtensionsReturn(Mono.never());
+    FutureTask<Boolean> result = waiting(() -> held.tryLock() && held.tryLock(1, TimeUnit.HOURS));
+
+    other.interrupt();
+
+    assertThat(result)
+        .failsWithin(Duration.ofSeconds(20))
+        .withThrowableThat()
+        .withCauseInstanceOf(InterruptedException.class);
   }
 
   @Test
