@@ -53,6 +53,7 @@ public final class Checker implements Witness {
    * @param servers how many there will be
    * @param isNew whether members of a quorum are first asked now, so that some may not vote yet
    * @param pushes whether waiters are woken
+   * @param isReplicated whether a grant counts only once a replica has it
    * @param readsTokens whether every caller reads its token
    * @param kind of store, in words
    * @param load null unless the invariants of progress apply
@@ -64,6 +65,7 @@ public final class Checker implements Witness {
       int servers,
       boolean isNew,
       boolean pushes,
+      boolean isReplicated,
       boolean readsTokens,
       String kind,
       @Nullable Load load) {}

@@ -175,7 +175,9 @@ final class Turns extends Rule {
   private boolean inheritsFromOlder(Handle handle, long askedBy) {
     long hops = 4 * checker.settings.longestHop();
     long roundTrip = 2 * handle.instance().usualDelay() + hops;
-    long sentAt = handle.deliveredAt - roundTrip - Math.max(roundTrip, WITHOUT_PLACE);
+    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
+    long grant = checker.settings.isReplicated() ? 3 * roundTrip : roundTrip;
+    long sentAt = handle.deliveredAt - grant - Math.max(roundTrip, WITHOUT_PLACE);
     return departures.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
         .flatMap(List::stream)
         .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
