@@ -104,6 +104,7 @@ final class SimulationRun {
                 swarm.servers(),
                 swarm.servers() > 1 && swarm.isNew() && !swarm.isDeclared(),
                 swarm.abilities().pushes(),
+                swarm.abilities().transfers(),
                 swarm.abilities().isReplicated(),
                 swarm.tokenAccess() == TokenAccess.READ,
                 swarm.kind(),

@@ -53,6 +53,7 @@ public final class Checker implements Witness {
    * @param servers how many there will be
    * @param isNew whether members of a quorum are first asked now, so that some may not vote yet
    * @param pushes whether waiters are woken
+   * @param transfers whether keys go to the next waiter of a locker in one command
    * @param isReplicated whether a grant counts only once a replica has it
    * @param readsTokens whether every caller reads its token
    * @param kind of store, in words
@@ -65,6 +66,7 @@ public final class Checker implements Witness {
       int servers,
       boolean isNew,
       boolean pushes,
+      boolean transfers,
       boolean isReplicated,
       boolean readsTokens,
       String kind,

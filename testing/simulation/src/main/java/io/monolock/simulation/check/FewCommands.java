@@ -6,8 +6,10 @@ import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,9 @@ final class FewCommands extends Rule {
     int joined;
     int singleAttempts;
     int sent;
+
+    /** The single attempts that have not ended, each of which may still be repeated once. */
+    final Set<Call> repeatable = new HashSet<>();
 
     void restart() {
       asked = 0;
@@ -52,7 +57,7 @@ final class FewCommands extends Rule {
       moment.begunAt = checker.world.now();
       moment.asked = 0;
       moment.left = 0;
-      moment.joined = 0;
+      moment.joined = moment.repeatable.size();
       moment.sent = 0;
       moment.singleAttempts = 0;
     }
@@ -68,11 +73,15 @@ final class FewCommands extends Rule {
       // A single attempt is repeated if its locker was still giving up the keys.
       moment.joined += single ? 2 : 1;
       moment.singleAttempts += single ? 1 : 0;
+      if (single) {
+        moment.repeatable.add(call);
+      }
     }
   }
 
   @Override
   void ended(Call call) {
+    lines.values().forEach(moment -> moment.repeatable.remove(call));
     boolean wasInLine = call.options.token().isEmpty() && !call.options.waitAtMost().isZero();
     if (call.wantsLock() && !call.hasLock() && wasInLine) {
       moment(call.instance.process(), call.keys).left++;

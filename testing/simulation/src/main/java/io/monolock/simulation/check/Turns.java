@@ -131,7 +131,8 @@ final class Turns extends Rule {
     }
     waiting.removeIf(waiter -> waiter.call == handle.call || waiter.call.isOver());
     // After a failed attempt, the first of a line may have had no entry to protect those behind it.
-    left(handle.call, handle.permits == 1 && isUndisturbed(handle, handle.call.askedAt));
+    boolean handsOver = checker.settings.transfers() && handle.permits == 1;
+    left(handle.call, handsOver && isUndisturbed(handle, handle.call.askedAt));
     if (handle.permits > 1 && inheritsFromOlder(handle, handle.call.askedAt)) {
       // It may have been served through an inherited entry, and then leaves its own to the next.
       departures.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(handle.call);
