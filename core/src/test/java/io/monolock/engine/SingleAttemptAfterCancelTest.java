@@ -189,4 +189,23 @@ class SingleAttemptAfterCancelTest {
     assertThat(attempt.error).isInstanceOf(LockerClosedException.class);
     assertThat(v.store.count(ACQUIRE)).isEqualTo(3);
   }
+
+  @Test
+  void repeatedAttemptThatFindsLocalWaitersReportsTheEarlierRefusal() {
+    Lock held = v.get(v.locker.acquire("a", OPTIONS));
+    v.store.next(RELEASE, slowCall);
+    v.run(held.release());
+    var attempt = v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
+    v.store.next(ACQUIRE, HeldBack.call());
+    v.run(v.locker.acquire("a", OPTIONS));
+    v.run(v.locker.acquire("a", OPTIONS));
+
+    slowCall.letThrough();
+    v.pass(Duration.ZERO);
+
+    assertThat(attempt.error)
+        .isInstanceOfSatisfying(
+            LockNotAcquiredException.class, busy -> assertThat(busy.retryAfter()).isPresent())
+        .hasMessageNotContaining("never expires");
+  }
 }

@@ -137,11 +137,19 @@ final class AcquireRequest {
 
   /** Joins the queue, or joins it again with the original rank. */
   void enqueue() {
+    enqueue(null);
+  }
+
+  /**
+   * A new queue has no response yet, so a repeated attempt brings the TTL that it was refused with.
+   */
+  private void enqueue(@Nullable Duration earlierRetryAfter) {
     queued = true;
     if (engine.isClosed()) {
       caller.onLockerClosed();
     } else if (isSingleAttempt() && queues.wouldOvertakeWaiter(this)) {
-      caller.fail(notAcquired(queues.retryAfter(keys())));
+      Duration retryAfter = queues.retryAfter(keys());
+      caller.fail(notAcquired(retryAfter != null ? retryAfter : earlierRetryAfter));
     } else {
       if (!isSingleAttempt()) {
         timeout = engine.timers().at(caller.waitDeadline(), () -> giveUp(null));
@@ -196,7 +204,7 @@ final class AcquireRequest {
             mark,
             () -> {
               if (queued) {
-                enqueue();
+                enqueue(retryAfter);
               }
             });
   }
