@@ -201,15 +201,22 @@ public final class Leadership {
   }
 
   /**
-   * Runs a job on one instance per period, tolerating clock skew. Subscribe on every instance at
-   * each tick, and handle errors so that they do not end the schedule:
+   * Runs a job on one instance per period, tolerating clock skew. It has no timer of its own.
+   * Trigger it at the same wall-clock time on every instance, here on the hour with {@code
+   * Clock.systemUTC()} as {@code clock}, and handle errors so that they do not end the schedule:
    *
    * <pre>{@code
-   * Mono<Report> tick =
-   *     nightly.oncePer(Duration.ofHours(1), report).doOnError(e -> log(e)).onErrorComplete();
+   * Duration hour = Duration.ofHours(1);
    * Flux<Report> reports =
-   *     Flux.interval(Duration.ofHours(1)).onBackpressureDrop().concatMap(number -> tick);
+   *     Mono.defer(() -> Mono.delay(hour.minusMillis(clock.millis() % hour.toMillis())))
+   *         .then(leadership.oncePer(hour, report))
+   *         .doOnError(error -> log(error))
+   *         .onErrorComplete()
+   *         .repeat();
    * }</pre>
+   *
+   * <p>Do not use {@code Flux.interval}: it counts from each instance's start, so the instances
+   * tick at different times and the job can run twice per period.
    *
    * <p>Each subscription makes a single attempt. The winner runs the job, and the key stays locked
    * for {@link LockOptions#holdAtLeast} after the grant, by default half the period. Ticks within

@@ -20,6 +20,8 @@ import io.monolock.store.StoreProblem;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.test.StepVerifier;
 
 /** The code that documents and javadoc of this module show, run. */
@@ -243,12 +246,38 @@ class Snippets {
     assertThat(runs).hasValue(2);
   }
 
-  private static Flux<Report> hourly(Leadership nightly, Mono<Report> report) {
-    Mono<Report> tick =
-        nightly.oncePer(Duration.ofHours(1), report).doOnError(e -> log(e)).onErrorComplete();
+  private static Flux<Report> hourly(Leadership leadership, Mono<Report> report) {
+    InstantSource clock =
+        () -> Instant.ofEpochMilli(Schedulers.parallel().now(TimeUnit.MILLISECONDS));
+
+    Duration hour = Duration.ofHours(1);
     Flux<Report> reports =
-        Flux.interval(Duration.ofHours(1)).onBackpressureDrop().concatMap(number -> tick);
+        Mono.defer(() -> Mono.delay(hour.minusMillis(clock.millis() % hour.toMillis())))
+            .then(leadership.oncePer(hour, report))
+            .doOnError(error -> log(error))
+            .onErrorComplete()
+            .repeat();
     return reports;
+  }
+
+  @Test
+  void cronRunsOncePerPeriodOnInstancesThatStartAtDifferentTimes() {
+    AtomicInteger runs = new AtomicInteger();
+    Mono<Report> report = Mono.fromRunnable(runs::incrementAndGet);
+
+    StepVerifier.withVirtualTime(
+            () -> {
+              InMemoryLockStore store = InMemoryLockStore.create();
+              return Flux.just(1, 21, 41)
+                  .flatMap(minute -> Mono.delay(Duration.ofMinutes(minute)))
+                  .map(started -> Leadership.of(ReactiveLocker.create(store), "nightly", ttl))
+                  .flatMap(leadership -> hourly(leadership, report));
+            })
+        .thenAwait(Duration.ofHours(10).plusMinutes(59))
+        .thenCancel()
+        .verify(LIMIT);
+
+    assertThat(runs).hasValue(10);
   }
 
   private static void log(Throwable e) {
