@@ -173,7 +173,7 @@ class Snippets {
 
   @Test
   void withOptions() {
-    LockOptions options = LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(5));
+    LockOptions options = locker.defaults().waitAtMost(Duration.ofSeconds(5));
 
     Mono<Receipt> receipt = locker.withLock("order:42", options, lock -> charge("order:42"));
 

@@ -22,7 +22,8 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param retry Backoff between acquisition attempts.
  * @param autoRefresh Whether to refresh a lock while its body runs.
  * @param maxHold Maximum total time for which refreshes keep a lock.
- * @param fenced Whether to issue fencing tokens. Adds a permanent counter in Redis for each key.
+ * @param fenced Whether to issue fencing tokens. Adds a counter in Redis for each key, which
+ *     expires after 24 hours without use.
  * @param metadata Text stored with each lock to identify its holder, such as a host name.
  * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
  * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
