@@ -184,6 +184,20 @@ public interface Lock {
   <T> Mono<T> keepAlive();
 
   /**
+   * Sets for how much longer the lock is refreshed while it is kept alive, in place of {@link
+   * LockOptions#maxHold(Duration)} and {@link LockOptions#autoRefresh(boolean)}. Adapters use it
+   * when a lock passes from one owner to the next. It does not shorten the current lease or revive
+   * a lost lock.
+   *
+   * <p>The default implementation does nothing. A handle that wraps another one should forward this
+   * method.
+   *
+   * @param time 10 ms to 365 days from now
+   * @throws IllegalArgumentException if the time is out of range
+   */
+  default void refreshFor(Duration time) {}
+
+  /**
    * Runs a body while this lock is held, and keeps the lock alive meanwhile. It does not release
    * the lock afterwards.
    *
@@ -219,7 +233,8 @@ public interface Lock {
   /**
    * Runs a body under this lock and then releases the lock, as {@code withLock} does once it has
    * acquired the keys. Adapters use it to give their own scopes the rules of {@code withLock} for
-   * refresh, loss, nesting and shutdown. Subscribe at most once per handle.
+   * refresh, loss, nesting and shutdown. If a scope already owns the handle, its release also waits
+   * for this body.
    *
    * <p>The default implementation combines {@link #whileHeld} and {@link #release()}: it does not
    * wait for nested scopes, and reports a release by the body as a loss. A handle that wraps

@@ -76,6 +76,18 @@ public final class LockNotAcquiredException extends LockException {
     return new LockNotAcquiredException(keys, message, attempts, waited, null, true);
   }
 
+  /**
+   * Returns a copy whose message also gives a likely cause, for adapters that know more about the
+   * caller.
+   *
+   * @param hint the sentences to append
+   * @return an exception with the same properties
+   */
+  public LockNotAcquiredException withHint(String hint) {
+    return new LockNotAcquiredException(
+        keys(), getMessage() + " " + hint, attempts, waited, retryAfter, cancelled);
+  }
+
   private static String message(
       Set<String> keys, int attempts, Duration waited, @Nullable Duration retryAfter) {
     if (attempts == 0 && (waited.toMillis() == 0 || retryAfter == null)) {

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -1151,6 +1152,22 @@ public interface ReactiveLocker {
   }
 
   /**
+   * Waits for the running bodies that {@link #close} would wait for, but leaves the locker open.
+   * Call it at shutdown before closing the clients that those bodies use, as the Spring Boot
+   * starter does. The wait counts toward the {@link Builder#closeTimeout}.
+   *
+   * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended
+   * or is the subscribing thread; an adapter names that thread in the acquisition's context, under
+   * the key {@code Thread.class}. A locker that wraps another one should forward this method.
+   *
+   * @return a {@code Mono} that completes when the bodies have ended or the close timeout has
+   *     passed; by default at once
+   */
+  default Mono<Void> drain() {
+    return Mono.empty();
+  }
+
+  /**
    * Shuts down this locker and closes its store. Shutdown starts on the first subscription and
    * cannot be cancelled; later subscriptions wait for the same shutdown.
    *
@@ -1298,6 +1315,19 @@ public interface ReactiveLocker {
      */
     default Builder maxRequestBytes(int limit) {
       throw unsupported(this, "maxRequestBytes");
+    }
+
+    /**
+     * Adds an operator to every acquisition, including those of {@code withLock}. It is a building
+     * block for integrations that must see the subscribing thread; for metrics and logging, use an
+     * {@link #observer}.
+     *
+     * @param operator must not block, and must pass on the handle that it receives even after a
+     *     cancellation, as {@code defer}, {@code doOnNext} and {@code onErrorMap} do
+     * @return this builder
+     */
+    default Builder onEachAcquisition(UnaryOperator<Mono<Lock>> operator) {
+      throw unsupported(this, "onEachAcquisition");
     }
 
     /**

@@ -46,6 +46,7 @@ final class Shutdown {
   private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
+  private volatile @Nullable Drain latestDrain;
 
   /**
    * Prepares the shutdown of one locker.
@@ -72,6 +73,18 @@ final class Shutdown {
     return announced.asMono();
   }
 
+  /** Starts to wait for running work, at the expense of the close timeout. */
+  Mono<Void> drain() {
+    Drain drain = new Drain(engine, leases.holdsWithFinishingWork(), remainingCloseTimeout());
+    latestDrain = drain;
+    return finished().or(drain.await());
+  }
+
+  private Duration remainingCloseTimeout() {
+    Drain drain = latestDrain;
+    return drain == null ? closeTimeout : drain.unusedTime();
+  }
+
   /** Completes when the locker is closed. */
   Mono<Void> finished() {
     return finished.asMono();
@@ -88,7 +101,8 @@ final class Shutdown {
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
     settled
         .asMono()
-        .timeout(engine.timers().delay(closeTimeout), Mono.defer(this::abortRemainingBodies))
+        .timeout(
+            engine.timers().delay(remainingCloseTimeout()), Mono.defer(this::abortRemainingBodies))
         .then(closeStore())
         .subscribe(
             null,

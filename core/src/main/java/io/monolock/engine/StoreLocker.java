@@ -49,6 +49,7 @@ final class StoreLocker implements ReactiveLocker {
   private final Function<Hold, Lock> handleFactory;
   private final LockOptions defaults;
   private final int maxRequestBytes;
+  private final Function<Mono<Lock>, Mono<Lock>> acquisitionOperator;
   private final KeySuffixWarning suffixWarning = new KeySuffixWarning();
 
   StoreLocker(
@@ -56,7 +57,8 @@ final class StoreLocker implements ReactiveLocker {
       WaitQueues queues,
       Shutdown shutdown,
       LockOptions defaults,
-      int maxRequestBytes) {
+      int maxRequestBytes,
+      Function<Mono<Lock>, Mono<Lock>> acquisitionOperator) {
     this.engine = engine;
     this.queues = queues;
     this.leases = queues.leases();
@@ -65,6 +67,7 @@ final class StoreLocker implements ReactiveLocker {
     this.handleFactory = hold -> LockHandle.open(engine, hold);
     this.defaults = defaults;
     this.maxRequestBytes = maxRequestBytes;
+    this.acquisitionOperator = acquisitionOperator;
   }
 
   /** Verifies all held locks whenever the store switches primaries, until the locker is closed. */
@@ -110,16 +113,18 @@ final class StoreLocker implements ReactiveLocker {
     LockStore store = storeFor(options);
     LockKeys lockKeys = LockKeys.of(keys);
     List<LockKeys> parts = validatedParts(lockKeys, options, store);
-    return new DirectMono<>(
-        subscriber ->
-            subscriber.onSubscribe(
-                new AcquireSubscription(
-                    queues,
-                    newAcquisition(lockKeys, parts, options, subscriber),
-                    store,
-                    emptyIfBusy,
-                    handleFactory,
-                    subscriber)));
+    Mono<Lock> acquisition =
+        new DirectMono<>(
+            subscriber ->
+                subscriber.onSubscribe(
+                    new AcquireSubscription(
+                        queues,
+                        newAcquisition(lockKeys, parts, options, subscriber),
+                        store,
+                        emptyIfBusy,
+                        handleFactory,
+                        subscriber)));
+    return acquisitionOperator.apply(acquisition);
   }
 
   @Override
@@ -196,6 +201,12 @@ final class StoreLocker implements ReactiveLocker {
   @Override
   public Mono<Void> shutdownAnnounced() {
     return shutdown.announced();
+  }
+
+  @Override
+  public Mono<Void> drain() {
+    return Mono.defer(
+        () -> shutdown.drain().publishOn(engine.callbacks().schedulerForSubscriber()));
   }
 
   @Override

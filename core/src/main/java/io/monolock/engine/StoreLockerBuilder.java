@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
+import io.monolock.Lock;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
@@ -12,7 +13,10 @@ import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
@@ -32,6 +36,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   private int maxWaiters = DEFAULT_MAX_WAITERS;
   private int maxAwaitedKeySets = DEFAULT_MAX_AWAITED_KEY_SETS;
   private int maxRequestBytes = DEFAULT_MAX_REQUEST_BYTES;
+  private Function<Mono<Lock>, Mono<Lock>> acquisitionOperator = Function.identity();
 
   /**
    * Creates a builder with the default settings.
@@ -103,6 +108,12 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   }
 
   @Override
+  public ReactiveLocker.Builder onEachAcquisition(UnaryOperator<Mono<Lock>> operator) {
+    acquisitionOperator = acquisitionOperator.andThen(Objects.requireNonNull(operator, "operator"));
+    return this;
+  }
+
+  @Override
   public ReactiveLocker build() {
     Tokens.initialize();
     Scheduler scheduler = timer != null ? timer : Schedulers.newSingle("monolock-timer", true);
@@ -110,7 +121,8 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
     WaitQueues queues = new WaitQueues(engine, turn, new WaitLimits(maxWaiters, maxAwaitedKeySets));
     Shutdown shutdown =
         new Shutdown(engine, queues, closeTimeout, timer == null ? scheduler : null);
-    StoreLocker locker = new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes);
+    StoreLocker locker =
+        new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes, acquisitionOperator);
     locker.watchPrimaryChanges();
     return locker;
   }

@@ -220,6 +220,13 @@ final class NestedLock implements Lock {
     return Mono.firstWithSignal(Stream.concat(losses, Stream.of(this.<T>endError())).toList());
   }
 
+  /** Like {@code maxHold}, the time applies only to the keys that were taken for this scope. */
+  @Override
+  public void refreshFor(Duration time) {
+    Duration limit = LockOptions.of(Duration.ofSeconds(1)).maxHold(time).maxHold();
+    own.ifPresent(part -> part.lock().refreshFor(limit));
+  }
+
   /** An own part signals its release itself, and an outer lock its loss. */
   private <T> Mono<T> endError() {
     return own.isPresent()

@@ -266,6 +266,11 @@ public final class ReentrantLocker implements ReactiveLocker {
   }
 
   @Override
+  public Mono<Void> drain() {
+    return locker.drain();
+  }
+
+  @Override
   public Mono<Void> close() {
     return locker.close();
   }

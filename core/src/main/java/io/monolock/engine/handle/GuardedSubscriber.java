@@ -6,9 +6,12 @@ import static java.util.Objects.requireNonNull;
 import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
+import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
@@ -31,12 +34,12 @@ import reactor.util.context.Context;
  * <p>Elements pass through on the body's thread without taking the engine lock, so this class is
  * thread-safe by itself.
  */
-final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
+final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, EnclosingScope {
 
   private static final Logger LOG = LoggerFactory.getLogger(GuardedSubscriber.class);
 
   /** The context key under which nested bodies find the innermost body that owns its lock. */
-  private static final Object SCOPE_KEY = GuardedSubscriber.class;
+  private static final Object SCOPE_KEY = EnclosingScope.class;
 
   private final LockHandle lock;
   private final boolean ownsLock;
@@ -118,6 +121,17 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription {
         onBodyThrew(e);
       }
     }
+  }
+
+  @Override
+  public Set<String> heldKeys() {
+    Set<String> keys = new TreeSet<>();
+    for (GuardedSubscriber<?> scope = this; scope != null; scope = scope.enclosingScope()) {
+      if (scope.lock.isValid()) {
+        keys.addAll(scope.lock.keys());
+      }
+    }
+    return keys;
   }
 
   // Called by the handle

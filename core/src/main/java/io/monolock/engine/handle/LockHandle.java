@@ -147,6 +147,20 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   @Override
+  public void refreshFor(Duration time) {
+    Duration limit = hold.options().maxHold(time).maxHold();
+    engine
+        .lock()
+        .run(
+            () -> {
+              hold.limitRefreshTo(limit);
+              if (!bodies.isEmpty()) {
+                hold.startRefreshing();
+              }
+            });
+  }
+
+  @Override
   public <T> Mono<T> whileHeld(Mono<T> body) {
     return FatalErrorSubscriber.wrap(Lock.super.whileHeld(body));
   }
@@ -190,6 +204,11 @@ public final class LockHandle implements Lock, HoldListener {
     if (hold.hasLostAPart() && owningBody == null && bodies.isEmpty()) {
       engine.lock().afterUnlock(this::releaseInBackground);
     }
+  }
+
+  @Override
+  public boolean hasFinishingWork() {
+    return owningBody != null && (finishesOnCancel() || owningBody.hasStopped());
   }
 
   @Override
@@ -265,12 +284,18 @@ public final class LockHandle implements Lock, HoldListener {
     }
   }
 
-  /** Makes a scope's body responsible for the release. Returns false if the locker is closed. */
+  /**
+   * Makes the first scope's body responsible for the release. Returns false if the locker closed
+   * before that.
+   */
   boolean setOwningBody(GuardedSubscriber<?> body) {
     return engine
         .lock()
         .call(
             () -> {
+              if (owningBody != null) {
+                return true;
+              }
               owningBody = body;
               return !engine.isClosed();
             });

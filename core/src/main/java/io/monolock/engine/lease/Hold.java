@@ -2,7 +2,6 @@
 package io.monolock.engine.lease;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.LockActivity;
 import io.monolock.LockLostException;
@@ -213,12 +212,23 @@ public final class Hold {
 
   /** {@code autoRefresh} and {@code maxHold} apply only once the caller has the hold. */
   public void startRefreshing() {
+    boolean enabled = renewal().hasOwnLimit() || options().autoRefresh() || !isDelivered();
+    if (enabled && !hasEnded()) {
+      renewal().start();
+    }
+  }
+
+  /** Replaces {@code autoRefresh} and {@code maxHold} with a limit that counts from now. */
+  public void limitRefreshTo(Duration time) {
+    expireIfDue();
+    renewal().limitTo(Nanos.after(engine.now(), time));
+  }
+
+  private Renewal renewal() {
     if (renewal == null) {
       renewal = new Renewal(engine, this, confirmedAt);
     }
-    if (!hasEnded() && (options().autoRefresh() || !isDelivered())) {
-      renewal.start();
-    }
+    return renewal;
   }
 
   public void stopRefreshing() {
@@ -268,13 +278,8 @@ public final class Hold {
     }
   }
 
-  /** Returns the TTL for a refresh, shortened so that the lock does not outlive {@code maxHold}. */
-  Duration refreshTtl() {
-    long remaining = Nanos.after(grantedAt, options().maxHold()) - engine.now();
-    Duration ttl = options().ttl();
-    return remaining >= ttl.toNanos() || !isDelivered()
-        ? ttl
-        : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
+  long maxHoldEnd() {
+    return Nanos.after(grantedAt, options().maxHold());
   }
 
   boolean isRefreshFailing() {
@@ -419,6 +424,11 @@ public final class Hold {
     if (listener != null) {
       engine.observer().released(id(), keys(), Duration.ofNanos(startedAt - grantedAt), wasOwned);
     }
+  }
+
+  /** See {@link HoldListener#hasFinishingWork}. */
+  public boolean hasFinishingWork() {
+    return !hasEnded() && listener != null && listener.hasFinishingWork();
   }
 
   void onLockerClosing(boolean force) {

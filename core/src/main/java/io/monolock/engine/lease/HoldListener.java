@@ -7,6 +7,9 @@ public interface HoldListener {
   /** Reports that the hold was released or lost. */
   void onHoldEnded();
 
+  /** Returns whether work is running that a closing locker would wait for instead of cancelling. */
+  boolean hasFinishingWork();
+
   /**
    * Asks the handle to stop its work and release the hold.
    *

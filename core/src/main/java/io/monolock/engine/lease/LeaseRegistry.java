@@ -186,6 +186,11 @@ public final class LeaseRegistry {
                 .toList());
   }
 
+  /** Returns the holds that have {@linkplain Hold#hasFinishingWork finishing work}. */
+  public List<Hold> holdsWithFinishingWork() {
+    return collect(lease -> lease.holds().stream().filter(Hold::hasFinishingWork).toList());
+  }
+
   private void forEachHold(Consumer<Hold> action) {
     List<Hold> holds = collect(Lease::holds);
     holds.sort(Comparator.comparingLong(Hold::id));

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import io.monolock.LockLostException.Reason;
 import io.monolock.LockStoreException;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
@@ -18,6 +21,9 @@ final class Renewal {
 
   private final EngineContext engine;
   private final Hold hold;
+
+  /** The time that replaces the end of {@code maxHold}, if any. */
+  private long ownLimit = Nanos.NEVER;
 
   private boolean active;
   private long refreshedAt;
@@ -45,6 +51,19 @@ final class Renewal {
   void stop() {
     active = false;
     engine.timers().cancel(timer);
+  }
+
+  boolean hasOwnLimit() {
+    return ownLimit != Nanos.NEVER;
+  }
+
+  void limitTo(long time) {
+    ownLimit = time;
+    if (limitedByMaxHold && active) {
+      // The last refresh was shortened, so its lease may end before the next one is due.
+      engine.timers().cancel(timer);
+      refresh();
+    }
   }
 
   boolean isFailing() {
@@ -87,11 +106,19 @@ final class Renewal {
     if (hold.hasEnded()) {
       return;
     }
-    Duration ttl = hold.refreshTtl();
+    Duration ttl = refreshTtl();
     limitedByMaxHold = ttl.toNanos() < ttlNanos();
     inFlight = new RefreshCommand(ttl);
     inFlight.startTimeout(Duration.ofNanos(RefreshPolicy.period(ttlNanos())));
     hold.extend(inFlight);
+  }
+
+  /** Returns the TTL for a refresh, shortened so that the lock does not outlive its limit. */
+  private Duration refreshTtl() {
+    long remaining = (hasOwnLimit() ? ownLimit : hold.maxHoldEnd()) - engine.now();
+    return remaining >= ttlNanos() || !hold.isDelivered()
+        ? hold.options().ttl()
+        : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
   }
 
   private void onRefreshed(RefreshCommand command) {

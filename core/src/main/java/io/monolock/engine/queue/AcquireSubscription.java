@@ -8,6 +8,7 @@ import io.monolock.LockActivity;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
+import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
@@ -281,6 +282,8 @@ public final class AcquireSubscription implements Subscription {
     }
     if (emptyIfBusy && error instanceof LockNotAcquiredException) {
       subscriber.onComplete();
+    } else if (error instanceof LockNotAcquiredException timeout) {
+      subscriber.onError(EnclosingScope.explain(timeout, acquisition.context()));
     } else {
       subscriber.onError(error);
     }

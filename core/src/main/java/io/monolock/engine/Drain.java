@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import io.monolock.engine.lease.Hold;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Nanos;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import reactor.core.publisher.Mono;
+
+/**
+ * Waits for the work that is running when a shutdown begins, while the locker stays open. Later
+ * work does not count, because a steady stream of it would never end. Polling keeps the cost off
+ * the path of ordinary releases.
+ */
+final class Drain {
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
+  private final EngineContext engine;
+  private final Queue<Hold> holds;
+  private final Thread caller = Thread.currentThread();
+  private final long deadline;
+  private volatile Duration unusedTime;
+
+  Drain(EngineContext engine, List<Hold> holds, Duration timeout) {
+    this.engine = engine;
+    this.holds = new ArrayDeque<>(holds);
+    this.deadline = Nanos.after(engine.now(), timeout);
+    this.unusedTime = timeout;
+  }
+
+  /** Returns the part of the timeout that has not been spent waiting. */
+  Duration unusedTime() {
+    return unusedTime;
+  }
+
+  /** Completes when the work has ended or the time is up. Subscribe once. */
+  Mono<Void> await() {
+    return isOver()
+        ? Mono.empty()
+        : engine.timers().delay(POLL_INTERVAL).repeat(() -> !isOver()).then();
+  }
+
+  private boolean isOver() {
+    while (!holds.isEmpty() && !isWorking(holds.element())) {
+      holds.remove();
+    }
+    unusedTime = Duration.ofNanos(Math.max(0, deadline - engine.now()));
+    return holds.isEmpty() || unusedTime.isZero();
+  }
+
+  /** A handle whose thread has moved on is being kept for later, as a leader keeps its lock. */
+  private boolean isWorking(Hold hold) {
+    Thread worker = hold.context().getOrDefault(Thread.class, null);
+    return (worker == null || (worker.isAlive() && !worker.equals(caller)))
+        && engine.lock().call(hold::hasFinishingWork);
+  }
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.runtime;
+
+import io.monolock.LockNotAcquiredException;
+import io.monolock.store.LockKeys;
+import java.util.Collections;
+import java.util.Set;
+import reactor.util.context.ContextView;
+
+/** A running scope, as the acquisitions in its body find it in their context. */
+public interface EnclosingScope {
+
+  /** Returns the keys that this scope and the scopes around it hold, as a new set. */
+  Set<String> heldKeys();
+
+  /** Adds the keys that a waiter holds itself to its timeout, as they may be the cause. */
+  static LockNotAcquiredException explain(LockNotAcquiredException timeout, ContextView waiter) {
+    EnclosingScope scope = waiter.getOrDefault(EnclosingScope.class, null);
+    Set<String> held = scope == null ? Set.of() : scope.heldKeys();
+    if (held.isEmpty()) {
+      return timeout;
+    }
+    return timeout.withHint(
+        "An enclosing call holds "
+            + LockKeys.shown(held)
+            + (Collections.disjoint(held, timeout.keys())
+                ? ". If the holder is waiting for one of these keys, lock all keys in one call or"
+                    + " always in the same order."
+                : ", so this call may be waiting for its own caller. Use a ReentrantLocker, or"
+                    + " make this call after the enclosing one."));
+  }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RefreshForTest {
+
+  private static final Duration TTL = Duration.ofSeconds(30);
+
+  private final VirtualLocker v = new VirtualLocker();
+
+  @ParameterizedTest
+  @CsvSource({"true, 1", "true, 29", "false, 1", "false, 29"})
+  void replacesMaxHoldAndAFixedLease(boolean autoRefresh, int afterSeconds) {
+    Lock lock =
+        v.get(v.locker.acquire("a", LockOptions.of(TTL).maxHold(TTL).autoRefresh(autoRefresh)));
+    var alive = v.run(lock.keepAlive());
+    v.pass(Duration.ofSeconds(afterSeconds));
+
+    lock.refreshFor(Duration.ofMinutes(5));
+    v.pass(Duration.ofSeconds(299));
+    assertThat(lock.isValid()).isTrue();
+    v.pass(Duration.ofSeconds(2));
+
+    assertThat(alive.error).hasMessageContaining("MAX_HOLD");
+    assertThat(v.isFree("a")).isTrue();
+  }
+
+  @Test
+  void refreshesNothingUnlessTheLockIsKeptAlive() {
+    Lock lock = v.get(v.locker.acquire("a", TTL));
+
+    lock.refreshFor(Duration.ofHours(1));
+    v.pass(TTL);
+
+    assertThat(lock.isValid()).isFalse();
+  }
+}
