@@ -9,9 +9,11 @@ import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.reactor.ReentrantLocker;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -30,8 +32,9 @@ import reactor.util.context.ContextView;
  * String receipt = blocking.withLock("order:42", lock -> charge(42));
  * }</pre>
  *
- * <p>The body runs on the calling thread, so transactions, the MDC and the security context work as
- * usual. The lock is refreshed in the background. Blocking code cannot be cancelled, so {@link
+ * <p>The body runs on the calling thread, with its transaction, MDC and security context. The lock
+ * ends with the body, so start a transaction inside the body, not around the call. The lock is
+ * refreshed in the background. Blocking code cannot be cancelled, so {@link
  * LockOptions#finishOnCancel} is always on: a closing locker waits for the body for up to its
  * {@code closeTimeout}, and then lets the lock expire. A nested call on the same key waits for the
  * outer one unless the locker is a {@link ReentrantLocker}.
@@ -68,12 +71,34 @@ public final class BlockingLocker {
     T run(BlockingLock lock) throws E;
   }
 
+  /** Runs the scopes of a locker. It is a building block for integrations. */
+  public interface ScopeInterceptor {
+    /**
+     * Runs a body like {@link BlockingLocker#withLock(Collection, LockOptions, Body)}.
+     *
+     * @param next the same view without this interceptor
+     * @param keys the requested keys
+     * @param options the requested options; {@code waitAtMost} is zero for {@code tryWithLock}
+     * @param body the work to protect
+     * @param <T> the type of the result
+     * @param <E> the checked exception of the body
+     * @return the body's result
+     * @throws E if the body throws it
+     */
+    <T extends @Nullable Object, E extends Throwable> T withLock(
+        BlockingLocker next, Collection<String> keys, LockOptions options, Body<T, E> body)
+        throws E;
+  }
+
   private final ReactiveLocker locker;
   private final boolean interruptOnLoss;
+  private final @Nullable ScopeInterceptor interceptor;
 
-  private BlockingLocker(ReactiveLocker locker, boolean interruptOnLoss) {
+  private BlockingLocker(
+      ReactiveLocker locker, boolean interruptOnLoss, @Nullable ScopeInterceptor interceptor) {
     this.locker = locker;
     this.interruptOnLoss = interruptOnLoss;
+    this.interceptor = interceptor;
   }
 
   /**
@@ -84,7 +109,21 @@ public final class BlockingLocker {
    */
   public static BlockingLocker of(ReactiveLocker locker) {
     requireArgument(locker, "locker");
-    return new BlockingLocker(locker, false);
+    return new BlockingLocker(locker, false, null);
+  }
+
+  /**
+   * Creates a blocking view whose {@code withLock} and {@code tryWithLock} calls pass through an
+   * interceptor. Handles and standard locks do not, because they can outlive their caller.
+   *
+   * @param locker the locker that acquires, refreshes and releases the locks
+   * @param interceptor runs each scope on the calling thread
+   * @return a view that does not interrupt on loss
+   */
+  public static BlockingLocker of(ReactiveLocker locker, ScopeInterceptor interceptor) {
+    requireArgument(locker, "locker");
+    requireArgument(interceptor, "interceptor");
+    return new BlockingLocker(locker, false, interceptor);
   }
 
   /**
@@ -98,7 +137,7 @@ public final class BlockingLocker {
    * @return a new view of the same locker
    */
   public BlockingLocker interruptOnLoss(boolean enabled) {
-    return new BlockingLocker(locker, enabled);
+    return new BlockingLocker(locker, enabled, interceptor);
   }
 
   /**
@@ -131,7 +170,11 @@ public final class BlockingLocker {
   public <T extends @Nullable Object, E extends Throwable> T withLock(
       Collection<String> keys, LockOptions options, Body<T, E> body) throws E {
     requireArgument(body, "body");
-    return acquire(keys, options).runAndRelease(body);
+    requireArgument(options, "options");
+    return interceptor == null
+        ? acquire(keys, options).runAndRelease(body)
+        : interceptor.withLock(
+            new BlockingLocker(locker, interruptOnLoss, null), keys, options, body);
   }
 
   /**
@@ -182,10 +225,23 @@ public final class BlockingLocker {
   public <T, E extends Throwable> Optional<T> tryWithLock(
       Collection<String> keys, LockOptions options, Body<@Nullable T, E> body) throws E {
     requireArgument(body, "body");
-    Optional<BlockingLock> lock = tryAcquire(keys, options);
-    return lock.isPresent()
-        ? Optional.ofNullable(lock.get().runAndRelease(body))
-        : Optional.empty();
+    requireArgument(options, "options");
+    // A nested lock in the body can fail with the same exception.
+    AtomicBoolean acquired = new AtomicBoolean();
+    try {
+      return withLock(
+          keys,
+          options.waitAtMost(Duration.ZERO),
+          lock -> {
+            acquired.set(true);
+            return Optional.ofNullable(body.run(lock));
+          });
+    } catch (LockNotAcquiredException busy) {
+      if (acquired.get()) {
+        throw busy;
+      }
+      return Optional.empty();
+    }
   }
 
   /**
@@ -382,10 +438,11 @@ public final class BlockingLocker {
       LockOptions options,
       BiFunction<Collection<String>, LockOptions, Mono<Lock>> acquire) {
     requireArgument(options, "options");
+    Context worker = Context.of(Thread.class, Thread.currentThread()); // for ReactiveLocker.drain
     // Keys with a caller-supplied token are left to expire, because others may hold them too.
     return await(
         keys,
-        acquire.apply(keys, options.finishOnCancel(true)),
+        acquire.apply(keys, options.finishOnCancel(true)).contextWrite(worker),
         options.token().isEmpty() ? BlockingLocker::discard : lock -> {});
   }
 
