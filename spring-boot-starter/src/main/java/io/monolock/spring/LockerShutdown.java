@@ -55,7 +55,7 @@ final class LockerShutdown implements SmartLifecycle, ApplicationListener<Contex
             .cache();
   }
 
-  private static <T> Mono<Void> each(Collection<T> all, Function<T, Mono<Void>> close) {
+  static <T> Mono<Void> each(Collection<T> all, Function<T, Mono<Void>> close) {
     return Flux.fromIterable(all).flatMapDelayError(close, Integer.MAX_VALUE, 1).then();
   }
 
@@ -67,6 +67,11 @@ final class LockerShutdown implements SmartLifecycle, ApplicationListener<Contex
       closingPhase = order.phaseBeforeStoresLoseTheirConnection();
       lockers.forEach(ReactiveLocker::announceShutdown);
     }
+  }
+
+  @Override
+  public boolean supportsAsyncExecution() {
+    return false;
   }
 
   /** The bean's destroy method. Spring waits for the result. */

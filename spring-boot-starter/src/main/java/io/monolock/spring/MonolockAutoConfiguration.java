@@ -89,6 +89,11 @@ public final class MonolockAutoConfiguration {
     return monolockLockerBuilder.build();
   }
 
+  @Bean
+  LockerDrain monolockDrain(ConfigurableApplicationContext context) {
+    return new LockerDrain(context);
+  }
+
   @Bean(name = LockerShutdown.BEAN_NAME, destroyMethod = "close")
   LockerShutdown monolockShutdown(ConfigurableApplicationContext context) {
     return new LockerShutdown(context);

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring;
+
+import io.monolock.ReactiveLocker;
+import java.util.Collection;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+import reactor.core.publisher.Mono;
+
+/**
+ * Lets running bodies finish while the clients that they use are still open. The lockers stay open
+ * for later work, until {@link LockerShutdown} closes them.
+ */
+final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+
+  /** After web servers, listeners and executors, and before clients, which use phase 0 or lower. */
+  private static final int PHASE = Integer.MAX_VALUE / 2 - 1;
+
+  private static final Logger LOG = LoggerFactory.getLogger(LockerDrain.class);
+
+  private final ApplicationContext context;
+  private final Collection<ReactiveLocker> lockers;
+  private volatile boolean running;
+
+  /** A context that is merely stopped or paused must not use up the close timeout. */
+  private volatile boolean closing;
+
+  LockerDrain(ApplicationContext context) {
+    this.context = context;
+    this.lockers = context.getBeansOfType(ReactiveLocker.class).values();
+  }
+
+  @Override
+  public void onApplicationEvent(ContextClosedEvent event) {
+    if (context.equals(event.getApplicationContext())) {
+      closing = true;
+    }
+  }
+
+  @Override
+  public boolean supportsAsyncExecution() {
+    return false;
+  }
+
+  @Override
+  public void start() {
+    running = true;
+  }
+
+  @Override
+  public void stop() {
+    stop(() -> {});
+  }
+
+  @Override
+  public void stop(Runnable callback) {
+    running = false;
+    (closing ? LockerShutdown.each(lockers, ReactiveLocker::drain) : Mono.empty())
+        .doFinally(signal -> callback.run())
+        .subscribe(null, error -> LOG.warn("Failed to wait for the work of a locker", error));
+  }
+
+  @Override
+  public boolean isRunning() {
+    return running;
+  }
+
+  @Override
+  public int getPhase() {
+    return PHASE;
+  }
+}

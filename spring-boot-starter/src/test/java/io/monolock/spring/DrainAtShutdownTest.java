@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLock;
+import io.monolock.blocking.BlockingLocker;
+import io.monolock.reactor.Leadership;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+import reactor.core.scheduler.Schedulers;
+
+/** Running bodies get the close timeout while the application's clients are still open. */
+@ExtendWith(RedisExtension.class)
+class DrainAtShutdownTest {
+
+  private static final Executor NEW_THREAD = task -> new Thread(task).start();
+
+  @EnableAutoConfiguration
+  static class Application {}
+
+  static class Transfers {
+    @Locked(key = "a")
+    void plain(Mono<?> work) {
+      work.block();
+    }
+
+    @Locked(key = "a", finishOnCancel = true)
+    Mono<?> one(Mono<?> work) {
+      return work;
+    }
+
+    @Locked(key = "a", finishOnCancel = true)
+    Flux<?> many(Mono<?> work) {
+      return work.flux();
+    }
+
+    @Locked(key = "a", finishOnCancel = true)
+    CompletableFuture<?> future(Mono<?> work) {
+      return work.toFuture();
+    }
+  }
+
+  /** Holds a handle from startup until its destruction. */
+  static class Leader implements AutoCloseable {
+    private final BlockingLock lock;
+
+    Leader(BlockingLocker locker) {
+      lock = locker.acquire("handle");
+    }
+
+    @Override
+    public void close() {
+      lock.close();
+    }
+  }
+
+  /** Any needless wait outlasts the test's time limit. */
+  private static ConfigurableApplicationContext start(RedisServer redis, Class<?> bean) {
+    return new SpringApplicationBuilder(Application.class, bean)
+        .properties(
+            "spring.main.web-application-type=none",
+            "spring.main.banner-mode=off",
+            "spring.data.redis.url=" + redis.uri(),
+            "spring.lifecycle.timeout-per-shutdown-phase=1h",
+            "monolock.command-timeout=20s",
+            "monolock.close-timeout=1h")
+        .run();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"plain", "Mono", "Flux", "future"})
+  void runningBodyCanUseItsClientAndTakeMoreLocks(String kind, RedisServer redis) {
+    var application = start(redis, Transfers.class);
+    Transfers transfers = application.getBean(Transfers.class);
+    var factory = application.getBean(LettuceConnectionFactory.class);
+    var client = application.getBean(StringRedisTemplate.class);
+    var locker = application.getBean(ReactiveLocker.class);
+    Sinks.Empty<Void> proceed = Sinks.empty();
+    Mono<?> write =
+        Mono.fromRunnable(() -> client.opsForValue().set(kind, "written"))
+            .subscribeOn(Schedulers.boundedElastic());
+    Mono<?> work = proceed.asMono().then(locker.withLock("b", write));
+    CompletableFuture<?> call =
+        switch (kind) {
+          case "plain" -> CompletableFuture.runAsync(() -> transfers.plain(work), NEW_THREAD);
+          case "Mono" -> transfers.one(work).toFuture();
+          case "Flux" -> transfers.many(work).then().toFuture();
+          default -> transfers.future(work);
+        };
+    await().until(() -> proceed.currentSubscriberCount() == 1);
+
+    var closed = CompletableFuture.runAsync(application::close, NEW_THREAD);
+    locker.shutdownAnnounced().block();
+    try {
+      await().during(Duration.ofMillis(200)).until(factory::isRunning);
+    } finally {
+      proceed.tryEmitEmpty();
+    }
+
+    CompletableFuture.allOf(call, closed).join();
+    assertThat(redis.commandAsString("GET", kind)).isEqualTo("written");
+  }
+
+  @Test
+  void leadersAndEndlessStreamsAreNotAwaited(RedisServer redis) {
+    var application = start(redis, Leader.class);
+    var locker = application.getBean(ReactiveLocker.class);
+    Flux.mergeDelayError(
+            1,
+            locker.withLock("stream", Mono.never()),
+            Leadership.of(locker, "leader", Duration.ofHours(1)).whileLeader(Flux.never()))
+        .onErrorComplete()
+        .subscribe();
+    await().until(() -> redis.commandAsLong("EXISTS", "handle", "stream", "leader") == 3);
+
+    application.close();
+
+    assertThat(redis.commandAsLong("EXISTS", "handle", "stream", "leader")).isZero();
+  }
+}
