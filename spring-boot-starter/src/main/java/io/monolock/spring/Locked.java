@@ -33,9 +33,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  *       io.monolock.blocking.BlockingLock#current} provides the handle.
  * </ul>
  *
- * <p>Cancelling an asynchronous call cancels its work and releases the lock. A coroutine or a
- * commit may still be running at that point; {@link #finishOnCancel} holds the lock until the work
- * ends.
+ * <p>Cancelling an asynchronous call cancels its work and releases the lock, once a reactive commit
+ * in flight has ended. A coroutine may still be running at that point; {@link #finishOnCancel}
+ * holds the lock until the work ends.
  *
  * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
  * precedes the release. A lock that is taken inside the caller's transaction is {@linkplain
@@ -214,6 +214,11 @@ public @interface Locked {
    * writes. Later calls in that transaction reuse the lock. This applies to plain methods in a
    * blocking transaction and to reactive methods in a reactive one, unless the method suspends the
    * transaction. A semaphore's permit is always released when the method ends.
+   *
+   * <p>If neither this attribute nor the property is set, and the method is neither {@code
+   * Transactional} nor {@link #shared}, the lock is held less strictly. A read-only transaction
+   * does not keep it, {@link #maxHold} limits only the method, and later blocking scopes on the
+   * same thread can borrow it.
    *
    * @return one value, or none for {@code monolock.hold-until-commit}, which is on by default
    */

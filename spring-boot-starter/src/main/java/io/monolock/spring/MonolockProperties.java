@@ -29,7 +29,8 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
  * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
  * @param holdUntilCommit Whether a Locked method that is called inside a transaction keeps its lock
- *     until that transaction completes.
+ *     until that transaction completes. Unless this is set, a method that is neither transactional
+ *     nor shared holds its lock less strictly.
  * @param fair Whether to grant exclusive locks in FIFO order across instances.
  * @param commandTimeout Timeout for one call to the store.
  * @param keyPrefix Prefix added to every key in Redis. Not visible to callers or in meters.

@@ -3,13 +3,16 @@ package io.monolock.spring.aop;
 
 import io.monolock.Lock;
 import io.monolock.reactor.CurrentLock;
+import io.monolock.spring.transaction.Transactions;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.MonoSink;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
 
 /**
  * Runs a method that returns a future. Such a method may block before it returns, so it runs off
@@ -18,21 +21,24 @@ import reactor.core.scheduler.Schedulers;
 final class FutureCall {
 
   private final LockedCall call;
+  private final @Nullable Transactions transactions;
   private final Sinks.Empty<Void> returned = Sinks.empty();
 
   /** Set by whichever comes first: the start of the body or the end of the scope. */
   private final AtomicBoolean decided = new AtomicBoolean();
 
-  private FutureCall(LockedCall call) {
+  private FutureCall(LockedCall call, @Nullable Transactions transactions) {
     this.call = call;
+    this.transactions = transactions;
   }
 
-  static Mono<Object> run(LockedCall call) {
+  static Mono<Object> run(LockedCall call, @Nullable Transactions transactions) {
+    Mono<Lock> acquisition =
+        transactions == null
+            ? call.locker().acquire(call.keys(), call.options())
+            : transactions.acquire(call.request());
     // flatMapMany subscribes to the scope even if the lock arrives after a cancellation.
-    return Mono.fromDirect(
-        call.locker()
-            .acquire(call.keys(), call.options())
-            .flatMapMany(new FutureCall(call)::scope));
+    return Mono.fromDirect(acquisition.flatMapMany(new FutureCall(call, transactions)::scope));
   }
 
   private Mono<Object> scope(Lock lock) {
@@ -64,13 +70,24 @@ final class FutureCall {
   }
 
   private void invoke(MonoSink<Object> sink, Disposable.Swap subscription) {
-    Mono<Object> result;
+    Mono<Object> work = Mono.defer(() -> subscription.isDisposed() ? Mono.empty() : proceed());
     try {
-      result = subscription.isDisposed() ? Mono.empty() : Mono.from(call.proceed());
-    } catch (Throwable fatal) {
-      result = Mono.error(fatal);
+      // A cancellation that came during the method takes effect here, before the lock may end.
+      subscription.update(
+          Mono.from(transactions == null ? work : transactions.coverCommits(work))
+              .doOnTerminate(returned::tryEmitEmpty)
+              .subscribe(
+                  sink::success, sink::error, sink::success, Context.of(sink.contextView())));
+    } finally {
+      returned.tryEmitEmpty();
     }
-    returned.tryEmitEmpty();
-    subscription.update(result.subscribe(sink::success, sink::error, sink::success));
+  }
+
+  private Mono<Object> proceed() {
+    try {
+      return Mono.from(call.proceed());
+    } catch (Throwable fatal) {
+      return Mono.error(fatal);
+    }
   }
 }

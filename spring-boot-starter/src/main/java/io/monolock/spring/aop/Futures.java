@@ -2,13 +2,10 @@
 package io.monolock.spring.aop;
 
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import reactor.core.Exceptions;
-import reactor.core.publisher.Mono;
 
-/** Waits on threads that block anyway: those of blocking transactions and of {@code @Async}. */
+/** Waits on the thread of an {@code @Async} method, which blocks anyway. */
 final class Futures {
 
   private Futures() {}
@@ -22,15 +19,6 @@ final class Futures {
     } catch (InterruptedException e) {
       future.cancel(true);
       throw e;
-    }
-  }
-
-  /** Waits for a step that has a time limit of its own, and throws its error. */
-  static void awaitUninterruptibly(Mono<Void> step) {
-    try {
-      step.toFuture().join();
-    } catch (CompletionException e) {
-      throw Exceptions.propagate(e.getCause() != null ? e.getCause() : e);
     }
   }
 }

@@ -7,7 +7,6 @@ import io.monolock.spring.Locked.OnBusy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -49,9 +48,8 @@ final class LockSettings {
         : options.fenced(false);
   }
 
-  /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
-  boolean holdsUntilCommit(LockOptions options, boolean byDefault) {
-    return !isSemaphore(options) && Objects.requireNonNullElse(holdUntilCommit, byDefault);
+  @Nullable Boolean holdUntilCommit() {
+    return holdUntilCommit;
   }
 
   private static boolean isSemaphore(LockOptions options) {

@@ -3,6 +3,7 @@ package io.monolock.spring.aop;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.transaction.Transactions;
 import java.lang.reflect.Method;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInvocation;
@@ -24,7 +25,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
   private final LockedMethods methods;
   private final Lockers lockers;
   private final ObjectProvider<SkipObserver> skipObservers;
-  private final @Nullable TransactionRules transactions;
+  private final @Nullable Transactions transactions;
   private final LockedInterceptor interceptor;
   private final Pointcut pointcut;
 
@@ -32,7 +33,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
       LockedMethods methods,
       Lockers lockers,
       ObjectProvider<SkipObserver> skipObservers,
-      @Nullable TransactionRules transactions) {
+      @Nullable Transactions transactions) {
     this.methods = methods;
     this.lockers = lockers;
     this.skipObservers = skipObservers;
@@ -70,7 +71,10 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
         locked -> {
           ReactiveLocker unused = lockers.of(locked);
           if (transactions != null) {
-            transactions.warnIfUnsafe(locked);
+            transactions.register(
+                locked.declaration(),
+                locked.options(LockSettings.ANY_DEFAULTS, 1),
+                locked.result().blocks());
           }
           if (locked.mayBeSkipped()) {
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));

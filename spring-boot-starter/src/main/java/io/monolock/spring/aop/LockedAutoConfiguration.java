@@ -5,6 +5,9 @@ import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.transaction.TransactionPostProcessor;
+import io.monolock.spring.transaction.Transactions;
+import org.jspecify.annotations.Nullable;
 import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
@@ -13,6 +16,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -22,7 +26,6 @@ import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
-import org.springframework.util.ClassUtils;
 
 /**
  * Enables {@link io.monolock.spring.Locked} and provides a {@link BlockingLocker} for the only or
@@ -53,13 +56,7 @@ public final class LockedAutoConfiguration {
             new LockedMethod.Reader(beans, new AttributeResolver(beans, environment))),
         new Lockers(beans),
         beans.getBeanProvider(SkipObserver.class),
-        ClassUtils.isPresent(SPRING_TX, beans.getBeanClassLoader())
-            ? new TransactionRules(
-                beans,
-                Binder.get(environment)
-                    .bind("monolock.hold-until-commit", Boolean.class)
-                    .orElseGet(() -> true))
-            : null);
+        transactionsOf(beans));
   }
 
   @Bean
@@ -75,16 +72,33 @@ public final class LockedAutoConfiguration {
   @Bean
   @ConditionalOnMissingBean
   @ConditionalOnSingleCandidate(ReactiveLocker.class)
-  BlockingLocker monolockBlockingLocker(ReactiveLocker locker) {
-    return BlockingLocker.of(locker);
+  BlockingLocker monolockBlockingLocker(ReactiveLocker locker, ConfigurableBeanFactory beans) {
+    Transactions transactions = transactionsOf(beans);
+    return transactions == null
+        ? BlockingLocker.of(locker)
+        : BlockingLocker.of(locker, transactions);
+  }
+
+  private static @Nullable Transactions transactionsOf(ConfigurableBeanFactory beans) {
+    return beans.getBeanProvider(Transactions.class).getIfAvailable();
   }
 
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(name = SPRING_TX)
-  static final class Transactions {
+  static final class TransactionConfiguration {
     @Bean
-    static CommitGuard monolockCommitGuard() {
-      return new CommitGuard();
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static Transactions monolockTransactions(
+        ConfigurableBeanFactory beans, Environment environment) {
+      BindResult<Boolean> holdUntilCommit =
+          Binder.get(environment).bind("monolock.hold-until-commit", Boolean.class);
+      return new Transactions(
+          beans, LockedAdvisor.ORDER, holdUntilCommit.isBound() ? holdUntilCommit.get() : null);
+    }
+
+    @Bean
+    static TransactionPostProcessor monolockTransactionPostProcessor(Transactions transactions) {
+      return new TransactionPostProcessor(transactions);
     }
   }
 

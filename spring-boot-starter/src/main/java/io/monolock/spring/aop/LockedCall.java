@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import io.monolock.LockException;
-import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
-import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
-import io.monolock.reactor.ReentrantLocker;
+import io.monolock.spring.transaction.LockRequest;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
-import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInvocation;
 import org.reactivestreams.Publisher;
 import org.springframework.aop.ProxyMethodInvocation;
@@ -50,9 +46,8 @@ final class LockedCall {
     return locker;
   }
 
-  /** Returns a view that is equal for all reentrant and plain views of one locker. */
-  ReentrantLocker reentrantLocker() {
-    return ReentrantLocker.wrap(locker);
+  LockRequest request() {
+    return new LockRequest(locker, keys, options, method.declaration());
   }
 
   Collection<String> keys() {
@@ -65,15 +60,6 @@ final class LockedCall {
 
   boolean isSkipped(Throwable error) {
     return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
-  }
-
-  /** Finds a loss that ended the call or was suppressed by the method's own exception. */
-  Optional<LockException> lossIn(Throwable failure) {
-    return Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
-        .filter(
-            e -> begun && (e instanceof LockLostException || e instanceof LockerClosedException))
-        .map(LockException.class::cast)
-        .findFirst();
   }
 
   Optional<Object> proceedBlocking() throws Throwable {

@@ -5,6 +5,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.transaction.Transactions;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -36,13 +37,13 @@ final class LockedInterceptor implements MethodInterceptor {
   private final LockedMethods methods;
   private final Lockers lockers;
   private final ObjectProvider<SkipObserver> skipObservers;
-  private final @Nullable TransactionRules transactions;
+  private final @Nullable Transactions transactions;
 
   LockedInterceptor(
       LockedMethods methods,
       Lockers lockers,
       ObjectProvider<SkipObserver> skipObservers,
-      @Nullable TransactionRules transactions) {
+      @Nullable Transactions transactions) {
     this.methods = methods;
     this.lockers = lockers;
     this.skipObservers = skipObservers;
@@ -82,36 +83,25 @@ final class LockedInterceptor implements MethodInterceptor {
 
   private Mono<Object> one(LockedCall call) {
     Mono<Object> work = Mono.defer(() -> Mono.from(call.proceed()));
-    return Mono.deferContextual(
-            context -> {
-              TransactionCall joined = joinReactive(call, context);
-              return joined == null
-                  ? Mono.from(lock(call, work))
-                  : joined.run(work).singleOrEmpty();
-            })
+    return Mono.deferContextual(context -> Mono.from(lock(call, context, work)))
         .onErrorResume(call::isSkipped, busy -> skip(call, busy));
   }
 
   private Flux<Object> many(LockedCall call) {
     Flux<Object> work = Flux.defer(call::proceed);
-    return Flux.deferContextual(
-            context -> {
-              TransactionCall joined = joinReactive(call, context);
-              return joined == null ? lock(call, work) : joined.run(work);
-            })
+    return Flux.deferContextual(context -> lock(call, context, work))
         .onErrorResume(call::isSkipped, busy -> skip(call, busy));
   }
 
-  private @Nullable TransactionCall joinReactive(LockedCall call, ContextView context) {
-    return transactions == null ? null : transactions.joinReactive(call, context);
-  }
-
-  private static Publisher<Object> lock(LockedCall call, Publisher<Object> work) {
-    return LockOperators.locked(call.locker(), call.keys(), call.options()).apply(work);
+  private Publisher<Object> lock(LockedCall call, ContextView context, Publisher<Object> work) {
+    return transactions == null
+        ? LockOperators.locked(call.locker(), call.keys(), call.options()).apply(work)
+        : transactions.run(call.request(), context, work);
   }
 
   private Mono<Object> future(LockedCall call) {
-    return FutureCall.run(call).onErrorResume(call::isSkipped, busy -> skip(call, busy));
+    return FutureCall.run(call, transactions)
+        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
   }
 
   private @Nullable Object blocking(LockedCall call) throws Throwable {
@@ -119,12 +109,11 @@ final class LockedInterceptor implements MethodInterceptor {
     BlockingLocker locker =
         BlockingLocker.of(call.locker()).interruptOnLoss(method.interruptOnLoss());
     BlockingLocker.Body<Optional<Object>, Throwable> body = lock -> call.proceedBlocking();
-    TransactionCall joined = transactions == null ? null : transactions.joinBlocking(call);
     try {
       Optional<Object> result =
-          joined == null
+          transactions == null
               ? locker.withLock(call.keys(), call.options(), body)
-              : joined.run(locker, body);
+              : transactions.run(call.request(), locker, body);
       return result.orElse(null);
     } catch (LockNotAcquiredException busy) {
       if (!call.isSkipped(busy)) {

@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.LockOptions;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
+import io.monolock.spring.transaction.LockRequest.Declaration;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
@@ -59,6 +60,10 @@ record LockedMethod(
    */
   LockOptions options(LockOptions defaults, int keys) {
     return settings().applyTo(defaults, keys);
+  }
+
+  Declaration declaration() {
+    return new Declaration(name, method, beanClass, settings().holdUntilCommit(), mayBeSkipped);
   }
 
   @Override

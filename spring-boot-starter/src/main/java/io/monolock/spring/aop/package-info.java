@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
  * The Spring AOP implementation of {@link io.monolock.spring.Locked}. {@code LockedMethods}
- * validates annotations at startup, {@code LockedInterceptor} runs each call under its lock, and
- * {@code CommitGuard} rolls back blocking transactions whose lock was lost.
+ * validates annotations at startup, and {@code LockedInterceptor} runs each call under its lock.
  */
 @NullMarked
 package io.monolock.spring.aop;

@@ -92,7 +92,7 @@ class CallerTransactionTest {
       work.run();
     }
 
-    @Locked(key = "a", ttl = "1s", autoRefresh = false)
+    @Locked(key = "a", ttl = "1s", autoRefresh = false, holdUntilCommit = true)
     void withoutRefresh(Runnable work) {
       work.run();
     }

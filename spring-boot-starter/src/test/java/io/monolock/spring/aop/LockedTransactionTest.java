@@ -118,16 +118,6 @@ class LockedTransactionTest {
   }
 
   @Test
-  void ofACancelledCallItIsFreedAtOnceThoughTheTransactionMayStillCommit() {
-    whileItCommits(
-        Orders::pay,
-        (call, database, locker) -> {
-          call.dispose();
-          await().until(() -> !isHeld(locker));
-        });
-  }
-
-  @Test
   void withFinishOnCancelItIsFreedWhenTheTransactionOfACancelledCallHasEnded() {
     whileItCommits(
         Orders::payToTheEnd,

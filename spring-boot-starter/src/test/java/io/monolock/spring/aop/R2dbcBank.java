@@ -21,15 +21,12 @@ public final class R2dbcBank {
   public static final class EmbeddedDatabaseMayBlock implements BlockHoundIntegration {
     @Override
     public void applyTo(BlockHound.Builder builder) {
+      // BlockHound cannot instrument the client's constructor, which opens the session.
+      builder.allowBlockingCallsInside("org.h2.engine.Engine", "createSession");
+      builder.allowBlockingCallsInside("org.h2.engine.SessionLocal", "lock");
       for (String method :
           new String[] {
-            "<init>",
-            "query",
-            "update",
-            "close",
-            "disableAutoCommit",
-            "enableAutoCommit",
-            "createCommand"
+            "query", "update", "close", "disableAutoCommit", "enableAutoCommit", "createCommand"
           }) {
         builder.allowBlockingCallsInside("io.r2dbc.h2.client.SessionClient", method);
       }

@@ -19,9 +19,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.reactive.TransactionContextManager;
 import org.springframework.transaction.reactive.TransactionSynchronization;
 import org.springframework.transaction.reactive.TransactionSynchronizationManager;
 import reactor.core.Disposable;
@@ -31,6 +35,7 @@ import reactor.core.publisher.Sinks;
 
 /** A lock that is taken inside an R2DBC transaction belongs to that transaction. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@ExtendWith(OutputCaptureExtension.class)
 class ReactiveCallerTransactionTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -93,6 +98,11 @@ class ReactiveCallerTransactionTest {
 
     @Locked(key = "a", onBusy = OnBusy.SKIP, holdAtLeast = "1h")
     Mono<Void> hourly(Mono<?> work) {
+      return work.then();
+    }
+
+    @Transactional(readOnly = true)
+    Mono<Void> inReadOnlyTransaction(Mono<?> work) {
       return work.then();
     }
 
@@ -290,6 +300,55 @@ class ReactiveCallerTransactionTest {
             .then(accounts.pay(deposit)));
 
     assertThat(bank.balance()).isOne();
+  }
+
+  @Test
+  void callThatIsCancelledAsItStartsLeavesNoLock() {
+    Mono<Void> cancelled = accounts.pay(deposit).takeUntilOther(Mono.empty());
+
+    commit(accounts.lock(List.of("b"), Mono.empty()).then(cancelled).then(accounts.pay(deposit)));
+
+    await().until(() -> instances.redis.commandAsLong("DBSIZE") == 0);
+    assertThat(bank.balance()).isOne();
+  }
+
+  @Test
+  void lockIsReleasedIfSpringMissesTheSynchronization() {
+    Mono<?> unregister =
+        TransactionContextManager.currentContext()
+            .doOnNext(context -> context.getSynchronizations().clear());
+
+    commit(accounts.pay(deposit).then(unregister));
+
+    await().until(() -> !instances.isLocked("a"));
+  }
+
+  @Test
+  void readOnlyTransactionKeepsOnlyLocksThatProtectData() {
+    Mono<Void> nested = accounts.lock(List.of("b"), accounts.lock(List.of("b"), Mono.empty()));
+    Mono<Void> released =
+        R2dbcBank.blocking(() -> await().until(() -> instances.redis.commandAsLong("DBSIZE") == 0));
+
+    accounts
+        .inReadOnlyTransaction(
+            nested
+                .then(accounts.rows(Flux.range(1, 3)).next())
+                .then(released)
+                .then(accounts.pay(Mono.empty()))
+                .then(assertLocked(true, "a")))
+        .block(LIMIT);
+  }
+
+  @Test
+  void directLockInAWritableTransactionIsReportedOnce(CapturedOutput output) {
+    Mono<Void> direct = application.getBean(ReactiveLocker.class).withLock("direct", Mono.empty());
+
+    accounts.inReadOnlyTransaction(direct).block(LIMIT);
+    commit(accounts.payAndRelease(Mono.empty()).then(accounts.paySeparately(Mono.empty())));
+    assertThat(output).doesNotContain("ended before the transaction");
+
+    accounts.inTransaction(accounts.pay(direct)).repeat(1).blockLast(LIMIT);
+    assertThat(output.getAll()).containsOnlyOnce("[direct] ended before the transaction");
   }
 
   @Test

@@ -26,7 +26,8 @@ record ApiDump(String text) {
    * Subpackages of the engine and the Redis store have public classes only so that they can use
    * each other.
    */
-  private static final Pattern INTERNAL = Pattern.compile(".*/io/monolock/(engine|redis)/\\w+/.*");
+  private static final Pattern INTERNAL =
+      Pattern.compile(".*/io/monolock/((engine|redis)/\\w+|spring/transaction)/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 

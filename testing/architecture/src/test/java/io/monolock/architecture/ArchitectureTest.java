@@ -103,6 +103,7 @@ class ArchitectureTest {
   private static final String INTEGRATION = "io.monolock.integration";
   private static final String SHEDLOCK = "io.monolock.shedlock";
   private static final String SPRING = "io.monolock.spring..";
+  private static final String SPRING_TRANSACTION = "io.monolock.spring.transaction";
 
   private static final List<String> PACKAGES =
       List.of(
@@ -137,6 +138,7 @@ class ArchitectureTest {
           "io.monolock.spring.metrics",
           "io.monolock.spring.redis",
           "io.monolock.spring.test",
+          SPRING_TRANSACTION,
           "io.monolock.spring.web");
 
   @ArchTest
@@ -323,6 +325,15 @@ class ArchitectureTest {
           resideInAnyPackage(API, STORE, MEMORY, REDIS, MICROMETER, REACTOR, BLOCKING, COROUTINES));
 
   @ArchTest
+  static final ArchRule onlyTheLockAdviceUsesTheTransactionPackage =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(SPRING_TRANSACTION, "io.monolock.spring.aop")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(SPRING_TRANSACTION);
+
+  @ArchTest
   static final ArchRule coroutinesInTestsUseOnlyTheApiAndTheMemory =
       packageUsesOnly(COROUTINES_TEST, resideInAnyPackage(API, STORE, MEMORY));
 
@@ -368,6 +379,8 @@ class ArchitectureTest {
           .and()
           // used only on the threads of blocking transactions and of @Async
           .doNotHaveFullyQualifiedName("io.monolock.spring.aop.Futures")
+          .and()
+          .doNotHaveFullyQualifiedName(SPRING_TRANSACTION + ".BlockingSteps")
           .should()
           .callMethodWhere(
               target(nameMatching("block(First|Last|Optional)?|toIterable|toStream"))
@@ -395,7 +408,13 @@ class ArchitectureTest {
       noClasses()
           .that()
           .resideInAnyPackage(
-              API, WHOLE_ENGINE, REACTOR, BLOCKING, COROUTINES, "io.monolock.spring.aop")
+              API,
+              WHOLE_ENGINE,
+              REACTOR,
+              BLOCKING,
+              COROUTINES,
+              "io.monolock.spring.aop",
+              SPRING_TRANSACTION)
           .should()
           .callMethod(Mono.class, "flatMap", Function.class)
           .because(

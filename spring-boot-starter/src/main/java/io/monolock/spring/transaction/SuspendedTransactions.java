@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.transaction;
 
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,10 +22,9 @@ record SuspendedTransactions(TransactionLocks latest, @Nullable SuspendedTransac
     return resource instanceof SuspendedTransactions suspended ? suspended.earlier : null;
   }
 
-  static void requireNoDeadlockWith(LockedCall call, @Nullable Object resource) {
-    if (resource instanceof SuspendedTransactions suspended) {
-      suspended.latest.requireNoDeadlockWith(call);
-      requireNoDeadlockWith(call, suspended.earlier);
-    }
+  static List<TransactionLocks> toList(@Nullable Object resource) {
+    return resource instanceof SuspendedTransactions suspended
+        ? Stream.concat(Stream.of(suspended.latest), toList(suspended.earlier).stream()).toList()
+        : List.of();
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.transaction;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ final class CallGate {
   /** Above zero while a thread admits calls, so that synchronous calls cause no recursion. */
   private final AtomicInteger pendingAdmissions = new AtomicInteger();
 
-  /** Completes when the call may start. It must {@link #leave} whatever the outcome. */
+  /** Completes when the call may start. It must {@link #leave} afterwards, whatever the outcome. */
   synchronized Mono<Void> enter(TransactionCall call, Duration maxWait) {
     if (!isBlocked(call)) {
       running.add(call);
@@ -74,16 +74,5 @@ final class CallGate {
 
   synchronized boolean isIdle() {
     return running.isEmpty() && waiting.isEmpty();
-  }
-
-  /** Returns whether a running call, other than the given one, needs a key of the lock. */
-  synchronized boolean isInUse(TransactionLock held, @Nullable TransactionCall except) {
-    return running.stream()
-        .anyMatch(call -> !call.equals(except) && call.needsAny(held.lock().keys()));
-  }
-
-  /** Returns the call that started last, which on a single thread encloses the next. */
-  synchronized @Nullable TransactionCall latest() {
-    return running.isEmpty() ? null : running.get(running.size() - 1);
   }
 }

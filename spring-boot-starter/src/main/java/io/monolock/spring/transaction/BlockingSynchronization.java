@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.transaction;
 
-import static io.monolock.spring.aop.SuspendedTransactions.KEY;
+import static io.monolock.spring.transaction.SuspendedTransactions.KEY;
 
 import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -10,7 +10,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 /** Ties locks to the blocking transaction of the current thread. */
 final class BlockingSynchronization implements TransactionSynchronization {
 
-  private final TransactionLocks locks = new TransactionLocks();
+  private final TransactionLocks locks =
+      new TransactionLocks(
+          TransactionSynchronizationManager.getCurrentTransactionName(),
+          TransactionSynchronizationManager.isCurrentTransactionReadOnly());
 
   private BlockingSynchronization() {}
 
@@ -34,8 +37,10 @@ final class BlockingSynchronization implements TransactionSynchronization {
     return created.locks;
   }
 
-  static @Nullable Object suspended() {
-    return TransactionSynchronizationManager.getResource(KEY);
+  static CallerTransactions ofThread() {
+    return new CallerTransactions(
+        locks(true),
+        SuspendedTransactions.toList(TransactionSynchronizationManager.getResource(KEY)));
   }
 
   /** First, because callbacks after the commit may need the same keys in a new transaction. */
@@ -61,16 +66,21 @@ final class BlockingSynchronization implements TransactionSynchronization {
 
   @Override
   public void beforeCommit(boolean readOnly) {
-    Futures.awaitUninterruptibly(locks.verify());
+    BlockingSteps.await(locks.verify());
+  }
+
+  @Override
+  public void beforeCompletion() {
+    locks.directLocks().warnIfReleased();
   }
 
   @Override
   public void afterCommit() {
-    Futures.awaitUninterruptibly(locks.complete());
+    BlockingSteps.await(locks.completeAndAwaitReleases());
   }
 
   @Override
   public void afterCompletion(int status) {
-    Futures.awaitUninterruptibly(locks.complete());
+    BlockingSteps.await(locks.completeAndAwaitReleases());
   }
 }

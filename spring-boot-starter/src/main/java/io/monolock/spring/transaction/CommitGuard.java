@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.blocking.BlockingLock;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+
+/**
+ * Rolls back a transaction that is about to commit inside a blocking body whose lock is known to be
+ * lost.
+ *
+ * <p>Listening to the transaction managers, instead of adding advice, also covers transactions that
+ * other beans or a {@code TransactionTemplate} start within the body.
+ */
+final class CommitGuard implements TransactionExecutionListener {
+
+  @Override
+  public void beforeCommit(TransactionExecution transaction) {
+    BlockingLock.ensureNoneLost();
+    // Checks again, because callbacks that run after the synchronization may be slow or take locks.
+    TransactionLocks locks = BlockingSynchronization.locks(false);
+    if (locks != null) {
+      BlockingSteps.await(locks.verify());
+    }
+  }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.ReentrantLocker;
+import java.lang.reflect.Method;
+import java.util.Collection;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The lock that one call asks for.
+ *
+ * @param declaration null for a direct call to a locker
+ */
+public record LockRequest(
+    ReactiveLocker locker,
+    Collection<String> keys,
+    LockOptions options,
+    @Nullable Declaration declaration) {
+
+  /**
+   * A locked method.
+   *
+   * @param name for messages
+   * @param holdUntilCommit null if the annotation does not set it
+   */
+  public record Declaration(
+      String name,
+      Method method,
+      Class<?> beanClass,
+      @Nullable Boolean holdUntilCommit,
+      boolean mayBeSkipped) {}
+
+  /** Returns a view that is equal for all reentrant and plain views of one locker. */
+  ReentrantLocker reentrantLocker() {
+    return ReentrantLocker.wrap(locker);
+  }
+
+  boolean isShared() {
+    return options.permits() > 1;
+  }
+
+  boolean mayBeSkipped() {
+    return declaration != null && declaration.mayBeSkipped();
+  }
+
+  String callerName() {
+    return declaration != null ? declaration.name() : "BlockingLocker.withLock";
+  }
+}

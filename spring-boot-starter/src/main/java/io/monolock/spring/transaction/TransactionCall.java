@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.Lock;
+import io.monolock.LockException;
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
+import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLocker;
+import io.monolock.reactor.CurrentLock;
+import io.monolock.reactor.LockOperators;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+import reactor.util.context.Context;
+
+/**
+ * A locked call inside a transaction.
+ *
+ * <p>The call passes the transaction's {@link CallGate}, and {@link LockCollector} makes it a user
+ * of the locks that it needs. The method runs in a reentrant scope of those locks, which acquires
+ * and releases only the keys that the transaction does not keep.
+ *
+ * <p>A cancellation can overtake any step. A call therefore enters the gate before it can be
+ * cancelled, and once it has ended it gives back at once whatever still reaches it.
+ */
+final class TransactionCall {
+
+  private enum State {
+    ACQUIRING,
+    /** Has all the locks that the transaction keeps. */
+    PREPARED,
+    RUNNING,
+    /** The caller has cancelled, and the method continues because of {@code finishOnCancel}. */
+    FINISHING,
+    RETURNED,
+    ENDED
+  }
+
+  private final LockRequest request;
+  private final Participation participation;
+  private final CallerTransactions caller;
+  private final TransactionLocks transaction;
+  private final Predicate<TransactionCall> isEnclosing;
+  private final LockCollector collector;
+  private final long startedAt = System.nanoTime();
+
+  private volatile State state = State.ACQUIRING; // written under this
+  private final List<TransactionLock> locks = new ArrayList<>(); // guarded by this
+
+  TransactionCall(
+      LockRequest request,
+      Participation participation,
+      CallerTransactions caller,
+      Predicate<TransactionCall> isEnclosing,
+      TransactionWarnings warnings) {
+    this.request = request;
+    this.participation = participation;
+    this.caller = caller;
+    this.transaction = Objects.requireNonNullElseGet(caller.current(), TransactionLocks::none);
+    this.isEnclosing = isEnclosing;
+    this.collector = new LockCollector(this, transaction, warnings);
+  }
+
+  LockRequest request() {
+    return request;
+  }
+
+  Participation participation() {
+    return participation;
+  }
+
+  // Running the method
+
+  <T extends @Nullable Object, E extends Throwable> T run(
+      BlockingLocker blocking, List<TransactionLock> borrowed, BlockingLocker.Body<T, E> body)
+      throws E {
+    try {
+      borrowed.forEach(collector::borrow);
+      LockOptions options = request.options().finishOnCancel(true);
+      Flux<Lock> acquisition =
+          inLocks(
+              enterGate(), locker -> locker.acquire(request.keys(), withRemainingWait(options)));
+      return blocking.withLockFrom(
+          request.keys(),
+          Mono.fromDirect(acquisition),
+          lock -> {
+            move(State.PREPARED, State.RUNNING);
+            return body.run(lock);
+          });
+    } catch (Throwable failure) {
+      onFailure(failure);
+      throw failure;
+    } finally {
+      BlockingSteps.await(end());
+    }
+  }
+
+  Flux<Object> run(Publisher<Object> work, ReactiveCommits commits) {
+    Flux<Object> body =
+        Flux.defer(() -> move(State.PREPARED, State.RUNNING) ? work : Flux.empty())
+            .contextWrite(
+                context -> context.delete(LockRequest.class).put(TransactionCall.class, this));
+    if (request.options().finishOnCancel()) {
+      return scope(body.doOnTerminate(this::onReturned).doOnCancel(this::onReturned));
+    }
+    // The locker would cancel the method later or, under the transaction's locks, not at all. It
+    // must stop before the caller rolls back, but its scope must not take that for a completion.
+    Sinks.Empty<Void> cancelling = Sinks.empty();
+    Sinks.Empty<Void> cancelled = Sinks.empty();
+    AtomicBoolean completed = new AtomicBoolean();
+    Flux<Object> cancellable =
+        commits
+            .guard(body, pending -> locks().forEach(held -> held.releaseOnlyAfter(pending)))
+            .doOnComplete(() -> completed.set(true))
+            .takeUntilOther(cancelling.asMono())
+            .concatWith(Mono.defer(() -> completed.get() ? Mono.empty() : cancelled.asMono()));
+    return scope(cancellable)
+        .doOnCancel(cancelling::tryEmitEmpty)
+        .doFinally(signal -> cancelled.tryEmitEmpty());
+  }
+
+  /** Ends the call before the terminal signal, on which the caller may start its next call. */
+  private Flux<Object> scope(Flux<Object> body) {
+    return Flux.usingWhen(
+        Mono.fromCallable(this::enterGate),
+        admission ->
+            inLocks(
+                    admission,
+                    locker ->
+                        body.transform(
+                            LockOperators.locked(
+                                locker, request.keys(), withRemainingWait(request.options()))))
+                .doOnError(this::onFailure),
+        admission -> end(),
+        (admission, error) -> end(),
+        admission -> onCancel());
+  }
+
+  private Mono<Void> enterGate() {
+    return transaction.gate().enter(this, request.options().waitAtMost());
+  }
+
+  private <T> Flux<T> inLocks(Mono<Void> admission, Function<ReactiveLocker, Publisher<T>> scope) {
+    Flux<T> result =
+        admission.thenMany(collector.collect()).thenMany(Flux.defer(() -> openScope(scope)));
+    // A direct call is explained and watched by the locker's acquisition operator.
+    return request.declaration() == null
+        ? result
+        : result
+            .onErrorMap(
+                LockNotAcquiredException.class,
+                busy -> hasBegun() || request.mayBeSkipped() ? busy : caller.explain(busy))
+            .contextWrite(Context.of(LockRequest.class, request));
+  }
+
+  private <T> Flux<T> openScope(Function<ReactiveLocker, Publisher<T>> scope) {
+    if (!move(State.ACQUIRING, State.PREPARED)) {
+      return Flux.never(); // The subscriber has cancelled.
+    }
+    transaction.gate().admitWaitingCalls();
+    List<Lock> handles =
+        locks().stream().flatMap(held -> held.handlesFor(request.keys()).stream()).toList();
+    return Flux.from(scope.apply(handles.isEmpty() ? request.locker() : request.reentrantLocker()))
+        .contextWrite(
+            outer -> {
+              Context context = outer;
+              for (Lock handle : handles) {
+                context = CurrentLock.with(request.locker(), handle).apply(context);
+              }
+              return context;
+            });
+  }
+
+  /** The loss is signalled outside the method's transaction advice, so a caller could catch it. */
+  private void onFailure(Throwable failure) {
+    if (participation.transactional() && hasBegun()) {
+      Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
+          .filter(e -> e instanceof LockLostException || e instanceof LockerClosedException)
+          .findFirst()
+          .ifPresent(loss -> transaction.veto((LockException) loss));
+    }
+  }
+
+  // State
+
+  private synchronized boolean move(State from, State to) {
+    boolean moves = state == from;
+    if (moves) {
+      state = to;
+    }
+    return moves;
+  }
+
+  private boolean hasBegun() {
+    return state == State.RUNNING || state == State.FINISHING || state == State.RETURNED;
+  }
+
+  private Mono<Void> onCancel() {
+    synchronized (this) {
+      if (request.options().finishOnCancel() && move(State.RUNNING, State.FINISHING)) {
+        return Mono.empty();
+      }
+      state = State.ENDED; // In the same step, so that the method cannot start in between.
+    }
+    return end();
+  }
+
+  private void onReturned() {
+    if (!move(State.RUNNING, State.RETURNED) && state == State.FINISHING) {
+      var unused = end();
+    }
+  }
+
+  /** Leaves the locks and the gate, and returns the releases that this starts. Idempotent. */
+  private Mono<Void> end() {
+    List<TransactionLock> used;
+    synchronized (this) {
+      state = State.ENDED;
+      used = locks();
+      locks.clear();
+    }
+    used.forEach(this::leave);
+    transaction.gate().leave(this);
+    return Mono.when(used.stream().map(TransactionLock::awaitRelease).toList());
+  }
+
+  /** Records a lock of which this call has become a user, or leaves it if the call has ended. */
+  void use(TransactionLock held, Participation retainedFor) {
+    synchronized (this) {
+      if (state != State.ENDED) {
+        held.retainFor(retainedFor);
+        locks.add(held);
+        return;
+      }
+    }
+    leave(held);
+  }
+
+  private void leave(TransactionLock held) {
+    held.leave(this);
+    transaction.removeIfReleased(held);
+  }
+
+  synchronized List<TransactionLock> locks() {
+    return List.copyOf(locks);
+  }
+
+  // Waiting
+
+  LockOptions withRemainingWait(LockOptions options) {
+    return options.waitAtMost(remainingWait());
+  }
+
+  Duration remainingWait() {
+    return TransactionLock.longer(Duration.ZERO, request.options().waitAtMost().minus(waited()));
+  }
+
+  private Duration waited() {
+    return Duration.ofNanos(System.nanoTime() - startedAt);
+  }
+
+  LockNotAcquiredException notAcquired(@Nullable Duration retryAfter) {
+    return new LockNotAcquiredException(new TreeSet<>(request.keys()), 0, waited(), retryAfter);
+  }
+
+  boolean mustWaitFor(TransactionCall running) {
+    if (!request.reentrantLocker().equals(running.request.reentrantLocker())
+        || Collections.disjoint(request.keys(), running.request.keys())
+        || isNestedIn(running)) {
+      return false;
+    }
+    // A second reader waits only to reuse the first one's lock. Its own could queue behind a
+    // writer that is waiting for this transaction.
+    return !(request.isShared() && running.request.isShared())
+        || (running.state == State.ACQUIRING && !request.options().waitAtMost().isZero());
+  }
+
+  boolean isNestedIn(TransactionCall other) {
+    return isEnclosing.test(other);
+  }
+}

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockMode;
+import io.monolock.LockOptions;
+import io.monolock.reactor.ReentrantLocker;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/**
+ * The keys that a transaction holds with one owner token. They are refreshed until neither their
+ * {@link State} nor a running call keeps them. Thread-safe; the locker is called outside the
+ * monitor.
+ */
+final class TransactionLock {
+
+  /** A lock only moves down this list, so events that race have the same result in any order. */
+  enum State {
+    /** Ends with its calls, because the transaction is read-only. */
+    UNTIL_CALLS_END,
+    /** Lasts until the commit as a precaution: no method has said that it protects data. */
+    LENDABLE,
+    /** Protects the transaction's data until the commit. */
+    UNTIL_COMMIT,
+    /** Ends with its calls, because the transaction has completed. */
+    COMPLETED,
+    RELEASED
+  }
+
+  /** One acquisition. Its outcome fails if the lock is lost or its locker closes. */
+  private record Grant(Lock lock, LockOptions options, long time, CompletableFuture<?> outcome) {
+
+    boolean isHeld() {
+      return !outcome.isDone() && lock.isValid();
+    }
+
+    Duration remainderOf(Duration sinceGrant) {
+      return sinceGrant.minusNanos(System.nanoTime() - time);
+    }
+  }
+
+  private final ReentrantLocker locker;
+
+  /** Whether {@code maxHold} and a fixed lease limit each call instead of the whole lock. */
+  private final boolean limitsEachCall;
+
+  /** Newest first. A later grant adds a fencing token or a minimum hold. */
+  private final Deque<Grant> grants = new ConcurrentLinkedDeque<>();
+
+  private final Sinks.Empty<Void> releaseAnnounced = Sinks.empty();
+  private final Sinks.Empty<Void> releaseAllowed = Sinks.empty();
+
+  // Guarded by this.
+  private State state = State.UNTIL_CALLS_END;
+  private final List<TransactionCall> users = new ArrayList<>();
+  private CompletableFuture<?> releaseBarrier = CompletableFuture.completedFuture(null);
+
+  /** Creates a lock whose first user is the call that has acquired it. */
+  TransactionLock(TransactionCall call, Lock lock) {
+    this.locker = call.request().reentrantLocker();
+    this.limitsEachCall = call.participation().retention() == State.LENDABLE;
+    users.add(call);
+    addGrant(lock, call.request().options());
+  }
+
+  void addGrant(Lock lock, LockOptions options) {
+    Mono<Void> scope = lock.releaseAfter(releaseAnnounced.asMono(), releaseAllowed.asMono());
+    grants.addFirst(new Grant(lock, options, System.nanoTime(), scope.toFuture()));
+  }
+
+  // Events
+
+  /**
+   * Adds a user. Returns false if the lock has been released.
+   *
+   * @param withOwnLimit whether the call's {@code maxHold} or fixed lease applies to a lendable
+   *     lock
+   */
+  boolean join(TransactionCall call, boolean withOwnLimit) {
+    boolean wasIdleAndLendable;
+    synchronized (this) {
+      if (state == State.RELEASED) {
+        return false;
+      }
+      wasIdleAndLendable = isIdleAndLendable();
+      users.add(call);
+    }
+    if (wasIdleAndLendable && withOwnLimit) {
+      LockOptions options = call.request().options();
+      Duration limit =
+          options.autoRefresh() ? longer(options.maxHold(), options.ttl()) : options.ttl();
+      grants.forEach(grant -> grant.lock().refreshFor(limit));
+    }
+    return true;
+  }
+
+  /** Keeps the lock for at least as long as one of its users needs it. */
+  synchronized void retainFor(Participation user) {
+    if (user.retention() != null) {
+      advanceTo(user.retention());
+    } else if (user.transactional() && state == State.LENDABLE) {
+      advanceTo(State.UNTIL_COMMIT);
+    }
+  }
+
+  /** Removes a user. */
+  void leave(TransactionCall call) {
+    boolean startsToWaitForCommit;
+    synchronized (this) {
+      users.remove(call);
+      startsToWaitForCommit = users.isEmpty() && lastsUntilCommit();
+    }
+    if (startsToWaitForCommit && limitsEachCall) {
+      grants.forEach(grant -> grant.lock().refreshFor(limitForCommit(grant)));
+    }
+    releaseIf(() -> !lastsUntilCommit());
+  }
+
+  private Duration limitForCommit(Grant grant) {
+    return longer(locker.defaults().maxHold(), grant.remainderOf(grant.options().maxHold()));
+  }
+
+  void onTransactionCompleted() {
+    advanceTo(State.COMPLETED);
+    releaseIfIdle();
+  }
+
+  /** Returns whether this call has started the release. */
+  boolean releaseIfIdle() {
+    return releaseIf(() -> true);
+  }
+
+  private boolean releaseIf(BooleanSupplier condition) {
+    CompletableFuture<?> barrier;
+    synchronized (this) {
+      if (state == State.RELEASED || !users.isEmpty() || !condition.getAsBoolean()) {
+        return false;
+      }
+      advanceTo(State.RELEASED);
+      barrier = releaseBarrier;
+    }
+    var unused = barrier.thenRun(releaseAllowed::tryEmitEmpty);
+    announceRelease();
+    return true;
+  }
+
+  /** Postpones any later release until the commits have ended. */
+  synchronized void releaseOnlyAfter(CompletableFuture<?> commits) {
+    releaseBarrier = CompletableFuture.allOf(releaseBarrier, commits);
+  }
+
+  /** Makes the locker's single attempts wait for the release. */
+  void announceRelease() {
+    releaseAnnounced.tryEmitEmpty();
+  }
+
+  private synchronized void advanceTo(State next) {
+    if (next.compareTo(state) > 0) {
+      state = next;
+    }
+  }
+
+  // Outcomes
+
+  /** Waits for a release that has started, but at most one second for the store. Never fails. */
+  Mono<Void> awaitRelease() {
+    return isReleased()
+        ? Mono.whenDelayError(grants.stream().map(TransactionLock::outcomeOf).toList())
+            .onErrorComplete()
+        : Mono.empty();
+  }
+
+  /** Fails if the commit needs this lock and it was lost. A release on purpose is not a loss. */
+  Mono<Void> verify() {
+    if (!lastsUntilCommit()) {
+      return Mono.empty();
+    }
+    // An invalid handle's keepAlive signals the reason at once.
+    return Flux.fromIterable(grants)
+        .filter(grant -> !grant.isHeld())
+        .concatMap(
+            grant ->
+                outcomeOf(grant)
+                    .or(grant.lock().keepAlive())
+                    .onErrorComplete(
+                        error ->
+                            error instanceof LockLostException loss
+                                && loss.reason() == LockLostException.Reason.RELEASED))
+        .then();
+  }
+
+  private static Mono<Void> outcomeOf(Grant grant) {
+    return Mono.fromFuture(grant.outcome(), true).then();
+  }
+
+  // Queries
+
+  synchronized boolean isReleased() {
+    return state == State.RELEASED;
+  }
+
+  private synchronized boolean lastsUntilCommit() {
+    return state == State.LENDABLE || state == State.UNTIL_COMMIT;
+  }
+
+  private synchronized boolean isIdleAndLendable() {
+    return state == State.LENDABLE && users.isEmpty();
+  }
+
+  synchronized boolean isUsedBy(Predicate<TransactionCall> call) {
+    return users.stream().anyMatch(call);
+  }
+
+  /** Returns whether only the transaction keeps this lock, and it offers all that is asked for. */
+  boolean canBeLentTo(LockRequest request) {
+    return isIdleAndLendable()
+        && !lacksSomethingFor(request)
+        && request.options().token().isEmpty()
+        && remainingMinimumHold(request.keys()).isZero();
+  }
+
+  /** Returns whether a request needs a fencing token or a minimum hold that takes another grant. */
+  boolean lacksSomethingFor(LockRequest request) {
+    return !request.options().holdAtLeast().isZero()
+        || (request.options().fenced() && !hasFencingTokenFor(request.keys()));
+  }
+
+  private boolean hasFencingTokenFor(Collection<String> keys) {
+    List<Lock> handles = handlesFor(keys);
+    return handles.size() == 1
+        && handles.get(0).keys().containsAll(keys)
+        && handles.get(0).fencingToken().isPresent();
+  }
+
+  boolean holds(String key) {
+    return !isReleased() && latestGrantOf(key).anyMatch(Grant::isHeld);
+  }
+
+  /** Returns the latest handle of each key that belongs to this lock. */
+  List<Lock> handlesFor(Collection<String> keys) {
+    return keys.stream().flatMap(this::latestGrantOf).map(Grant::lock).distinct().toList();
+  }
+
+  /** Returns what is left of {@code holdAtLeast} for any of the keys, or zero. */
+  Duration remainingMinimumHold(Collection<String> keys) {
+    return keys.stream()
+        .flatMap(this::latestGrantOf)
+        .map(grant -> grant.remainderOf(grant.options().holdAtLeast()))
+        .reduce(Duration.ZERO, TransactionLock::longer);
+  }
+
+  private Stream<Grant> latestGrantOf(String key) {
+    return grants.stream().filter(grant -> grant.lock().keys().contains(key)).limit(1);
+  }
+
+  ReentrantLocker locker() {
+    return locker;
+  }
+
+  List<String> keys() {
+    return grants.stream().flatMap(grant -> grant.lock().keys().stream()).distinct().toList();
+  }
+
+  Duration ttl() {
+    return grants.stream()
+        .map(grant -> grant.options().ttl())
+        .reduce(Duration.ZERO, TransactionLock::longer);
+  }
+
+  boolean isShared() {
+    return grants.getFirst().lock().mode() != LockMode.EXCLUSIVE;
+  }
+
+  static Duration longer(Duration one, Duration other) {
+    return one.compareTo(other) >= 0 ? one : other;
+  }
+}

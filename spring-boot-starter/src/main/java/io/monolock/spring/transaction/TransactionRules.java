@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.LockMode;
+import io.monolock.LockOptions;
+import io.monolock.spring.transaction.LockRequest.Declaration;
+import io.monolock.spring.transaction.TransactionLock.State;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.BeansException;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.annotation.BeanFactoryAnnotationUtils;
+import org.springframework.transaction.ReactiveTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.transaction.interceptor.TransactionAttribute;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
+
+/** Decides from its annotations how a locked method relates to transactions. */
+final class TransactionRules {
+
+  private static final Logger LOG = LoggerFactory.getLogger(TransactionRules.class);
+
+  private final BeanFactory beans;
+  private final int lockOrder;
+
+  /** Null unless the application sets the property. */
+  private final @Nullable Boolean holdUntilCommit;
+
+  private final Map<Declaration, Optional<Advice>> advices = new ConcurrentHashMap<>();
+
+  TransactionRules(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
+    this.beans = beans;
+    this.lockOrder = lockOrder;
+    this.holdUntilCommit = holdUntilCommit;
+  }
+
+  /** Returns whether the method suspends its caller's transaction once it has the lock. */
+  boolean suspends(Declaration method) {
+    Advice advice = adviceOf(method);
+    return advice != null && advice.order() > lockOrder && advice.suspends();
+  }
+
+  Participation participation(
+      Declaration method, LockOptions options, @Nullable TransactionLocks joined) {
+    boolean transactional = adviceOf(method) != null;
+    boolean protectsData = transactional || Boolean.TRUE.equals(explicitSetting(method));
+    State retention;
+    if (joined == null || !mayHoldUntilCommit(method, options)) {
+      retention = null;
+    } else if (protectsData || options.shared()) {
+      retention = State.UNTIL_COMMIT;
+    } else {
+      retention = joined.isReadOnly() ? State.UNTIL_CALLS_END : State.LENDABLE;
+    }
+    return new Participation(retention, transactional, !protectsData);
+  }
+
+  /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
+  private boolean mayHoldUntilCommit(Declaration method, LockOptions options) {
+    return LockMode.of(options) != LockMode.PERMIT
+        && !Boolean.FALSE.equals(explicitSetting(method));
+  }
+
+  private @Nullable Boolean explicitSetting(Declaration method) {
+    return method.holdUntilCommit() != null ? method.holdUntilCommit() : holdUntilCommit;
+  }
+
+  /** Warns if the transaction would not cover the work, or the lock would not cover the commit. */
+  void warnIfUnsafe(Declaration method, LockOptions options, boolean blocks) {
+    Advice advice = adviceOf(method);
+    if (advice != null && advice.order() <= lockOrder && !mayHoldUntilCommit(method, options)) {
+      LOG.warn(
+          "{}: the lock may be released before the commit, because the transaction advice has"
+              + " order {}. Set the order in @EnableTransactionManagement above {}, or omit it.",
+          method.name(),
+          advice.order(),
+          lockOrder);
+    }
+    if (!blocks
+        && managerOf(method)
+            .filter(each -> !(each instanceof ReactiveTransactionManager))
+            .isPresent()) {
+      LOG.warn(
+          "{}: the method is asynchronous but @Transactional uses a blocking transaction manager,"
+              + " so the transaction ends before the work runs and cannot roll it back. Return a"
+              + " plain value or void, or use a ReactiveTransactionManager.",
+          method.name());
+    }
+  }
+
+  private @Nullable Advice adviceOf(Declaration method) {
+    // Not computeIfAbsent: the lookup may create beans, which may call locked methods.
+    Optional<Advice> advice = advices.get(method);
+    if (advice == null) {
+      advice = Optional.ofNullable(findAdvice(method));
+      advices.put(method, advice);
+    }
+    return advice.orElse(null);
+  }
+
+  private @Nullable Advice findAdvice(Declaration locked) {
+    for (var advisor : beans.getBeanProvider(BeanFactoryTransactionAttributeSourceAdvisor.class)) {
+      if (advisor.getAdvice() instanceof TransactionInterceptor interceptor) {
+        var source = interceptor.getTransactionAttributeSource();
+        TransactionAttribute attribute =
+            source == null
+                ? null
+                : source.getTransactionAttribute(locked.method(), locked.beanClass());
+        if (attribute != null) {
+          return new Advice(advisor.getOrder(), attribute, interceptor.getTransactionManager());
+        }
+      }
+    }
+    return null;
+  }
+
+  Optional<TransactionManager> managerOf(Declaration method) {
+    Advice advice = adviceOf(method);
+    if (advice == null) {
+      return Optional.empty();
+    }
+    String qualifier = advice.attribute().getQualifier();
+    try {
+      TransactionManager manager =
+          qualifier != null && !qualifier.isBlank()
+              ? BeanFactoryAnnotationUtils.qualifiedBeanOfType(
+                  beans, TransactionManager.class, qualifier)
+              : Objects.requireNonNullElseGet(
+                  advice.defaultManager(), () -> beans.getBean(TransactionManager.class));
+      return Optional.of(manager);
+    } catch (BeansException e) {
+      // Spring reports a missing or ambiguous manager when the method is called.
+      return Optional.empty();
+    }
+  }
+
+  private record Advice(
+      int order, TransactionAttribute attribute, @Nullable TransactionManager defaultManager) {
+
+    boolean suspends() {
+      int propagation = attribute.getPropagationBehavior();
+      return propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+          || propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED;
+    }
+  }
+}

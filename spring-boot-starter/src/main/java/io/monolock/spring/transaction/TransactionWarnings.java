@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import io.monolock.store.LockKeys;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Reports work that a lock does not protect, once for each place in the application. */
+final class TransactionWarnings {
+
+  /** Limits the log and the memory if keys or transaction names follow no pattern. */
+  static final int MAX_PER_TRANSACTION = 10;
+
+  private static final int MAX_PLACES = 1_000;
+
+  private static final Logger LOG = LoggerFactory.getLogger(TransactionWarnings.class);
+
+  /** The word before a key's first separator, as in order:42. Hexadecimal text is an ID. */
+  private static final Pattern KIND =
+      Pattern.compile("\\{?(?![a-fA-F]{8})([a-zA-Z]{1,64})(?![a-zA-Z0-9])");
+
+  private record Place(String message, @Nullable String name) {}
+
+  private final Map<Place, Set<String>> reportedKinds = new HashMap<>(); // guarded by this
+
+  static String kindOf(Collection<String> keys) {
+    Matcher word = KIND.matcher(keys.iterator().next());
+    return word.lookingAt() ? word.group(1) : "";
+  }
+
+  void releasedBeforeCommit(TransactionLocks transaction, Collection<String> keys) {
+    String message =
+        "The lock on {} ended before the transaction {} in which it was taken, so the next holder"
+            + " can miss that transaction's writes. Start the transaction inside the lock, or use"
+            + " @Locked, which holds the lock until the commit.";
+    String name = transaction.name();
+    if (isFirst(new Place(message, name), kindOf(keys))) {
+      LOG.warn(message, LockKeys.shown(keys), name == null ? "(unnamed)" : LockKeys.escaped(name));
+    }
+  }
+
+  void readLockGivenUp(LockRequest writer, TransactionLock readLock) {
+    warnOnce(
+        "{}: the transaction gave up its read lock on {} to take the write lock. Another writer"
+            + " can get in between, so data that was read earlier may be stale, including cached"
+            + " JPA entities. Take the write lock first, or read again with EntityManager.refresh.",
+        writer,
+        readLock);
+  }
+
+  void lentAcrossTransactions(LockRequest borrower, TransactionLock lent) {
+    warnOnce(
+        "{} reuses the lock on {} of a suspended transaction, and cannot see that transaction's"
+            + " uncommitted writes. If the lock protects them, make the call in that transaction."
+            + " Otherwise set holdUntilCommit = false on the method that took the lock.",
+        borrower,
+        lent);
+  }
+
+  private void warnOnce(String message, LockRequest request, TransactionLock held) {
+    String kind = request.declaration() == null ? kindOf(request.keys()) : "";
+    if (isFirst(new Place(message, request.callerName()), kind)) {
+      LOG.warn(message, request.callerName(), LockKeys.shown(held.keys()));
+    }
+  }
+
+  private synchronized boolean isFirst(Place place, String kind) {
+    if (reportedKinds.size() >= MAX_PLACES) {
+      return false;
+    }
+    Set<String> kinds = reportedKinds.computeIfAbsent(place, first -> new HashSet<>());
+    return kinds.size() < MAX_PER_TRANSACTION && kinds.add(kind);
+  }
+}
