@@ -47,6 +47,7 @@ class AbsentLibrariesTest {
   @ParameterizedTest
   @CsvSource({
     "kotlin|micrometer-(core|metrics)|jackson|reactor-(netty|test)|blockhound|spring-(web|tx|data|test|oxm)"
+        + "|spring-security|context-propagation|aspectj|mockito"
         + "|jedis|tomcat|servlet|spring-jdbc|spring-boot-(?!\\d|autoconfigure|starter-\\d|starter-logging), all"
   })
   void theStarterStartsAndLocksWithout(String jars, String missed, RedisServer server)

@@ -11,12 +11,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import org.aopalliance.intercept.MethodInvocation;
 import org.reactivestreams.Publisher;
-import org.springframework.aop.ProxyMethodInvocation;
 import reactor.core.publisher.Mono;
 
-/**
- * One blocking call or subscription. An invocation proceeds only once, so subscriptions clone it.
- */
+/** One blocking call or subscription. */
 final class LockedCall {
 
   private final LockedMethod method;
@@ -33,7 +30,7 @@ final class LockedCall {
     this.method = method;
     this.invocation = invocation;
     this.locker = locker;
-    this.keys = method.keys(invocation.getThis(), invocation.getArguments());
+    this.keys = method.keys(invocation);
     LockOptions declared = method.options(locker.defaults(), keys.size());
     this.options = method.result().blocks() ? declared.finishOnCancel(true) : declared;
   }
@@ -83,10 +80,8 @@ final class LockedCall {
 
   Publisher<Object> proceed() {
     begun = true;
-    MethodInvocation once =
-        invocation instanceof ProxyMethodInvocation ofProxy ? ofProxy.invocableClone() : invocation;
     try {
-      Publisher<Object> result = method.result().asPublisher(once.proceed());
+      Publisher<Object> result = method.result().asPublisher(invocation.proceed());
       return result == null
           ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
           : result;

@@ -58,10 +58,11 @@ final class LockedInterceptor implements MethodInterceptor {
     }
     return switch (method.result()) {
       case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
-      case FLUX -> Flux.defer(() -> many(newCall(method, invocation)));
-      case MONO, SUSPENDED -> Mono.defer(() -> one(newCall(method, invocation)));
+      case FLUX -> defer(method, invocation).flux(this::many);
+      case MONO, SUSPENDED -> defer(method, invocation).mono(this::one);
       case FUTURE ->
-          Mono.defer(() -> future(newCall(method, invocation)))
+          defer(method, invocation)
+              .mono(this::future)
               // Stages that the caller adds may block.
               .publishOn(Schedulers.boundedElastic())
               // no subscriber brings a Context, but the caller's thread may have what belongs into
@@ -75,6 +76,10 @@ final class LockedInterceptor implements MethodInterceptor {
   private boolean isLockedItself(@Nullable Object target) {
     return target instanceof Advised proxy
         && Stream.of(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() == this);
+  }
+
+  private DeferredInvocation defer(LockedMethod method, MethodInvocation invocation) {
+    return new DeferredInvocation(invocation, resumed -> newCall(method, resumed));
   }
 
   private LockedCall newCall(LockedMethod method, MethodInvocation invocation) {

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
+import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.MergedAnnotation;
@@ -50,9 +50,13 @@ record LockedMethod(
     return attributes.get().settings();
   }
 
-  /** What the keys are for one call; fails with an IllegalArgumentException that says why. */
-  Collection<String> keys(@Nullable Object target, @Nullable Object[] arguments) {
-    return attributes.get().keys().evaluate(target, arguments);
+  /** Evaluates the keys; fails with a constraint violation or an IllegalArgumentException. */
+  Collection<String> keys(MethodInvocation call) {
+    try {
+      return attributes.get().keys().evaluate(call.getThis(), call.getArguments());
+    } catch (RuntimeException e) {
+      throw ArgumentValidation.violationOr(e, call);
+    }
   }
 
   /**

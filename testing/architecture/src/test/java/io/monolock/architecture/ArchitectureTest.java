@@ -359,6 +359,9 @@ class ArchitectureTest {
       noClasses()
           .that()
           .resideOutsideOfPackages(MICROMETER, "io.monolock.spring.metrics")
+          .and()
+          // adapts the context-propagation library, and is loaded only if that is present
+          .doNotHaveFullyQualifiedName("io.monolock.spring.aop.RegisteredSlot")
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage("io.micrometer..", MICROMETER);
@@ -455,6 +458,9 @@ class ArchitectureTest {
           .and()
           // blocking code has no Reactor context to carry its locks
           .doNotHaveFullyQualifiedName(BLOCKING + ".BlockingLock")
+          .and()
+          // restores Spring's own thread local for the current proxy
+          .doNotHaveFullyQualifiedName("io.monolock.spring.aop.AopInternals")
           .should()
           .dependOnClassesThat()
           .areAssignableTo(ThreadLocal.class);

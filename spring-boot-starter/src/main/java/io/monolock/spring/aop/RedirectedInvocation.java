@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import java.lang.reflect.AccessibleObject;
+import java.lang.reflect.Method;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+
+/** A view of an invocation that proceeds to the given interceptor instead of its next advice. */
+record RedirectedInvocation(MethodInvocation original, MethodInterceptor next)
+    implements MethodInvocation {
+
+  @Override
+  public @Nullable Object proceed() throws Throwable {
+    return next.invoke(original);
+  }
+
+  @Override
+  public Method getMethod() {
+    return original.getMethod();
+  }
+
+  @Override
+  public @Nullable Object[] getArguments() {
+    return original.getArguments();
+  }
+
+  @Override
+  public @Nullable Object getThis() {
+    return original.getThis();
+  }
+
+  @Override
+  public AccessibleObject getStaticPart() {
+    return original.getStaticPart();
+  }
+}
