@@ -57,6 +57,12 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
     return ORDER;
   }
 
+  /** Returns whether outer advice receives a future before the method has run. */
+  boolean returnsFutureEarly(MethodInvocation invocation) {
+    LockedMethod method = methods.of(invocation);
+    return method != null && method.result() == ResultType.FUTURE;
+  }
+
   /** Returns whether an invocation leaves its keys locked after it has ended. */
   boolean hasMinimumHold(MethodInvocation invocation) {
     LockedMethod method = methods.of(invocation);

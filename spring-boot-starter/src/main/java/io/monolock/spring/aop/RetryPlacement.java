@@ -19,11 +19,13 @@ import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 
 /**
- * Runs Spring's {@code @Retryable} inside the lock for methods with {@code holdAtLeast}.
+ * Runs Spring's {@code @Retryable} inside the lock for methods with {@code holdAtLeast} or a
+ * future.
  *
  * <p>Spring puts that advice outermost, whatever its order, so a retry would find the key that the
- * failed attempt left locked. The lock cannot move outward instead, as it would precede security
- * advice. Being unordered, this post-processor runs after the one that adds the retry advice.
+ * failed attempt left locked, and would not see what a method throws before it returns its future.
+ * The lock cannot move outward instead, as it would precede security advice. Being unordered, this
+ * post-processor runs after the one that adds the retry advice.
  */
 final class RetryPlacement implements BeanPostProcessor {
 
@@ -43,7 +45,9 @@ final class RetryPlacement implements BeanPostProcessor {
         } else if (retry >= 0 && advisors[i] instanceof LockedAdvisor lock) {
           PointcutAdvisor original = (PointcutAdvisor) advisors[retry];
           Predicate<MethodInvocation> inside =
-              call -> lock.hasMinimumHold(call) && !retriesLockErrors(call);
+              call ->
+                  lock.returnsFutureEarly(call)
+                      || (lock.hasMinimumHold(call) && !retriesLockErrors(call));
           proxy.addAdvisor(i + 1, onlyIf(inside, original));
           proxy.replaceAdvisor(original, onlyIf(inside.negate(), original));
           break;

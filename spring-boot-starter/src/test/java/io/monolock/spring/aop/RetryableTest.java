@@ -11,6 +11,7 @@ import io.monolock.spring.Locked.OnBusy;
 import io.monolock.spring.MonolockAutoConfiguration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -52,6 +53,13 @@ class RetryableTest {
     }
 
     @Retryable(delay = 1)
+    @Locked(key = "a")
+    CompletableFuture<String> future(Runnable work) {
+      work.run();
+      return CompletableFuture.completedFuture("done");
+    }
+
+    @Retryable(delay = 1)
     void unlocked(Runnable work) {
       work.run();
     }
@@ -80,6 +88,11 @@ class RetryableTest {
     withJobs(jobs -> jobs.withDefaults(this::failTwice), "monolock.hold-at-least=1h");
 
     assertThat(attempts).hasValue(9);
+  }
+
+  @Test
+  void methodThatThrowsBeforeItReturnsItsFutureIsRetried() {
+    withJobs(jobs -> assertThat(jobs.future(this::failTwice).join()).isEqualTo("done"));
   }
 
   @Test
