@@ -35,7 +35,11 @@ import org.springframework.core.type.AnnotationMetadata;
  * with an annotated method and no locker fails at startup.
  */
 @AutoConfiguration(after = MonolockAutoConfiguration.class)
-@Import({LockedAutoConfiguration.AutoProxies.class, ContextPropagationConfiguration.class})
+@Import({
+  LockedAutoConfiguration.AutoProxies.class,
+  ContextPropagationConfiguration.class,
+  ProxyBypassConfiguration.class
+})
 @ImportRuntimeHints(KeyRootHints.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 public final class LockedAutoConfiguration {

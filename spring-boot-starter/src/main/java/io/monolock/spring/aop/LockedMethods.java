@@ -19,6 +19,7 @@ import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ConcurrentReferenceHashMap;
 
 /**
  * The methods that are {@link Locked}, read once for each class: all of a class together, so that a
@@ -27,6 +28,8 @@ import org.springframework.util.ClassUtils;
 final class LockedMethods {
 
   private static final Logger LOG = LoggerFactory.getLogger(LockedMethods.class);
+  private static final Map<Class<?>, Map<Method, MergedAnnotation<Locked>>> ANNOTATIONS =
+      new ConcurrentReferenceHashMap<>();
 
   private final Map<Class<?>, Map<Method, LockedMethod>> byClass = new ConcurrentHashMap<>();
   private final LockedMethod.Reader reader;
@@ -76,10 +79,31 @@ final class LockedMethods {
         .forEach(
             (method, locked) ->
                 methods.put(ofClass(method, type), reader.read(method, type, locked)));
+    warnAboutInherited(type, methods);
     return Map.copyOf(methods);
   }
 
-  private static Map<Method, MergedAnnotation<Locked>> annotationsIn(Class<?> type) {
+  /** Reports annotated interface methods that a superclass without that interface implements. */
+  private static void warnAboutInherited(Class<?> type, Map<Method, LockedMethod> found) {
+    ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+        .flatMap(declaring -> annotationsIn(declaring).keySet().stream())
+        .map(declared -> ofClass(declared, type))
+        .filter(method -> method.getDeclaringClass() != type && !found.containsKey(method))
+        .distinct()
+        .forEach(
+            method ->
+                LOG.warn(
+                    "{}: calls run without the lock, because the method is inherited from a class that"
+                        + " does not implement the annotated interface. Override it in the bean's class.",
+                    LockedMethod.nameOf(method, type)));
+  }
+
+  /** Finds the annotated methods of a class without validating them. */
+  static Map<Method, MergedAnnotation<Locked>> annotationsIn(Class<?> type) {
+    return ANNOTATIONS.computeIfAbsent(type, LockedMethods::scan);
+  }
+
+  private static Map<Method, MergedAnnotation<Locked>> scan(Class<?> type) {
     if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
       return Map.of();
     }

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import java.lang.reflect.Method;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
+import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.core.Ordered;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Shows post-processors the proxy of a locked bean that is in a dependency cycle.
+ *
+ * <p>Spring creates that proxy early and then passes the bean itself to the post-processors, so a
+ * scheduler or listener container would call it without the lock. This post-processor follows the
+ * proxy creator and substitutes the proxy. {@link Last} puts the bean back, because Spring rejects
+ * any other result in a cycle.
+ */
+final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Ordered {
+
+  private static final Logger LOG = LoggerFactory.getLogger(EarlyProxies.class);
+
+  /**
+   * A bean in creation.
+   *
+   * @param restorable whether {@link Last} is registered and received the same proxy
+   */
+  private record Early(Object target, Object proxy, boolean restorable) {}
+
+  private final Map<String, Early> inCreation = new ConcurrentHashMap<>();
+
+  @Override
+  public int getOrder() {
+    return HIGHEST_PRECEDENCE + 1;
+  }
+
+  @Override
+  public Object getEarlyBeanReference(Object bean, String name) {
+    Object target = AopProxyUtils.getSingletonTarget(bean);
+    if (target != null && UnproxiedBeans.mayLock(bean)) {
+      inCreation.put(name, new Early(target, bean, false));
+    }
+    return bean;
+  }
+
+  @Override
+  public Object postProcessAfterInitialization(Object bean, String name) {
+    Early early = inCreation.get(name);
+    if (early == null || early.target() != bean) {
+      return bean;
+    }
+    EntryPoints entryPoints = new EntryPoints(ClassUtils.getUserClass(bean));
+    if (early.restorable()
+        && entryPoints.mayBeLocked()
+        && entryPoints.areCallableOn(early.proxy())) {
+      return early.proxy();
+    }
+    inCreation.remove(name);
+    for (Method method : entryPoints.lockedJobsAndListeners()) {
+      LOG.warn(
+          "{}: Spring calls this method without the lock, because bean '{}' is in a dependency"
+              + " cycle. Break the cycle, for example with @Lazy where the bean is injected.",
+          LockedMethod.nameOf(method, entryPoints.type()),
+          name);
+    }
+    return bean;
+  }
+
+  /** Runs last: Spring registers unordered merged-definition post-processors after all others. */
+  static final class Last
+      implements SmartInstantiationAwareBeanPostProcessor, MergedBeanDefinitionPostProcessor {
+
+    private final Map<String, Early> inCreation;
+
+    Last(EarlyProxies first) {
+      this.inCreation = first.inCreation;
+    }
+
+    @Override
+    public void postProcessMergedBeanDefinition(
+        RootBeanDefinition bean, Class<?> type, String name) {}
+
+    @Override
+    public Object getEarlyBeanReference(Object bean, String name) {
+      inCreation.computeIfPresent(
+          name, (key, early) -> new Early(early.target(), early.proxy(), early.proxy() == bean));
+      return bean;
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+      Early early = inCreation.remove(name);
+      return early != null && early.proxy() == bean ? early.target() : bean;
+    }
+  }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import io.monolock.spring.Locked;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.List;
+import java.util.stream.Stream;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** The methods of a bean class that a post-processor may register for later calls. */
+record EntryPoints(Class<?> type) {
+
+  /** Name prefixes of annotations that make no post-processor keep the bean. */
+  private static final List<String> PASSIVE =
+      List.of(
+          Locked.class.getName(),
+          "java.",
+          "javax.annotation.",
+          "jakarta.annotation.",
+          "jakarta.inject.",
+          "kotlin.",
+          "org.springframework.aot.",
+          "org.springframework.beans.",
+          "org.springframework.cache.",
+          "org.springframework.context.",
+          "org.springframework.lang.",
+          "org.springframework.transaction.");
+
+  /** Returns whether a locked method can be found by another annotation or by an interface. */
+  boolean mayBeLocked() {
+    return locked().anyMatch(method -> isAnnotated(method) || isInInterface(method));
+  }
+
+  /** Returns whether the proxy forwards every annotated method, locked or not, to the bean. */
+  boolean areCallableOn(Object proxy) {
+    return Stream.of(
+            ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
+        .filter(EntryPoints::isAnnotated)
+        .allMatch(
+            method ->
+                AopUtils.isJdkDynamicProxy(proxy)
+                    ? ClassUtils.hasMethod(proxy.getClass(), method)
+                    : Modifier.isStatic(method.getModifiers()) || isOverridable(method));
+  }
+
+  /** Returns the locked methods with {@code @Scheduled}, {@code @KafkaListener} and the like. */
+  List<Method> lockedJobsAndListeners() {
+    return locked()
+        .filter(
+            method ->
+                annotations(method)
+                    .anyMatch(name -> name.matches(".*(Scheduled|Listener|MessageMapping)")))
+        .toList();
+  }
+
+  private Stream<Method> locked() {
+    return LockedMethods.annotationsIn(type).keySet().stream();
+  }
+
+  private boolean isInInterface(Method method) {
+    // By name, because the parameter types of a generic interface differ.
+    return ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+        .anyMatch(any -> ClassUtils.hasAtLeastOneMethodWithName(any, method.getName()));
+  }
+
+  private boolean isOverridable(Method method) {
+    int modifiers = method.getModifiers();
+    return (modifiers & (Modifier.PRIVATE | Modifier.FINAL)) == 0
+        && ((modifiers & (Modifier.PUBLIC | Modifier.PROTECTED)) != 0
+            || method.getDeclaringClass().getPackage().equals(type.getPackage()));
+  }
+
+  private static boolean isAnnotated(Method method) {
+    return annotations(method).findAny().isPresent();
+  }
+
+  private static Stream<String> annotations(Method method) {
+    return MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY).stream()
+        .map(annotation -> annotation.getType().getName())
+        .filter(name -> PASSIVE.stream().noneMatch(name::startsWith));
+  }
+}
