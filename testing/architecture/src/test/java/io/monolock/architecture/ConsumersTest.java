@@ -16,6 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("thorough")
 class ConsumersTest {
 
+  private static final String OLDEST_BOOT = "3.5.16";
+  private static final String NEWEST_BOOT = "4.2.0";
   private static final Path TARGET = Path.of("target", "consumers").toAbsolutePath();
   private static final Path REPOSITORY = TARGET.resolve("repository");
 
@@ -49,15 +51,25 @@ class ConsumersTest {
   }
 
   @ParameterizedTest
-  // Spring Boot 3.5 manages Kotlin 1.9, whose compiler needs JDK 21 or older.
-  @ValueSource(strings = {"3.5.16", "4.0.10", "4.2.0"})
+  @ValueSource(strings = {OLDEST_BOOT, "4.0.10", NEWEST_BOOT})
   void aServiceOfSpringBoot(String version) throws Exception {
-    Path project = copy("spring", version);
+    buildWithBoot("spring", version);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {OLDEST_BOOT, NEWEST_BOOT})
+  void lockedChangesNothingButTheLocking(String version) throws Exception {
+    buildWithBoot("advice", version);
+  }
+
+  private static void buildWithBoot(String name, String version) throws Exception {
+    Path project = copy(name, version);
     Path pom = project.resolve("pom.xml");
     String parent = "<artifactId>spring-boot-starter-parent</artifactId>\n    <version>";
     Files.writeString(
         pom, Files.readString(pom).replaceFirst("(" + parent + ")[^<]+", "$1" + version));
 
+    // Spring Boot 3.5 manages Kotlin 1.9, whose compiler needs JDK 21 or older.
     if (version.startsWith("3.") && Runtime.version().feature() > 21) {
       build(project, "verify", "-Dkotlin.version=2.2.21");
     } else {
