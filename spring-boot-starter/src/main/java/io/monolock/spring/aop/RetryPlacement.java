@@ -46,8 +46,8 @@ final class RetryPlacement implements BeanPostProcessor {
           PointcutAdvisor original = (PointcutAdvisor) advisors[retry];
           Predicate<MethodInvocation> inside =
               call ->
-                  lock.returnsFutureEarly(call)
-                      || (lock.hasMinimumHold(call) && !retriesLockErrors(call));
+                  (lock.returnsFutureEarly(call) || lock.hasMinimumHold(call))
+                      && !retriesLockErrors(call);
           proxy.addAdvisor(i + 1, onlyIf(inside, original));
           proxy.replaceAdvisor(original, onlyIf(inside.negate(), original));
           break;

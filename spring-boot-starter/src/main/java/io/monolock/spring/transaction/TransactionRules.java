@@ -89,7 +89,7 @@ final class TransactionRules {
             .isPresent()) {
       LOG.warn(
           "{}: the method is asynchronous but @Transactional uses a blocking transaction manager,"
-              + " so the transaction ends before the work runs and cannot roll it back. Return a"
+              + " so the transaction ends when the method returns and cannot roll back later work. Return a"
               + " plain value or void, or use a ReactiveTransactionManager.",
           method.name());
     }
