@@ -11,6 +11,8 @@ import io.lettuce.core.resource.EventLoopGroupProvider;
 import io.lettuce.core.resource.Transports;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.PipelinedConnection.Link;
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.SharedTimer;
 import io.netty.channel.EventLoopGroup;
 import io.netty.util.concurrent.EventExecutor;
@@ -55,6 +57,10 @@ public final class Connector {
       RedisURI uri,
       Supplier<CompletionStage<? extends StatefulRedisConnection<String, String>>> start,
       Attempt attempt) {
+    if (uri.getSocket() == null && uri.getHost() != null && Address.isMalformed(uri.getHost())) {
+      // The errors of Lettuce and of the resolver would quote the host.
+      return CompletableFuture.failedFuture(ErrorMapping.malformedHost());
+    }
     return apart(() -> uri.getCredentialsProvider().resolveCredentials().toFuture())
         .thenCompose(login -> apart(() -> connectNow(client, start, () -> isOutdated(login, uri))))
         .thenApply(

@@ -39,6 +39,7 @@ public final class RedisUris {
     String host = uri.getHost();
     return uri.getSocket() == null
         && host != null
+        && !Address.isMalformed(host)
         && !NetUtil.isValidIpV4Address(host)
         && !NetUtil.isValidIpV6Address(host);
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.support;
 
+import java.util.regex.Pattern;
+
 /**
  * Where a server listens.
  *
@@ -8,8 +10,17 @@ package io.monolock.redis.support;
  */
 public record Address(String host, int port) {
 
+  /** An IPv6 address, or a name without the delimiters of a URI or a connection string. */
+  private static final Pattern HOST =
+      Pattern.compile("\\[?(?:\\p{XDigit}{0,4}:){2,}[\\p{XDigit}.]*(?:%[^@]+)?]?|[^:@/=]*");
+
+  /** Returns whether a host is the result of a misparsed URI, and so may contain a password. */
+  public static boolean isMalformed(String host) {
+    return !HOST.matcher(host).matches();
+  }
+
   @Override
   public String toString() {
-    return port == 0 ? host : host + ":" + port;
+    return port == 0 ? host : (isMalformed(host) ? "<malformed host>" : host) + ":" + port;
   }
 }

@@ -169,6 +169,17 @@ public final class ErrorMapping {
     return new StoreFailure(Reason.UNAVAILABLE, false, SHUT_DOWN, null);
   }
 
+  /** The failure to connect to a host that {@link Address#isMalformed is malformed}. */
+  public static StoreFailure malformedHost() {
+    return new StoreFailure(
+        Reason.UNAVAILABLE,
+        true,
+        "Could not connect to Redis: the host is malformed, and is not shown because it may contain"
+            + " a password. Set only a name or an IP address as the host. In a URI, percent-encode"
+            + " the password and use no underscore in the host",
+        null);
+  }
+
   /** The failure of a call after the store was closed. */
   public static StoreFailure closed() {
     return new StoreFailure(Reason.UNAVAILABLE, false, "The store is closed", null);
