@@ -44,9 +44,11 @@ final class ApplicationRedis {
 
   private @Nullable FactorySettings settings(Object factory) {
     if (factory instanceof LettuceConnectionFactory lettuce) {
+      boot.checkAddress(lettuce.getHostName(), lettuce.getPort());
       return new LettuceSettings(lettuce);
     }
     if (factory instanceof JedisConnectionFactory jedis) {
+      boot.checkAddress(jedis.getHostName(), jedis.getPort());
       return new JedisSettings(jedis, boot.sslBundle());
     }
     return null;

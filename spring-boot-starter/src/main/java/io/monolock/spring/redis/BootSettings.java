@@ -105,7 +105,7 @@ final class BootSettings {
       options.sslOptions(Tls.builder(bundle).build());
     }
     // The details do not reflect the URL's scheme.
-    String url = properties.bind(PREFIX + "url", String.class).orElseGet(() -> "");
+    String url = url();
     List<RedisURI> uris = addresses(topology);
     for (RedisURI uri : uris) {
       uri.setSsl(requireTls || bundle != null || url.startsWith("rediss:"));
@@ -116,6 +116,15 @@ final class BootSettings {
     return topology.is("Cluster")
         ? RedisAccess.toCluster(uris, options.build(), null, resources)
         : RedisAccess.toPrimary(uris, options.build(), resources);
+  }
+
+  /** Fails if an address is a part of the credentials in {@code spring.data.redis.url}. */
+  void checkAddress(String host, int port) {
+    RedisUrl.checkBootUrl(url(), host, port);
+  }
+
+  private String url() {
+    return properties.bind(PREFIX + "url", String.class).orElseGet(() -> "");
   }
 
   private @Nullable Getters details() {
@@ -136,7 +145,7 @@ final class BootSettings {
     return null;
   }
 
-  private static List<RedisURI> addresses(Getters topology) {
+  private List<RedisURI> addresses(Getters topology) {
     if (topology.is("Standalone")) {
       return List.of(address(topology.get("Host"), topology.get("Port")));
     }
@@ -161,7 +170,8 @@ final class BootSettings {
     return List.of(uri.build());
   }
 
-  private static RedisURI address(Object host, Object port) {
+  private RedisURI address(Object host, Object port) {
+    checkAddress((String) host, (Integer) port);
     return RedisURI.create((String) host, (Integer) port);
   }
 

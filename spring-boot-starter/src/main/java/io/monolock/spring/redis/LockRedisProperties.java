@@ -10,9 +10,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.BindResult;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
@@ -91,6 +93,32 @@ record LockRedisProperties(
           prefix + ".username requires " + prefix + ".password. " + fix);
     }
     return null;
+  }
+
+  static boolean hasUrl(Environment environment) {
+    try {
+      return !environment.getProperty("monolock.redis.url", "false").equalsIgnoreCase("false");
+    } catch (IllegalArgumentException e) {
+      throw new IllegalStateException(
+          "monolock.redis.url has a ${...} placeholder that cannot be resolved. Define its"
+              + " property, or percent-encode these characters if they are part of the password.");
+    }
+  }
+
+  /** Reports a binding failure before Spring Boot does, if its report could quote a password. */
+  static void checkSecrets(Environment environment) {
+    try {
+      Binder.get(environment).bind("monolock.redis", LockRedisProperties.class);
+    } catch (BindException e) {
+      ConfigurationProperty property = e.getProperty();
+      if (e.getName().toString().matches(".*\\.(redis|sentinel|password)")
+          || (property != null && property.getValue().toString().contains("@"))) {
+        throw new IllegalStateException(
+            e.getName()
+                + " has an invalid value, which is not shown because it may contain a password."
+                + " Check its placeholders. A URL belongs in monolock.redis.url.");
+      }
+    }
   }
 
   /** Fails if connection settings would be ignored because the URL is missing. */

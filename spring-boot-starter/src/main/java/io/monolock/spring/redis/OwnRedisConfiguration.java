@@ -2,15 +2,18 @@
 package io.monolock.spring.redis;
 
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /** Connects to {@code monolock.redis.url}. Does not need Spring Data Redis. */
 @Configuration(proxyBeanMethods = false)
-@ConditionalOnProperty("monolock.redis.url")
+@Conditional(OwnRedisConfiguration.OnUrl.class)
 class OwnRedisConfiguration {
 
   @Bean(destroyMethod = "shutdown")
@@ -20,5 +23,14 @@ class OwnRedisConfiguration {
       ReplicaProperties replicas,
       Environment environment) {
     return new LockRedisClient(properties.access(bundles), replicas, environment);
+  }
+
+  /** {@code @ConditionalOnProperty} would quote a URL that has an unresolvable placeholder. */
+  static final class OnUrl implements Condition {
+
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      return LockRedisProperties.hasUrl(context.getEnvironment());
+    }
   }
 }

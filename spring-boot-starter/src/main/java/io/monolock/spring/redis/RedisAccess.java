@@ -6,6 +6,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.SocketAddressResolver;
+import io.netty.util.NetUtil;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -97,16 +98,26 @@ record RedisAccess(
   private String servers(RedisURI first) {
     if (!first.getSentinels().isEmpty()) {
       return "Redis primary '%s' via Sentinels %s"
-          .formatted(first.getSentinelMasterId(), addresses(first.getSentinels()));
+          .formatted(masked(first.getSentinelMasterId()), addresses(first.getSentinels()));
     }
     return (deployment == Deployment.CLUSTER ? "Redis Cluster " : "Redis ") + addresses(uris);
   }
 
   private static String addresses(List<RedisURI> nodes) {
     return nodes.stream()
-        .map(
-            node ->
-                node.getSocket() != null ? node.getSocket() : node.getHost() + ":" + node.getPort())
+        .map(node -> node.getSocket() != null ? masked(node.getSocket()) : address(node))
         .collect(Collectors.joining(","));
+  }
+
+  /** A URL or connection string that was given as the host may contain a password. */
+  private static String address(RedisURI node) {
+    String host = node.getHost();
+    boolean isHost = host.matches("[^:@/=]*") || NetUtil.isValidIpV6Address(host);
+    return (isHost ? host : "<malformed host>") + ":" + node.getPort();
+  }
+
+  /** In a misparsed URL, the text before an at sign is the end of the password. */
+  private static String masked(@Nullable String name) {
+    return String.valueOf(name).replaceFirst("(?s).*@", "***@");
   }
 }

@@ -2,6 +2,7 @@
 package io.monolock.spring.redis;
 
 import io.monolock.store.LockStore;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
@@ -25,6 +26,12 @@ public final class RedisStoreConfiguration {
   /** Created by Spring. */
   RedisStoreConfiguration(Environment environment) {
     LockRedisProperties.checkUrl(environment);
+  }
+
+  /** Runs before the properties are bound. */
+  @Bean
+  static BeanFactoryPostProcessor monolockRedisSecretsCheck(Environment environment) {
+    return beans -> LockRedisProperties.checkSecrets(environment);
   }
 
   @Bean

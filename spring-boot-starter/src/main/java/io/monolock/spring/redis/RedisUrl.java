@@ -15,12 +15,23 @@ import java.util.regex.Pattern;
 final class RedisUrl {
 
   private static final Pattern ADDRESS =
-      Pattern.compile("(?<host>\\[.+]|[^:,]+)(?::(?:0*(?<port>\\d{1,5}))?)?");
+      Pattern.compile("(?<host>\\[.+]|[^:,=]+)(?::(?:0*(?<port>\\d{1,5}))?)?");
   private static final Pattern DATABASE = Pattern.compile("/?|/\\+?0*\\d{1,9}");
   private static final Pattern ENDS_WITH_PORT = Pattern.compile(".*:\\d+");
   private static final Pattern ANY_PARAMETER = Pattern.compile("[\\w.-]+=[^&;]*");
   private static final Pattern TEXT_PARAMETER =
       Pattern.compile("(?i)(clientName|libraryName|libraryVersion|sentinelMasterId)=[^&;]*");
+
+  /** An at sign before a host with a port, a second host, a database or parameters. */
+  private static final Pattern AT_ADDRESS = Pattern.compile("@[^&;]*[:,/?]");
+
+  /** The end of an authority that is a host and port rather than a username and some digits. */
+  private static final Pattern EVIDENT_ADDRESS =
+      Pattern.compile(".*(?::2?6379|(?:[@.][^:]*|]|localhost|:\\d+,[^:]+):\\d+)");
+
+  private static final String ENCODE_PASSWORD =
+      "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
+          + " (and an @ after the host as %40)";
   private static final int MAX_PORT = 65_535;
 
   private RedisUrl() {}
@@ -30,17 +41,15 @@ final class RedisUrl {
     if (url.getScheme() == null || url.isOpaque()) {
       throw invalid("it does not start with redis://, rediss:// or redis-sentinel://");
     }
+    if (hasStrayAtSign(url)) {
+      throw invalid(ENCODE_PASSWORD + ", or set monolock.redis.password");
+    }
     if (url.getScheme().endsWith("socket")) {
       return toRedisUri(url);
     }
     String authority = url.getAuthority();
     if (authority == null) {
       throw invalid("it has no host");
-    }
-    if (hasStrayAtSign(url)) {
-      throw invalid(
-          "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
-              + " (and an @ after the host as %40), or set monolock.redis.password");
     }
     if (!DATABASE.matcher(url.getPath()).matches()) {
       throw invalid("the database is not a number");
@@ -52,15 +61,45 @@ final class RedisUrl {
     return uri;
   }
 
+  /** Fails if Spring Boot has taken a part of the credentials in its URL for this address. */
+  static void checkBootUrl(String text, String host, int port) {
+    URI url;
+    try {
+      url = new URI(text);
+    } catch (URISyntaxException e) {
+      return; // Spring Boot cannot have taken an address from it
+    }
+    if (url.isAbsolute()
+        && host.equals(url.getHost())
+        && port == url.getPort()
+        && !EVIDENT_ADDRESS.matcher(url.getRawAuthority()).matches()
+        && hasStrayAtSign(url)) {
+      throw RedisAccess.unsupported("in spring.data.redis.url, " + ENCODE_PASSWORD);
+    }
+  }
+
   /**
    * An unencoded delimiter in the password ends the authority early, and leaves the at sign behind
-   * it. An at sign is expected there only in a master name and in the value of a parameter.
+   * it. An at sign is expected there only in a master name and in the value of a parameter, unless
+   * the text after it looks more like an address than the authority does.
    */
   private static boolean hasStrayAtSign(URI url) {
-    Pattern parameter =
-        ENDS_WITH_PORT.matcher(url.getRawAuthority()).matches() ? ANY_PARAMETER : TEXT_PARAMETER;
-    String query = parameter.matcher(String.valueOf(url.getRawQuery())).replaceAll("");
+    String authority = url.getRawAuthority();
+    if (url.getScheme().endsWith("socket")) {
+      return url.getRawPath().contains("@/");
+    }
+    if (authority == null) {
+      return false;
+    }
+    String query = TEXT_PARAMETER.matcher(String.valueOf(url.getRawQuery())).replaceAll("");
     String fragment = String.valueOf(url.getRawFragment());
+    if (!EVIDENT_ADDRESS.matcher(authority).matches()
+        && AT_ADDRESS.matcher(query + "&" + fragment).find()) {
+      return true;
+    }
+    if (ENDS_WITH_PORT.matcher(authority).matches()) {
+      query = ANY_PARAMETER.matcher(query).replaceAll("");
+    }
     boolean isMasterName =
         url.getScheme().endsWith("sentinel") && !TEXT_PARAMETER.matcher(fragment).find();
     return (url.getRawPath() + query + (isMasterName ? "" : fragment)).contains("@");

@@ -63,6 +63,14 @@ class RedisUrlTest {
   }
 
   @ParameterizedTest
+  @ValueSource(
+      strings = {"one:26379", "10.0.0.1:7001", "[::1]:7001", "one:7001,two:7002", ":pw@one:7001"})
+  void masterNameMayContainAnAddress(String sentinels) {
+    assertThat(RedisUrl.parse("redis-sentinel://" + sentinels + "#db@node:1").getSentinelMasterId())
+        .isEqualTo("db@node:1");
+  }
+
+  @ParameterizedTest
   @CsvSource(
       delimiter = '|',
       textBlock =
@@ -70,6 +78,12 @@ class RedisUrlTest {
           redis://secret?a=b@cache                  | %3F
           redis-sentinel://app:1?secret@cache#main  | %3F
           redis-sentinel://app:1#secret@cache?sentinelMasterId=main | %23
+          redis-sentinel://app:1#secret@one:7001    | %23
+          redis-sentinel://secret#1@one,two         | %23
+          redis-sentinel://:a@secret#1@one/0        | %23
+          redis://app:1?a=secret@cache:7000         | %3F
+          redis-socket://:a/secret@/run/redis.sock  | %2F
+          redis://cache;password=secret             | exactly one host
           redis://app:secret#1@cache:7000           | %23
           redis://app:123#secret@cache              | %23
           redis://app:123/secret@cache              | %2F
