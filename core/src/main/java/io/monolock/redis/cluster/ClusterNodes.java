@@ -13,6 +13,7 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.ExactUtf8Codec;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -79,9 +80,15 @@ final class ClusterNodes {
   }
 
   private CompletionStage<PipelinedConnection> connect(RedisURI uri, Attempt attempt) {
-    // The options may have been set after the store was created.
-    client.setOptions(cluster.getOptions());
-    return connector.connect(client, uri, attempt);
+    return connector.connect(
+        client,
+        uri,
+        () -> {
+          // The options may have changed since the store was created, or with the credentials.
+          client.setOptions(cluster.getOptions());
+          return client.connectAsync(ExactUtf8Codec.INSTANCE, uri);
+        },
+        attempt);
   }
 
   /** Lettuce's cluster client ignores the database too, and stores must agree on one. */

@@ -29,6 +29,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
+import reactor.util.context.Context;
 
 /**
  * Opens Lettuce connections without blocking the caller.
@@ -38,6 +39,12 @@ import org.jspecify.annotations.Nullable;
  * loops inherit it if the connection is their first.
  */
 public final class Connector {
+  /**
+   * Marks the one request for credentials that precedes each connection. No thread waits for it, so
+   * the Spring Boot starter's provider takes the time to renew its settings.
+   */
+  private static final Context BEFORE_CONNECT = Context.of("io.monolock.redis.beforeConnect", true);
+
   private final @Nullable ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
 
   /** Opens a connection for commands. */
@@ -61,7 +68,12 @@ public final class Connector {
       // The errors of Lettuce and of the resolver would quote the host.
       return CompletableFuture.failedFuture(ErrorMapping.malformedHost());
     }
-    return apart(() -> uri.getCredentialsProvider().resolveCredentials().toFuture())
+    return apart(
+            () ->
+                uri.getCredentialsProvider()
+                    .resolveCredentials()
+                    .contextWrite(BEFORE_CONNECT)
+                    .toFuture())
         .thenCompose(login -> apart(() -> connectNow(client, start, () -> isOutdated(login, uri))))
         .thenApply(
             connection -> {

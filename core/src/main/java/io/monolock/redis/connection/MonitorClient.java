@@ -89,6 +89,8 @@ public final class MonitorClient {
       starting++;
     }
     try {
+      // The options may have changed since the store was created, or with the credentials.
+      own.setOptions(application.getOptions().mutate().autoReconnect(false).build());
       return start.on(own);
     } finally {
       synchronized (this) {
@@ -105,8 +107,6 @@ public final class MonitorClient {
     if (client == null) {
       client = RedisClient.create(resources(application.getResources()));
     }
-    // The options may have been set after the store was created.
-    client.setOptions(application.getOptions().mutate().autoReconnect(false).build());
     return client;
   }
 

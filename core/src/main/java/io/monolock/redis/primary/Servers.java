@@ -2,6 +2,7 @@
 package io.monolock.redis.primary;
 
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.StaticCredentialsProvider;
 import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.PrimaryPolicy;
@@ -84,9 +85,15 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
             .filter(uri -> RedisUris.addressOf(uri).equals(endpoint.origin()))
             .findFirst()
             .orElseThrow();
-    return endpoint.name().equals(endpoint.origin())
-        ? origin
-        : RedisUris.at(endpoint.name(), origin);
+    if (endpoint.name().equals(endpoint.origin())) {
+      return origin;
+    }
+    RedisURI reported = RedisUris.at(endpoint.name(), origin);
+    if (!trustsReplicas) {
+      // The replica is followed because its URI had no password, but it may get one later.
+      reported.setCredentialsProvider(new StaticCredentialsProvider(null, null));
+    }
+    return reported;
   }
 
   /** Returns whether the endpoint's name is one of those that are looked up. */
