@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.redis;
 
+import static java.util.Objects.requireNonNull;
+
+import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.springframework.aop.framework.Advised;
+import org.springframework.context.Lifecycle;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
@@ -16,62 +17,149 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * address that the application has set: the factory's, then the one in Spring Boot's connection
  * details. It never assumes the default {@code localhost:6379}, where instances on different hosts
  * would not exclude each other.
+ *
+ * <p>Translating a factory calls the application's customizers and creates credentials providers,
+ * so it is repeated only if the factory was replaced or modified.
  */
-final class ApplicationRedis {
+final class ApplicationRedis implements SettingsSource {
 
-  private static final Logger LOG = LoggerFactory.getLogger(ApplicationRedis.class);
-
+  private final Warnings warnings = new Warnings(ApplicationRedis.class);
+  private final Warnings jedisWarnings = new Warnings(JedisSettings.class);
+  private final FactoryReference reference;
   private final BootSettings boot;
+  private final OwnRedis own;
+  private final RedisAccess startedWith;
+  private final boolean isAssumed;
+  private Translation translation;
+  private BootChanges bootChanges;
 
-  ApplicationRedis(BootSettings boot) {
+  /** The settings of a factory in one state, with the reason if they are only assumed. */
+  private record Translation(
+      @Nullable Object factory, List<?> state, RedisAccess access, @Nullable String uncertainty) {}
+
+  ApplicationRedis(FactoryReference reference, BootSettings boot, OwnRedis own) {
+    this.reference = reference;
     this.boot = boot;
+    this.own = own;
+    Object factory = reference.get();
+    this.translation = translate(factory);
+    this.startedWith = translation.access();
+    this.isAssumed = translation.uncertainty() != null;
+    this.bootChanges = newBootChanges();
+    String reason = isAssumed ? translation.uncertainty() : routing(requireNonNull(factory));
+    if (reason != null) {
+      warnings.once(
+          "Locks are assumed to belong in {}, because {}. To choose the server yourself, set"
+              + " monolock.redis.url or define a LockStore bean.",
+          translation.access(),
+          reason);
+    }
   }
 
-  RedisAccess access(@Nullable Object factory) {
-    if (factory == null) {
-      return assume(null, "there is no RedisConnectionFactory");
+  @Override
+  public Settings read() {
+    Settings ofFactory = readFactory();
+    if (!own.isConfigured()) {
+      return ofFactory;
     }
-    Object target = unwrap(factory);
-    FactorySettings settings = settings(target);
+    // The URL was set after startup, and takes precedence in every instance that starts now.
+    Settings ofUrl = own.read();
+    return ofUrl.access().hasSameServers(startedWith)
+        ? ofUrl
+        : new Settings(ofFactory.access(), ofUrl.target(), ofUrl.origin());
+  }
+
+  private Settings readFactory() {
+    Object factory = reference.get();
+    if (needsTranslation(factory)) {
+      Translation renewed = translate(factory);
+      if (renewed.uncertainty() != null && !isAssumed) {
+        throw RedisAccess.unsupported(renewed.uncertainty());
+      }
+      // A factory that was modified meanwhile may have mixed the settings of two servers.
+      if (renewed.state().equals(stateOf(factory))) {
+        boolean replaced = !FactoryReference.isSame(factory, translation.factory());
+        translation = renewed;
+        bootChanges = replaced ? newBootChanges() : bootChanges;
+      }
+    }
+    return bootChanges.applyTo(translation.access(), reference.description());
+  }
+
+  @Override
+  public boolean hasChanged() {
+    try {
+      return needsTranslation(reference.get());
+    } catch (RuntimeException e) {
+      return true; // reading reports it
+    }
+  }
+
+  @Override
+  public boolean isReplaceable() {
+    return reference.isReplaceable();
+  }
+
+  private BootChanges newBootChanges() {
+    return new BootChanges(boot, translation.access(), reference.isReplaceable() && !isAssumed);
+  }
+
+  private boolean needsTranslation(@Nullable Object factory) {
+    if (!FactoryReference.isSame(factory, translation.factory())) {
+      return factory != null;
+    }
+    // A stopped factory may be partly reconfigured.
+    return !stateOf(factory).equals(translation.state())
+        && factory instanceof Lifecycle lifecycle
+        && lifecycle.isRunning();
+  }
+
+  private static List<?> stateOf(@Nullable Object factory) {
+    if (factory instanceof LettuceConnectionFactory lettuce) {
+      return new LettuceSettings(lettuce).state();
+    }
+    return factory instanceof JedisConnectionFactory jedis ? JedisSettings.state(jedis) : List.of();
+  }
+
+  private Translation translate(@Nullable Object factory) {
+    List<?> state = stateOf(factory);
+    FactorySettings settings = settings(factory);
     if (settings == null) {
-      return assume(
-          null,
-          target.getClass().getName() + " is neither a Lettuce nor a Jedis connection factory");
+      String reason =
+          factory == null
+              ? "there is no RedisConnectionFactory"
+              : factory.getClass().getName()
+                  + " is neither a Lettuce nor a Jedis connection factory";
+      return new Translation(factory, state, firstExplicit(null, reason), reason);
     }
-    String uncertainty = settings.uncertainty();
-    return uncertainty == null ? settings.access() : assume(settings.access(), uncertainty);
+    String reason = settings.uncertainty();
+    RedisAccess access = settings.access();
+    return new Translation(
+        factory, state, reason == null ? access : firstExplicit(access, reason), reason);
   }
 
-  private @Nullable FactorySettings settings(Object factory) {
+  /** Returns why a Lettuce or Jedis factory may choose a server for each call, or null. */
+  private @Nullable String routing(Object factory) {
+    if (reference.dependsOnCaller()) {
+      return reference.description() + " may route each caller to another server";
+    }
+    Class<?> type =
+        factory instanceof LettuceConnectionFactory
+            ? LettuceConnectionFactory.class
+            : JedisConnectionFactory.class;
+    return FactorySettings.findOverride(factory, type, "getConnection", "getReactiveConnection");
+  }
+
+  private @Nullable FactorySettings settings(@Nullable Object factory) {
     if (factory instanceof LettuceConnectionFactory lettuce) {
       boot.checkAddress(lettuce.getHostName(), lettuce.getPort());
       return new LettuceSettings(lettuce);
     }
     if (factory instanceof JedisConnectionFactory jedis) {
       boot.checkAddress(jedis.getHostName(), jedis.getPort());
-      return new JedisSettings(jedis, boot.sslBundle());
+      return new JedisSettings(jedis, boot.sslBundle(), jedisWarnings);
     }
     return null;
-  }
-
-  private static Object unwrap(Object factory) {
-    try {
-      Object target = factory instanceof Advised proxy ? proxy.getTargetSource().getTarget() : null;
-      return target == null ? factory : unwrap(target);
-    } catch (Exception e) {
-      // A request-scoped factory, for example, has no target at startup.
-      return factory;
-    }
-  }
-
-  private RedisAccess assume(@Nullable RedisAccess ofFactory, String reason) {
-    RedisAccess access = firstExplicit(ofFactory, reason);
-    LOG.warn(
-        "Locks are assumed to belong in {}, because {}. To choose the server yourself, set"
-            + " monolock.redis.url or define a LockStore bean.",
-        access,
-        reason);
-    return access;
   }
 
   private RedisAccess firstExplicit(@Nullable RedisAccess ofFactory, String reason) {
@@ -82,7 +170,8 @@ final class ApplicationRedis {
       throw RedisAccess.unsupported(
           reason + ", and Spring Boot has no address from spring.data.redis.*");
     }
-    RedisAccess ofBoot = boot.access(ofFactory != null && ofFactory.usesTls());
+    RedisAccess ofBoot =
+        boot.access(ofFactory != null && ofFactory.usesTls()).withResources(boot.resources());
     // If both name the same server, the factory also knows its database and credentials.
     return ofFactory != null && ofBoot.hasDefaultAddress() ? ofFactory : ofBoot;
   }

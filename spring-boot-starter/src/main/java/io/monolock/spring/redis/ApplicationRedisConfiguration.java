@@ -8,7 +8,8 @@ import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.context.ApplicationContext;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
@@ -33,11 +34,17 @@ class ApplicationRedisConfiguration {
   @Conditional(OnFactoryOrAddress.class)
   LockRedisClient monolockRedisClient(
       ObjectProvider<RedisConnectionFactory> factory,
-      ApplicationContext beans,
+      LockRedisProperties properties,
+      ObjectProvider<SslBundles> bundles,
       ReplicaProperties replicas,
-      Environment environment) {
-    ApplicationRedis redis = new ApplicationRedis(new BootSettings(beans, environment));
-    return new LockRedisClient(redis.access(factory.getIfAvailable()), replicas, environment);
+      ConfigurableApplicationContext context) {
+    Environment environment = context.getEnvironment();
+    ApplicationRedis redis =
+        new ApplicationRedis(
+            new FactoryReference(factory, context.getBeanFactory()),
+            new BootSettings(context, environment),
+            new OwnRedis(properties, bundles, environment));
+    return new LockRedisClient(redis, replicas, context);
   }
 
   /** An application with neither does not use Redis, and starts without a locker. */

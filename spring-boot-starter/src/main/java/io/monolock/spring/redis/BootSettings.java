@@ -37,6 +37,8 @@ final class BootSettings {
   static final List<String> TOPOLOGIES =
       List.of("Sentinel", "Cluster", "MasterReplica", "Standalone");
 
+  static final String DESCRIPTION = "spring.data.redis.* or the connection details bean";
+
   private static final String PREFIX = "spring.data.redis.";
   private static final List<String> ADDRESS_PROPERTIES =
       List.of("url", "host", "port", "sentinel.nodes", "cluster.nodes", "masterreplica.nodes");
@@ -44,6 +46,7 @@ final class BootSettings {
   private final ListableBeanFactory beans;
   private final Binder properties;
   private final @Nullable Class<?> detailsType;
+  private @Nullable Object detailsBean;
 
   BootSettings(ListableBeanFactory beans, Environment environment) {
     this.beans = beans;
@@ -61,6 +64,12 @@ final class BootSettings {
   boolean hasExplicitAddress() {
     Getters details = details();
     return details != null && isExplicit(details.target().getClass());
+  }
+
+  /** A container's details are constant, and reading them would restart a stopped container. */
+  boolean mayChange() {
+    Getters details = details();
+    return details != null && !details.target().getClass().getName().contains(".testcontainers.");
   }
 
   /** Predicts {@link #hasExplicitAddress} from the bean definitions, without creating beans. */
@@ -95,6 +104,11 @@ final class BootSettings {
   /** Translates the details to Lettuce, with TLS if either they or the caller require it. */
   RedisAccess access(boolean requireTls) {
     Getters details = details();
+    // Read first, so that a concurrent refresh cannot pair new credentials with the old address.
+    RedisURI login = new RedisURI();
+    if (details != null) {
+      authenticate(login, details);
+    }
     Getters topology = details == null ? null : topology(details);
     if (details == null || topology == null) {
       throw RedisAccess.unsupported("Spring Boot's connection details do not name one server");
@@ -110,12 +124,15 @@ final class BootSettings {
     for (RedisURI uri : uris) {
       uri.setSsl(requireTls || bundle != null || url.startsWith("rediss:"));
       uri.setDatabase(topology.find("Database") instanceof Integer database ? database : 0);
-      authenticate(uri, details);
+      uri.setCredentialsProvider(login.getCredentialsProvider());
     }
-    ClientResources resources = beans.getBeanProvider(ClientResources.class).getIfUnique();
     return topology.is("Cluster")
-        ? RedisAccess.toCluster(uris, options.build(), null, resources)
-        : RedisAccess.toPrimary(uris, options.build(), resources);
+        ? RedisAccess.toCluster(uris, options.build(), null, null)
+        : RedisAccess.toPrimary(uris, options.build(), null);
+  }
+
+  @Nullable ClientResources resources() {
+    return beans.getBeanProvider(ClientResources.class).getIfUnique();
   }
 
   /** Fails if an address is a part of the credentials in {@code spring.data.redis.url}. */
@@ -131,8 +148,10 @@ final class BootSettings {
     if (detailsType == null) {
       return null;
     }
-    Object bean = beans.getBeanProvider(detailsType).getIfUnique();
-    return bean == null ? null : new Getters(bean, detailsType);
+    if (detailsBean == null) {
+      detailsBean = beans.getBeanProvider(detailsType).getIfUnique();
+    }
+    return detailsBean == null ? null : new Getters(detailsBean, detailsType);
   }
 
   private static @Nullable Getters topology(Getters details) {

@@ -11,6 +11,7 @@ import io.lettuce.core.resource.SocketAddressResolver;
 import java.lang.reflect.Method;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -18,8 +19,6 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration.WithAuthentication;
@@ -40,8 +39,7 @@ import redis.clients.jedis.JedisClientConfig;
 /** Translates the effective settings of a {@link JedisConnectionFactory} to Lettuce. */
 final class JedisSettings implements FactorySettings {
 
-  private static final Logger LOG = LoggerFactory.getLogger(JedisSettings.class);
-
+  private final Warnings warnings;
   private final JedisConnectionFactory factory;
   private final JedisClientConfiguration client;
   private final JedisClientConfig config;
@@ -49,7 +47,8 @@ final class JedisSettings implements FactorySettings {
   private final boolean sharesAuthXManager;
 
   /** Takes the SSL bundle separately because Jedis keeps only an opaque socket factory. */
-  JedisSettings(JedisConnectionFactory factory, @Nullable SslBundle bundle) {
+  JedisSettings(JedisConnectionFactory factory, @Nullable SslBundle bundle, Warnings warnings) {
+    this.warnings = warnings;
     this.factory = factory;
     this.client = factory.getClientConfiguration();
     this.bundle = bundle;
@@ -58,6 +57,20 @@ final class JedisSettings implements FactorySettings {
     this.sharesAuthXManager =
         config.getAuthXManager() != null
             && config.getAuthXManager().equals(serverConfig().getAuthXManager());
+  }
+
+  /** Returns a value that changes when the factory or its mutable configuration is modified. */
+  static List<?> state(JedisConnectionFactory factory) {
+    return Arrays.asList(
+        factory.getHostName(),
+        factory.getPort(),
+        factory.getDatabase(),
+        factory.getPassword(),
+        factory.isUseSsl(),
+        Objects.hash(
+            factory.getStandaloneConfiguration(),
+            factory.getSentinelConfiguration(),
+            factory.getClusterConfiguration()));
   }
 
   private JedisClientConfig serverConfig() {
@@ -172,9 +185,9 @@ final class JedisSettings implements FactorySettings {
         "use the factory's username and password unless the customizer reuses one manager");
   }
 
-  private static void warnIf(boolean used, String setting, String replacement) {
+  private void warnIf(boolean used, String setting, String replacement) {
     if (used) {
-      LOG.warn(
+      warnings.once(
           "Locks cannot use the {} of the Jedis connection factory; they {}. If they fail to"
               + " connect, set monolock.redis.url or define a LockStore bean.",
           setting,

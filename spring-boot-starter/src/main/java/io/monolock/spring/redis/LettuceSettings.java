@@ -5,6 +5,7 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import java.lang.reflect.Field;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -51,6 +52,17 @@ final class LettuceSettings implements FactorySettings {
     return field != null && field.trySetAccessible()
         ? (RedisConfiguration) ReflectionUtils.getField(field, factory)
         : null;
+  }
+
+  /** Returns a value that changes when the factory or its mutable configuration is modified. */
+  List<?> state() {
+    return Arrays.asList(
+        factory.getHostName(),
+        factory.getPort(),
+        factory.getDatabase(),
+        factory.getPassword(),
+        client.isUseSsl(),
+        servers.hashCode());
   }
 
   @Override
@@ -107,7 +119,10 @@ final class LettuceSettings implements FactorySettings {
   }
 
   private RedisURI sentinels(RedisSentinelConfiguration sentinels) {
-    RedisURI uri = withServerSettings(LettuceConverters.sentinelConfigurationToRedisURI(sentinels));
+    RedisURI uri =
+        withServerSettings(
+            Uris.withStaticCredentials(
+                LettuceConverters.sentinelConfigurationToRedisURI(sentinels)));
     uri.getSentinels().forEach(this::applyTransport);
     client
         .getRedisCredentialsProviderFactory()

@@ -2,6 +2,7 @@
 package io.monolock.spring.redis;
 
 import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
@@ -18,8 +19,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.Advised;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.Environment;
 
 /**
@@ -36,35 +39,63 @@ final class LockRedisClient {
   private final @Nullable ClientResources ownResources;
   private final AbstractRedisClient client;
   private final RedisLockStore store;
+  private final SettingsRenewal renewal;
 
-  LockRedisClient(RedisAccess access, ReplicaProperties replicas, Environment environment) {
-    this.access = access;
-    this.ownResources =
-        access.resolver() == null
-            ? null
-            : ClientResources.builder().socketAddressResolver(access.resolver()).build();
+  LockRedisClient(
+      SettingsSource source, ReplicaProperties replicas, ConfigurableApplicationContext context) {
+    Environment environment = context.getEnvironment();
+    this.access = source.read().access();
+    this.renewal = new SettingsRenewal(source, access, this::setOptions, context);
+    List<RedisURI> uris = renewal.uris();
+    this.ownResources = ownResources(access, source.isReplaceable());
     ClientResources resources = ownResources != null ? ownResources : access.resources();
     RedisLockStore.Builder builder;
     if (access.deployment() == RedisAccess.Deployment.CLUSTER) {
-      RedisClusterClient cluster = cluster(access.uris(), resources);
-      cluster.setOptions((ClusterClientOptions) access.options());
+      RedisClusterClient cluster = cluster(uris, resources);
       this.client = cluster;
-      builder = RedisLockStore.builder(cluster, access.uris().get(0));
+      builder = RedisLockStore.builder(cluster, uris.get(0));
     } else {
       RedisClient one = resources == null ? RedisClient.create() : RedisClient.create(resources);
-      one.setOptions(access.options());
       this.client = one;
       builder =
-          access.uris().size() == 1
-              ? RedisLockStore.builder(one, access.uris().get(0))
-              : RedisLockStore.builder(one, access.uris());
+          uris.size() == 1
+              ? RedisLockStore.builder(one, uris.get(0))
+              : RedisLockStore.builder(one, uris);
     }
+    setOptions(access.options());
     replicas.applyTo(builder, environment);
     this.store = store(builder, environment);
+    renewal.start();
+  }
+
+  /** Threads are not shared if a refresh may shut them down. */
+  private static @Nullable ClientResources ownResources(RedisAccess access, boolean replaceable) {
+    if (access.resolver() != null) {
+      return ClientResources.builder().socketAddressResolver(access.resolver()).build();
+    }
+    ClientResources shared = access.resources();
+    if (shared == null || !(replaceable || shared instanceof Advised)) {
+      return null;
+    }
+    return ClientResources.builder()
+        .socketAddressResolver(shared.socketAddressResolver())
+        .addressResolverGroup(shared.addressResolverGroup())
+        .nettyCustomizer(shared.nettyCustomizer())
+        .commandLatencyRecorder(shared.commandLatencyRecorder())
+        .tracing(shared.tracing())
+        .build();
+  }
+
+  private void setOptions(ClientOptions options) {
+    if (client instanceof RedisClusterClient cluster) {
+      cluster.setOptions((ClusterClientOptions) options);
+    } else {
+      ((RedisClient) client).setOptions(options);
+    }
   }
 
   private RedisLockStore store(RedisLockStore.Builder builder, Environment environment) {
-    String keyPrefix = environment.getProperty("monolock.key-prefix", "");
+    String keyPrefix = renewal.keyPrefix();
     boolean hashTags =
         Binder.get(environment)
             .bind("monolock.hash-tag-auxiliary-keys", Boolean.class)
@@ -118,6 +149,7 @@ final class LockRedisClient {
 
   /** Called by Spring, which waits for it, after the locker was closed. */
   CompletableFuture<Void> shutdown() {
+    renewal.stop();
     return client
         .shutdownAsync(0, 2, TimeUnit.SECONDS)
         .whenComplete(

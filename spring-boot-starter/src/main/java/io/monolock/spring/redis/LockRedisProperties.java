@@ -95,6 +95,10 @@ record LockRedisProperties(
     return null;
   }
 
+  static LockRedisProperties bind(Environment environment) {
+    return Binder.get(environment).bindOrCreate("monolock.redis", LockRedisProperties.class);
+  }
+
   static boolean hasUrl(Environment environment) {
     try {
       return !environment.getProperty("monolock.redis.url", "false").equalsIgnoreCase("false");
@@ -108,7 +112,7 @@ record LockRedisProperties(
   /** Reports a binding failure before Spring Boot does, if its report could quote a password. */
   static void checkSecrets(Environment environment) {
     try {
-      Binder.get(environment).bind("monolock.redis", LockRedisProperties.class);
+      bind(environment);
     } catch (BindException e) {
       ConfigurationProperty property = e.getProperty();
       if (e.getName().toString().matches(".*\\.(redis|sentinel|password)")
@@ -149,7 +153,7 @@ record LockRedisProperties(
   }
 
   private RedisURI uri() {
-    RedisURI uri = RedisUrl.parse(String.valueOf(url));
+    RedisURI uri = Uris.withStaticCredentials(RedisUrl.parse(String.valueOf(url)));
     StaticCredentialsProvider credentials =
         credentials("monolock.redis", username, password, "Set it, or put both in the URL.");
     if (credentials != null) {

@@ -3,12 +3,12 @@ package io.monolock.spring.redis;
 
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /** Connects to {@code monolock.redis.url}. Does not need Spring Data Redis. */
@@ -21,8 +21,9 @@ class OwnRedisConfiguration {
       LockRedisProperties properties,
       ObjectProvider<SslBundles> bundles,
       ReplicaProperties replicas,
-      Environment environment) {
-    return new LockRedisClient(properties.access(bundles), replicas, environment);
+      ConfigurableApplicationContext context) {
+    return new LockRedisClient(
+        new OwnRedis(properties, bundles, context.getEnvironment()), replicas, context);
   }
 
   /** {@code @ConditionalOnProperty} would quote a URL that has an unresolvable placeholder. */

@@ -2,14 +2,21 @@
 package io.monolock.spring.redis;
 
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.SslOptions;
+import io.lettuce.core.StaticCredentialsProvider;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.SocketAddressResolver;
 import io.netty.util.NetUtil;
+import java.net.InetSocketAddress;
+import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.springframework.boot.ssl.SslBundle;
 import org.springframework.util.StringUtils;
 
 /**
@@ -71,6 +78,61 @@ record RedisAccess(
     return new RedisAccess(deployment, uris, options, null, resolver);
   }
 
+  RedisAccess withResources(@Nullable ClientResources resources) {
+    return new RedisAccess(deployment, uris, options, resources, null);
+  }
+
+  RedisAccess withLogins(RedisCredentialsProvider login, RedisCredentialsProvider sentinelLogin) {
+    List<RedisURI> copies = uris.stream().map(uri -> Uris.copy(uri, login, sentinelLogin)).toList();
+    return new RedisAccess(deployment, copies, options, resources, resolver);
+  }
+
+  RedisAccess withCertificates(SslBundle bundle) {
+    SslOptions tls = Tls.certificates(options.getSslOptions().mutate(), bundle).build();
+    return new RedisAccess(
+        deployment, uris, options.mutate().sslOptions(tls).build(), resources, resolver);
+  }
+
+  /** Returns the credentials that all data servers share. */
+  RedisCredentialsProvider login() {
+    return uris.get(0).getCredentialsProvider();
+  }
+
+  RedisCredentialsProvider sentinelLogin() {
+    List<RedisURI> sentinels = uris.get(0).getSentinels();
+    return sentinels.isEmpty()
+        ? new StaticCredentialsProvider(null, null)
+        : sentinels.get(0).getCredentialsProvider();
+  }
+
+  /**
+   * Returns whether both reach the same servers with the same transport. One common node suffices,
+   * because lists of seeds, Sentinels and replicas change while the deployment stays the same.
+   */
+  boolean hasSameServers(RedisAccess other) {
+    return deployment == other.deployment
+        && usesTls() == other.usesTls()
+        && Objects.equals(
+            uris.get(0).getSentinelMasterId(), other.uris.get(0).getSentinelMasterId())
+        && !Collections.disjoint(nodes(), other.nodes());
+  }
+
+  private List<String> nodes() {
+    List<RedisURI> sentinels = uris.get(0).getSentinels();
+    return (sentinels.isEmpty() ? uris : sentinels).stream().map(this::identity).toList();
+  }
+
+  private String identity(RedisURI node) {
+    if (resolver != null && resolver.resolve(node) instanceof InetSocketAddress mapped) {
+      return mapped.getHostString() + ":" + mapped.getPort();
+    }
+    return node.getSocket() != null ? node.getSocket() : node.getHost() + ":" + node.getPort();
+  }
+
+  int database() {
+    return deployment == Deployment.CLUSTER ? 0 : uris.get(0).getDatabase();
+  }
+
   /** Returns whether the address is the one that Spring uses if none is set. */
   boolean hasDefaultAddress() {
     return deployment == Deployment.SINGLE_PRIMARY && addresses(uris).equals("localhost:6379");
@@ -90,9 +152,8 @@ record RedisAccess(
   /** Describes the target without credentials. */
   @Override
   public String toString() {
-    RedisURI first = uris.get(0);
-    int database = deployment == Deployment.CLUSTER ? 0 : first.getDatabase();
-    return "%s, database %d, TLS %s".formatted(servers(first), database, usesTls() ? "on" : "off");
+    return "%s, database %d, TLS %s"
+        .formatted(servers(uris.get(0)), database(), usesTls() ? "on" : "off");
   }
 
   private String servers(RedisURI first) {

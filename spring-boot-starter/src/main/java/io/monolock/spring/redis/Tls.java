@@ -11,12 +11,15 @@ final class Tls {
   private Tls() {}
 
   static SslOptions.Builder builder(SslBundle bundle) {
-    SslOptions.Builder options =
-        SslOptions.builder()
-            .keyManager(bundle.getManagers().getKeyManagerFactory())
-            .trustManager(bundle.getManagers().getTrustManagerFactory());
+    SslOptions.Builder options = certificates(SslOptions.builder(), bundle);
     restrict(options, bundle.getOptions().getCiphers(), bundle.getOptions().getEnabledProtocols());
     return options;
+  }
+
+  static SslOptions.Builder certificates(SslOptions.Builder options, SslBundle bundle) {
+    return options
+        .keyManager(bundle.getManagers().getKeyManagerFactory())
+        .trustManager(bundle.getManagers().getTrustManagerFactory());
   }
 
   static void restrict(

@@ -36,7 +36,7 @@ class FactorySettingsTest {
             sentinels(), JedisClientConfiguration.builder().customize(customizer).build());
     factory.setEarlyStartup(false);
     factory.afterPropertiesSet();
-    return new JedisSettings(factory, null).access();
+    return new JedisSettings(factory, null, new Warnings(JedisSettings.class)).access();
   }
 
   @Test

@@ -26,8 +26,14 @@ import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfigu
  * setting cannot connect.
  *
  * @param seeds the servers or Sentinels that a client is configured with
+ * @param servers all data servers
  */
-record SecuredRedis(Topology topology, List<RedisServer> seeds, String master, Runnable stop) {
+record SecuredRedis(
+    Topology topology,
+    List<RedisServer> seeds,
+    List<RedisServer> servers,
+    String master,
+    Runnable stop) {
 
   static final String USER = "orders";
   static final String PASSWORD = "server-secret";
@@ -46,13 +52,14 @@ record SecuredRedis(Topology topology, List<RedisServer> seeds, String master, R
       case STANDALONE -> {
         RedisServer server = RedisServer.builder().tls().start();
         yield new SecuredRedis(
-            topology, secure(List.of(server), USER, PASSWORD), "", server::close);
+            topology, secure(List.of(server), USER, PASSWORD), List.of(server), "", server::close);
       }
       case REPLICA_LIST -> {
         ReplicaPair pair = ReplicaPair.start();
         yield new SecuredRedis(
             topology,
             secure(List.of(pair.replica(), pair.primary()), USER, PASSWORD),
+            List.of(pair.replica(), pair.primary()),
             "",
             pair::close);
       }
@@ -62,6 +69,7 @@ record SecuredRedis(Topology topology, List<RedisServer> seeds, String master, R
         yield new SecuredRedis(
             topology,
             secure(servers(group.sentinels()), SENTINEL_USER, SENTINEL_PASSWORD),
+            servers(group.nodes()),
             group.masterName(),
             group::close);
       }
@@ -70,6 +78,7 @@ record SecuredRedis(Topology topology, List<RedisServer> seeds, String master, R
         yield new SecuredRedis(
             topology,
             secure(servers(cluster.nodes()), USER, PASSWORD).subList(0, 2),
+            servers(cluster.nodes()),
             "",
             cluster::close);
       }
