@@ -1156,9 +1156,10 @@ public interface ReactiveLocker {
    * Call it at shutdown before closing the clients that those bodies use, as the Spring Boot
    * starter does. The wait counts toward the {@link Builder#closeTimeout}.
    *
-   * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended
-   * or is the subscribing thread; an adapter names that thread in the acquisition's context, under
-   * the key {@code Thread.class}. A locker that wraps another one should forward this method.
+   * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended,
+   * is idle in its pool or is the subscribing thread; an adapter names that thread in the
+   * acquisition's context, under the key {@code Thread.class}. A locker that wraps another one
+   * should forward this method.
    *
    * @return a {@code Mono} that completes when the bodies have ended or the close timeout has
    *     passed; by default at once

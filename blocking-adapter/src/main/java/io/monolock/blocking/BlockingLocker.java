@@ -74,6 +74,16 @@ public final class BlockingLocker {
   /** Runs the scopes of a locker. It is a building block for integrations. */
   public interface ScopeInterceptor {
     /**
+     * Decides whether to run a scope. Other scopes run as they do without an interceptor.
+     *
+     * @param locker the underlying locker
+     * @param keys the requested keys
+     * @param options the requested options
+     * @return whether {@link #withLock} is called next
+     */
+    boolean appliesTo(ReactiveLocker locker, Collection<String> keys, LockOptions options);
+
+    /**
      * Runs a body like {@link BlockingLocker#withLock(Collection, LockOptions, Body)}.
      *
      * @param next the same view without this interceptor
@@ -171,7 +181,7 @@ public final class BlockingLocker {
       Collection<String> keys, LockOptions options, Body<T, E> body) throws E {
     requireArgument(body, "body");
     requireArgument(options, "options");
-    return interceptor == null
+    return interceptor == null || !interceptor.appliesTo(locker, keys, options)
         ? acquire(keys, options).runAndRelease(body)
         : interceptor.withLock(
             new BlockingLocker(locker, interruptOnLoss, null), keys, options, body);
@@ -226,6 +236,12 @@ public final class BlockingLocker {
       Collection<String> keys, LockOptions options, Body<@Nullable T, E> body) throws E {
     requireArgument(body, "body");
     requireArgument(options, "options");
+    if (interceptor == null || !interceptor.appliesTo(locker, keys, options)) {
+      Optional<BlockingLock> lock = tryAcquire(keys, options);
+      return lock.isPresent()
+          ? Optional.ofNullable(lock.get().runAndRelease(body))
+          : Optional.empty();
+    }
     // A nested lock in the body can fail with the same exception.
     AtomicBoolean acquired = new AtomicBoolean();
     try {

@@ -8,6 +8,8 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import reactor.core.publisher.Mono;
 
 /**
@@ -19,6 +21,10 @@ final class Drain {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
+  /** Where the threads of the JDK's and Tomcat's pools wait for their next task. */
+  private static final Pattern IDLE_FRAME =
+      Pattern.compile(".*\\.(ThreadPoolExecutor\\.getTask|ForkJoinPool\\.awaitWork)");
+
   private final EngineContext engine;
   private final Queue<Hold> holds;
   private final Thread caller = Thread.currentThread();
@@ -28,6 +34,7 @@ final class Drain {
   Drain(EngineContext engine, List<Hold> holds, Duration timeout) {
     this.engine = engine;
     this.holds = new ArrayDeque<>(holds);
+
     this.deadline = Nanos.after(engine.now(), timeout);
     this.unusedTime = timeout;
   }
@@ -52,10 +59,18 @@ final class Drain {
     return holds.isEmpty() || unusedTime.isZero();
   }
 
-  /** A handle whose thread has moved on is being kept for later, as a leader keeps its lock. */
   private boolean isWorking(Hold hold) {
+    return engine.lock().call(hold::hasFinishingWork) && !isKeptForLater(hold);
+  }
+
+  /** A handle whose thread has moved on is being kept for later, as a leader keeps its lock. */
+  private boolean isKeptForLater(Hold hold) {
     Thread worker = hold.context().getOrDefault(Thread.class, null);
-    return (worker == null || (worker.isAlive() && !worker.equals(caller)))
-        && engine.lock().call(hold::hasFinishingWork);
+    return worker != null
+        && (worker.equals(caller)
+            || Stream.of(worker.getStackTrace())
+                .map(frame -> frame.getClassName() + "." + frame.getMethodName())
+                .anyMatch(IDLE_FRAME.asMatchPredicate())
+            || !worker.isAlive());
   }
 }

@@ -11,8 +11,11 @@ import io.monolock.reactor.Leadership;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -58,17 +61,23 @@ class DrainAtShutdownTest {
     }
   }
 
-  /** Holds a handle from startup until its destruction. */
+  /** Holds handles until its destruction, from the closing thread, an ended one and an idle one. */
   static class Leader implements AutoCloseable {
-    private final BlockingLock lock;
+    private final ExecutorService pool = Executors.newSingleThreadExecutor();
+    private final List<BlockingLock> locks;
 
     Leader(BlockingLocker locker) {
-      lock = locker.acquire("handle");
+      locks =
+          List.of(
+              locker.acquire("handle"),
+              CompletableFuture.supplyAsync(() -> locker.acquire("ended"), NEW_THREAD).join(),
+              CompletableFuture.supplyAsync(() -> locker.acquire("idle"), pool).join());
     }
 
     @Override
     public void close() {
-      lock.close();
+      locks.forEach(BlockingLock::close);
+      pool.shutdown();
     }
   }
 

@@ -10,6 +10,9 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 /** Ties locks to the blocking transaction of the current thread. */
 final class BlockingSynchronization implements TransactionSynchronization {
 
+  /** The resource key of the current transaction's locks, until it begins to complete. */
+  private static final Object CURRENT = BlockingSynchronization.class;
+
   private final TransactionLocks locks =
       new TransactionLocks(
           TransactionSynchronizationManager.getCurrentTransactionName(),
@@ -23,6 +26,10 @@ final class BlockingSynchronization implements TransactionSynchronization {
         || !TransactionSynchronizationManager.isSynchronizationActive()) {
       return null;
     }
+    // Spring copies and sorts all synchronizations for each search.
+    if (TransactionSynchronizationManager.getResource(CURRENT) instanceof TransactionLocks bound) {
+      return bound;
+    }
     for (TransactionSynchronization each :
         TransactionSynchronizationManager.getSynchronizations()) {
       if (each instanceof BlockingSynchronization own) {
@@ -34,6 +41,7 @@ final class BlockingSynchronization implements TransactionSynchronization {
     }
     BlockingSynchronization created = new BlockingSynchronization();
     TransactionSynchronizationManager.registerSynchronization(created);
+    created.bind();
     return created.locks;
   }
 
@@ -41,6 +49,18 @@ final class BlockingSynchronization implements TransactionSynchronization {
     return new CallerTransactions(
         locks(true),
         SuspendedTransactions.toList(TransactionSynchronizationManager.getResource(KEY)));
+  }
+
+  private void bind() {
+    if (!locks.isCompleted()) {
+      TransactionSynchronizationManager.bindResource(CURRENT, locks);
+    }
+  }
+
+  private void unbind() {
+    if (locks.equals(TransactionSynchronizationManager.getResource(CURRENT))) {
+      TransactionSynchronizationManager.unbindResource(CURRENT);
+    }
   }
 
   /** First, because callbacks after the commit may need the same keys in a new transaction. */
@@ -51,12 +71,14 @@ final class BlockingSynchronization implements TransactionSynchronization {
 
   @Override
   public void suspend() {
+    unbind();
     Object earlier = TransactionSynchronizationManager.unbindResourceIfPossible(KEY);
     TransactionSynchronizationManager.bindResource(KEY, SuspendedTransactions.push(locks, earlier));
   }
 
   @Override
   public void resume() {
+    bind();
     Object earlier =
         SuspendedTransactions.pop(TransactionSynchronizationManager.unbindResourceIfPossible(KEY));
     if (earlier != null) {
@@ -71,16 +93,19 @@ final class BlockingSynchronization implements TransactionSynchronization {
 
   @Override
   public void beforeCompletion() {
+    unbind();
     locks.directLocks().warnIfReleased();
   }
 
   @Override
   public void afterCommit() {
+    unbind();
     BlockingSteps.await(locks.completeAndAwaitReleases());
   }
 
   @Override
   public void afterCompletion(int status) {
+    unbind();
     BlockingSteps.await(locks.completeAndAwaitReleases());
   }
 }

@@ -34,6 +34,11 @@ record CallerTransactions(@Nullable TransactionLocks current, List<TransactionLo
     return suspended.stream().flatMap(each -> each.locksFor(request).stream()).toList();
   }
 
+  /** Returns the locks that the suspended transactions can lend. */
+  List<TransactionLock> lendableTo(LockRequest request) {
+    return suspendedLocksFor(request).stream().filter(held -> held.canBeLentTo(request)).toList();
+  }
+
   /** Adds what these transactions hold to a timeout, as the holder may be waiting for that. */
   LockNotAcquiredException explain(LockNotAcquiredException timeout) {
     Set<String> held = new TreeSet<>();

@@ -6,7 +6,9 @@ import io.monolock.LockOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -98,10 +100,8 @@ final class LockCollector {
             transaction.add(held, lock.keys());
           });
     }
-    List<String> missing =
-        request.keys().stream()
-            .filter(key -> reused.stream().noneMatch(held -> held.holds(key)))
-            .toList();
+    Set<String> missing = new LinkedHashSet<>(request.keys());
+    reused.forEach(held -> missing.removeIf(held::holds));
     if (missing.isEmpty() || call.participation().retention() == null) {
       return Mono.empty();
     }

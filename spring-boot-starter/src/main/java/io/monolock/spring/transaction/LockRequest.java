@@ -4,6 +4,7 @@ package io.monolock.spring.transaction;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.reactor.ReentrantLocker;
+import io.monolock.store.LockKeys;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +32,10 @@ public record LockRequest(
       Class<?> beanClass,
       @Nullable Boolean holdUntilCommit,
       boolean mayBeSkipped) {}
+
+  static LockRequest direct(ReactiveLocker locker, Collection<String> keys, LockOptions options) {
+    return new LockRequest(locker, LockKeys.of(keys).asSet(), options, null);
+  }
 
   /** Returns a view that is equal for all reentrant and plain views of one locker. */
   ReentrantLocker reentrantLocker() {

@@ -154,7 +154,7 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
   private void completeInBackground() {
     watchdog.dispose();
     if (state.get() == State.COMMITTING) {
-      locks.releaseOnlyAfter(commits.endOfCommits());
+      locks.releaseOnlyAfter(commits.endOfCommit(locks.name()));
     }
     locks.complete();
   }

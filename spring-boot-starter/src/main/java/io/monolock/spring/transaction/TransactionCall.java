@@ -124,8 +124,11 @@ final class TransactionCall {
     Sinks.Empty<Void> cancelled = Sinks.empty();
     AtomicBoolean completed = new AtomicBoolean();
     Flux<Object> cancellable =
-        commits
-            .guard(body, pending -> locks().forEach(held -> held.releaseOnlyAfter(pending)))
+        CancellationGuard.guard(
+                body,
+                commits,
+                !transaction.isReadOnly(),
+                pending -> locks().forEach(held -> held.releaseOnlyAfter(pending)))
             .doOnComplete(() -> completed.set(true))
             .takeUntilOther(cancelling.asMono())
             .concatWith(Mono.defer(() -> completed.get() ? Mono.empty() : cancelled.asMono()));

@@ -9,13 +9,15 @@ import io.monolock.reactor.ReentrantLocker;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -57,8 +59,13 @@ final class TransactionLock {
   /** Whether {@code maxHold} and a fixed lease limit each call instead of the whole lock. */
   private final boolean limitsEachCall;
 
-  /** Newest first. A later grant adds a fencing token or a minimum hold. */
-  private final Deque<Grant> grants = new ConcurrentLinkedDeque<>();
+  /** A later grant adds a fencing token or a minimum hold. */
+  private final Queue<Grant> grants = new ConcurrentLinkedQueue<>();
+
+  private final Map<String, Grant> latestByKey = new ConcurrentHashMap<>();
+
+  /** The grants that have the limit of a running call. */
+  private final Queue<Grant> limited = new ConcurrentLinkedQueue<>();
 
   private final Sinks.Empty<Void> releaseAnnounced = Sinks.empty();
   private final Sinks.Empty<Void> releaseAllowed = Sinks.empty();
@@ -78,7 +85,10 @@ final class TransactionLock {
 
   void addGrant(Lock lock, LockOptions options) {
     Mono<Void> scope = lock.releaseAfter(releaseAnnounced.asMono(), releaseAllowed.asMono());
-    grants.addFirst(new Grant(lock, options, System.nanoTime(), scope.toFuture()));
+    Grant grant = new Grant(lock, options, System.nanoTime(), scope.toFuture());
+    grants.add(grant);
+    limited.add(grant);
+    lock.keys().forEach(key -> latestByKey.put(key, grant));
   }
 
   // Events
@@ -102,7 +112,10 @@ final class TransactionLock {
       LockOptions options = call.request().options();
       Duration limit =
           options.autoRefresh() ? longer(options.maxHold(), options.ttl()) : options.ttl();
-      grants.forEach(grant -> grant.lock().refreshFor(limit));
+      for (Grant grant : latestGrantsOf(call.request().keys())) {
+        grant.lock().refreshFor(limit);
+        limited.add(grant);
+      }
     }
     return true;
   }
@@ -124,7 +137,9 @@ final class TransactionLock {
       startsToWaitForCommit = users.isEmpty() && lastsUntilCommit();
     }
     if (startsToWaitForCommit && limitsEachCall) {
-      grants.forEach(grant -> grant.lock().refreshFor(limitForCommit(grant)));
+      for (Grant grant = limited.poll(); grant != null; grant = limited.poll()) {
+        grant.lock().refreshFor(limitForCommit(grant));
+      }
     }
     releaseIf(() -> !lastsUntilCommit());
   }
@@ -246,24 +261,24 @@ final class TransactionLock {
   }
 
   boolean holds(String key) {
-    return !isReleased() && latestGrantOf(key).anyMatch(Grant::isHeld);
+    Grant grant = latestByKey.get(key);
+    return grant != null && !isReleased() && grant.isHeld();
   }
 
   /** Returns the latest handle of each key that belongs to this lock. */
   List<Lock> handlesFor(Collection<String> keys) {
-    return keys.stream().flatMap(this::latestGrantOf).map(Grant::lock).distinct().toList();
+    return latestGrantsOf(keys).stream().map(Grant::lock).toList();
   }
 
   /** Returns what is left of {@code holdAtLeast} for any of the keys, or zero. */
   Duration remainingMinimumHold(Collection<String> keys) {
-    return keys.stream()
-        .flatMap(this::latestGrantOf)
+    return latestGrantsOf(keys).stream()
         .map(grant -> grant.remainderOf(grant.options().holdAtLeast()))
         .reduce(Duration.ZERO, TransactionLock::longer);
   }
 
-  private Stream<Grant> latestGrantOf(String key) {
-    return grants.stream().filter(grant -> grant.lock().keys().contains(key)).limit(1);
+  private List<Grant> latestGrantsOf(Collection<String> keys) {
+    return keys.stream().map(latestByKey::get).filter(Objects::nonNull).distinct().toList();
   }
 
   ReentrantLocker locker() {
@@ -271,7 +286,7 @@ final class TransactionLock {
   }
 
   List<String> keys() {
-    return grants.stream().flatMap(grant -> grant.lock().keys().stream()).distinct().toList();
+    return latestByKey.keySet().stream().sorted().toList();
   }
 
   Duration ttl() {
@@ -281,7 +296,7 @@ final class TransactionLock {
   }
 
   boolean isShared() {
-    return grants.getFirst().lock().mode() != LockMode.EXCLUSIVE;
+    return grants.element().lock().mode() != LockMode.EXCLUSIVE;
   }
 
   static Duration longer(Duration one, Duration other) {

@@ -39,7 +39,7 @@ final class TransactionWarnings {
   void releasedBeforeCommit(TransactionLocks transaction, Collection<String> keys) {
     String message =
         "The lock on {} ended before the transaction {} in which it was taken, so the next holder"
-            + " can miss that transaction's writes. Start the transaction inside the lock, or use"
+            + " can miss that transaction's writes. Start that transaction inside the lock, or use"
             + " @Locked, which holds the lock until the commit.";
     String name = transaction.name();
     if (isFirst(new Place(message, name), kindOf(keys))) {

@@ -7,6 +7,7 @@ import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.reactor.ReentrantLocker;
@@ -132,7 +133,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
    * is.
    */
   public Publisher<Object> coverCommits(Publisher<Object> work) {
-    Flux<Object> guarded = commits.guard(work, noFurtherLocks -> {});
+    Flux<Object> guarded = CancellationGuard.guard(work, commits, false, noFurtherLocks -> {});
     return work instanceof Mono ? guarded.singleOrEmpty() : guarded;
   }
 
@@ -169,6 +170,13 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   // Direct calls to a locker
 
   @Override
+  public boolean appliesTo(ReactiveLocker locker, Collection<String> keys, LockOptions options) {
+    CallerTransactions caller = BlockingSynchronization.ofThread();
+    return !caller.isEmpty()
+        && !caller.withoutJoining().lendableTo(LockRequest.direct(locker, keys, options)).isEmpty();
+  }
+
+  @Override
   public <T extends @Nullable Object, E extends Throwable> T withLock(
       BlockingLocker next,
       Collection<String> keys,
@@ -176,24 +184,12 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
       BlockingLocker.Body<T, E> body)
       throws E {
     CallerTransactions caller = BlockingSynchronization.ofThread();
-    if (caller.isEmpty()) {
-      return next.withLock(keys, options, body);
-    }
-    LockRequest request =
-        new LockRequest(next.reactive(), LockKeys.of(keys).asSet(), options, null);
+    LockRequest request = LockRequest.direct(next.reactive(), keys, options);
+    caller.lendableTo(request).forEach(each -> warnings.lentAcrossTransactions(request, each));
     CallerTransactions lenders = caller.withoutJoining();
-    List<TransactionLock> held = lenders.suspendedLocksFor(request);
-    List<TransactionLock> borrowed =
-        held.stream().filter(each -> each.canBeLentTo(request)).toList();
-    if (borrowed.isEmpty()) {
-      return next.withLock(keys, options, body);
-    }
-    caller.suspendedLocksFor(request).stream()
-        .filter(borrowed::contains)
-        .forEach(each -> warnings.lentAcrossTransactions(request, each));
     return new TransactionCall(
             request, Participation.DIRECT_CALL, lenders, anyCall -> true, warnings)
-        .run(next, borrowed, body);
+        .run(next, lenders.lendableTo(request), body);
   }
 
   /** Passes over the acquisitions of locked methods, which have their request in the context. */

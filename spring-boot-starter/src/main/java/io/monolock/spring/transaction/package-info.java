@@ -10,7 +10,7 @@
  * progress to its {@code TransactionLocks}.
  *
  * <p>Transactions that begin inside a lock are observed through their managers, by {@code
- * CommitGuard} and {@code ReactiveCommits}.
+ * CommitGuard} and {@code ReactiveCommits}, which {@code CancellationGuard} consults.
  */
 @NullMarked
 package io.monolock.spring.transaction;

@@ -128,15 +128,20 @@ class CancelDuringCommitTest {
             return commits.proceed.asMono();
           }
         };
+    Mono<?> slowCommit =
+        TransactionSynchronizationManager.forCurrentTransaction()
+            .doOnNext(all -> all.registerSynchronization(slowCallback));
     return Stream.of(
         named("Mono", orders.pay(Mono.empty())),
         named("Flux", orders.rows()),
         named("future", Mono.fromFuture(() -> orders.future(transaction))),
+        named("callback before the commit", orders.pay(slowCommit)),
         named(
-            "callback before the commit",
-            orders.pay(
-                TransactionSynchronizationManager.forCurrentTransaction()
-                    .doOnNext(all -> all.registerSynchronization(slowCallback)))),
+            "callback in a nested lock",
+            orders.lock("a", orders.lock("b", orders.inTransaction(slowCommit)))),
+        named(
+            "callback of an inner transaction",
+            orders.inTransaction(orders.inNewTransaction(orders.pay(slowCommit)))),
         named("another bean's transaction", orders.lock("a", transaction)),
         named(
             "later TransactionalOperator",
@@ -169,7 +174,7 @@ class CancelDuringCommitTest {
   }
 
   @Test
-  void callThatIsCancelledBeforeItsCommitReleasesAtOnce() {
+  void singleAttemptSucceedsAfterACallThatWasCancelledBeforeItsCommit() {
     Sinks.Empty<Void> work = Sinks.empty();
     Disposable caller = orders.pay(work.asMono()).subscribe();
     await().until(() -> work.currentSubscriberCount() == 1);

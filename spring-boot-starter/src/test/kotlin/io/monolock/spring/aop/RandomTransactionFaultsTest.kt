@@ -119,7 +119,7 @@ class RandomTransactionFaultsTest {
 
     val begin = "INSERT INTO attempt VALUES ($id)"
 
-    /** A driver can run a cancelled statement after the rollback. The condition makes that harmless. */
+    /** Ignores a cancelled statement that a driver runs after the rollback, at an unbounded delay. */
     fun write(balance: Int) =
       "UPDATE account SET balance = ${balance + 1}, deposits = deposits + 1" +
         " WHERE EXISTS (SELECT 1 FROM attempt WHERE id = $id)"
@@ -135,7 +135,7 @@ class RandomTransactionFaultsTest {
     private val threads = Executors.newCachedThreadPool()
 
     /** A cancellation does not interrupt these threads. */
-    private val workers = Schedulers.fromExecutor(threads)
+    private val workers = Schedulers.fromExecutor { threads.execute(it) }
     val jdbc = JdbcTemplate(dataSource)
     val instances = Instances()
     val applications =

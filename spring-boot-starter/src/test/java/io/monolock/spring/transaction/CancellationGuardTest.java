@@ -17,7 +17,7 @@ import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** The limits on waiting for the transactions of cancelled work, in virtual time. */
-class ReactiveCommitsTest {
+class CancellationGuardTest {
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final ReactiveLocker locker =
@@ -27,6 +27,7 @@ class ReactiveCommitsTest {
           .build();
   private final ReactiveCommits commits = new ReactiveCommits(() -> time);
   private final TransactionExecution transaction = new SimpleTransactionStatus();
+  private Runnable onCancel = () -> {};
 
   @AfterEach
   void close() {
@@ -34,8 +35,11 @@ class ReactiveCommitsTest {
   }
 
   private Disposable start(Runnable onSubscribe) {
-    return commits
-        .guard(Mono.fromRunnable(onSubscribe).then(Mono.never()), none -> {})
+    return CancellationGuard.guard(
+            Mono.fromRunnable(onSubscribe).then(Mono.never()).doOnCancel(() -> onCancel.run()),
+            commits,
+            false,
+            none -> {})
         .transform(LockOperators.locked(locker, "a", Duration.ofHours(1)))
         .subscribe();
   }
@@ -53,10 +57,30 @@ class ReactiveCommitsTest {
   }
 
   @Test
-  void ownTransactionThatNeverEndsDelaysTheReleaseByThirtySeconds() {
+  void ownCommitThatNeverEndsDelaysTheReleaseByThirtySeconds() {
     start(this::begin).dispose();
+    commits.beforeCommit(transaction);
 
     assertHeldFor(Duration.ofSeconds(30));
+  }
+
+  @Test
+  void ownTransactionThatNeverReachesItsCommitIsGivenUpSooner() {
+    start(this::begin).dispose();
+
+    assertHeldFor(Duration.ofMillis(5_005));
+  }
+
+  @Test
+  void secondTransactionOnTheStartingThreadIsNotTakenForTheOwn() {
+    start(
+            () -> {
+              commits.beforeBegin(new SimpleTransactionStatus());
+              begin();
+            })
+        .dispose();
+
+    assertHeldFor(Duration.ofMillis(5));
   }
 
   @Test
@@ -71,13 +95,22 @@ class ReactiveCommitsTest {
   }
 
   @Test
-  void otherTransactionThatIsNotCommittingCausesNoDelay() {
+  void otherTransactionThatIsNotCommittingIsCheckedOnlyOnceMore() {
     Disposable work = start(() -> {});
     begin();
 
     work.dispose();
 
-    assertThat(locker.activity()).isEmpty();
+    assertHeldFor(Duration.ofMillis(5));
+  }
+
+  @Test
+  void rollbackLeavesTimeForALateStatement() {
+    onCancel = () -> commits.beforeRollback(transaction);
+
+    start(this::begin).dispose();
+
+    assertHeldFor(Duration.ofMillis(50));
   }
 
   @Test
