@@ -111,7 +111,8 @@ class MetadataTest {
             options(ReactiveLocker.Builder.class, 1)
                 .filter(
                     option ->
-                        !Set.of("defaults", "observer", "timer", "publishOn").contains(option))
+                        !Set.of("defaults", "observer", "onEachAcquisition", "timer", "publishOn")
+                            .contains(option))
                 .map(MetadataTest::property)
                 .toList());
   }
