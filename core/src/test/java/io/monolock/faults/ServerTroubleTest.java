@@ -90,16 +90,24 @@ class ServerTroubleTest extends LockerUnderFault {
   void ourScriptsAreShort() {
     List<String> keys = IntStream.range(0, 1_024).mapToObj(i -> "key" + i).toList();
     locker.withLock(keys, OPTIONS.fenced(true), lock -> Mono.just(true)).block(LIMIT);
-    server.configure("slowlog-log-slower-than", "100000");
 
-    // on a busy machine any command can look slow once
-    await()
-        .until(
-            () -> {
-              server.command("SLOWLOG", "RESET");
-              locker.withLock(keys, OPTIONS.fenced(true), lock -> Mono.just(true)).block(LIMIT);
-              return server.commandAsLong("SLOWLOG", "LEN") == 0;
-            });
+    double start = serverCpuSeconds();
+    Lock lock = locker.acquire(keys, OPTIONS.fenced(true)).block(LIMIT);
+    double acquired = serverCpuSeconds();
+    assertThat(released(lock)).isTrue();
+
+    assertThat(acquired - start).as("acquisition").isPositive().isLessThan(0.1);
+    assertThat(serverCpuSeconds() - acquired).as("release").isLessThan(0.1);
+  }
+
+  /** Unlike the times in the slow log, this does not grow while other processes have the CPU. */
+  private double serverCpuSeconds() {
+    return server
+        .commandAsString("INFO", "cpu")
+        .lines()
+        .filter(line -> line.matches("used_cpu_(sys|user):.*"))
+        .mapToDouble(line -> Double.parseDouble(line.split(":", 2)[1]))
+        .sum();
   }
 
   @Test

@@ -58,14 +58,15 @@ class AcrossSlotsTest extends OnCluster {
   @Test
   void lockWithTheMostKeysIsHeldOnAllNodesAndReleased() {
     List<String> keys = IntStream.range(0, LockKeys.MAX_KEYS).mapToObj(i -> "key:" + i).toList();
-    Lock lock = get(locker().acquire(keys, OPTIONS));
+    Lock lock = get(lockerWithLongTimeout().acquire(keys, OPTIONS));
 
     assertThat(
             cluster.masters().stream()
                 .mapToLong(node -> node.server().commandAsLong("DBSIZE"))
                 .sum())
         .isEqualTo(keys.size());
-    assertThat(get(get(locker().attach(keys, lock.token(), OPTIONS)).ttl())).isPositive();
+    Lock attached = get(lockerWithLongTimeout().attach(keys, lock.token(), OPTIONS));
+    assertThat(get(attached.ttl())).isPositive();
     assertThat(get(lock.release())).isTrue();
     assertNothingLeft();
   }

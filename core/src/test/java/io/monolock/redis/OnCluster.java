@@ -59,7 +59,15 @@ abstract class OnCluster {
 
   /** Another locker, as another process would have it. */
   ReactiveLocker locker() {
-    ReactiveLocker locker = ReactiveLocker.create(storeOn(client));
+    return closedAfterTest(ReactiveLocker.create(storeOn(client)));
+  }
+
+  /** Returns a locker whose calls do not time out on a busy machine. */
+  ReactiveLocker lockerWithLongTimeout() {
+    return closedAfterTest(ReactiveLocker.builder(storeOn(client)).commandTimeout(LIMIT).build());
+  }
+
+  private ReactiveLocker closedAfterTest(ReactiveLocker locker) {
     lockers.add(locker);
     return locker;
   }
