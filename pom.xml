@@ -45,6 +45,7 @@
     <module>spring-boot-starter</module>
     <module>integrations/spring-integration</module>
     <module>integrations/shedlock</module>
+    <module>testing/migration</module>
     <module>testing/architecture</module>
     <module>examples</module>
     <module>examples/ticket-shop</module>
@@ -88,6 +89,8 @@
     <nullaway.version>0.14.3</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
     <reactive-streams.version>1.0.4</reactive-streams.version>
+    <redisson.version>4.8.0</redisson.version>
+    <shedlock.version>7.10.1</shedlock.version>
 
     <!-- the addresses of the project's page and of its repository: a release has to give them -->
     <release.url/>

@@ -35,7 +35,7 @@
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson</artifactId>
-      <version>4.8.0</version>
+      <version>${redisson.version}</version>
     </dependency>
     <dependency>
       <groupId>org.openjdk.jmh</groupId>

@@ -9,11 +9,10 @@
   </parent>
   <artifactId>monolock-shedlock</artifactId>
   <name>Monolock for ShedLock</name>
-  <description>A ShedLock LockProvider that frees the job of a crashed instance after a short TTL.</description>
+  <description>A ShedLock LockProvider that uses the keys of RedisLockProvider.</description>
 
   <properties>
     <module.name>io.monolock.shedlock</module.name>
-    <shedlock.version>7.10.1</shedlock.version>
   </properties>
 
   <dependencyManagement>
