@@ -7,8 +7,12 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.StandardSocketOptions;
 import java.nio.channels.SocketChannel;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
 
 /**
  * Finds free ports for servers.
@@ -24,7 +28,18 @@ final class Ports {
   private static final int ATTEMPTS = 1_000;
   private static final int BUS = 10_000;
 
+  /** A JVM goes through all ports before it reuses one, whose server may only be restarting. */
+  private static final List<Integer> CANDIDATES = shuffledPorts();
+
+  private static final AtomicInteger NEXT = new AtomicInteger();
+
   private Ports() {}
+
+  private static List<Integer> shuffledPorts() {
+    List<Integer> ports = new ArrayList<>(IntStream.range(FIRST, LAST).boxed().toList());
+    Collections.shuffle(ports);
+    return ports;
+  }
 
   /** A port that was free a moment ago. */
   static int free() {
@@ -50,7 +65,7 @@ final class Ports {
 
   private static int find(IntPredicate isWanted) {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      int port = ThreadLocalRandom.current().nextInt(FIRST, LAST);
+      int port = CANDIDATES.get(Math.floorMod(NEXT.getAndIncrement(), CANDIDATES.size()));
       if (isWanted.test(port)) {
         return port;
       }
