@@ -41,6 +41,7 @@ public final class LockOptions {
   private final Duration ttl;
   private final Retry retry;
   private final Duration waitAtMost;
+  private final Duration waitForStore;
   private final boolean autoRefresh;
   private final Duration maxHold;
   private final boolean fenced;
@@ -59,6 +60,7 @@ public final class LockOptions {
     this.ttl = duration("ttl", draft.ttl, SHORTEST_TTL);
     this.retry = draft.retry;
     this.waitAtMost = duration("waitAtMost", draft.waitAtMost, Duration.ZERO);
+    this.waitForStore = duration("waitForStore", draft.waitForStore, Duration.ZERO);
     this.autoRefresh = draft.autoRefresh;
     this.maxHold = duration("maxHold", draft.maxHold, SHORTEST_TTL);
     this.fenced = draft.fenced;
@@ -189,6 +191,24 @@ public final class LockOptions {
    */
   public LockOptions waitAtMost(Duration limit) {
     return with(draft -> draft.waitAtMost = limit);
+  }
+
+  /**
+   * Sets how long a single attempt waits for an answer from the store, so that a short outage does
+   * not skip a scheduled job. Transient store errors are retried with the {@linkplain #retry(Retry)
+   * retry spec}, and a busy lock still ends the call at once. Acquisitions that wait for the lock
+   * are limited by {@link #waitAtMost(Duration)} alone.
+   *
+   * <p>With {@link #holdAtLeast(Duration)}, retries end after half of that time or half of the TTL
+   * at the latest. A later attempt could miss the key of an instance that has run the job.
+   *
+   * @param limit 0 to 365 days from subscription; with the default of zero, an unanswered attempt
+   *     is sent once more and then fails
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the value is out of range
+   */
+  public LockOptions waitForStore(Duration limit) {
+    return with(draft -> draft.waitForStore = limit);
   }
 
   /**
@@ -384,6 +404,15 @@ public final class LockOptions {
   }
 
   /**
+   * Returns how long a single attempt waits for the store.
+   *
+   * @return the value of {@link #waitForStore(Duration)}
+   */
+  public Duration waitForStore() {
+    return waitForStore;
+  }
+
+  /**
    * Returns whether the lease is refreshed automatically.
    *
    * @return the value of {@link #autoRefresh(boolean)}
@@ -484,7 +513,7 @@ public final class LockOptions {
 
   @Override
   public String toString() {
-    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, weight=%s, fair=%s]"
+    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, weight=%s, fair=%s, waitForStore=%s]"
         .formatted(
             ttl,
             waitAtMost,
@@ -497,7 +526,8 @@ public final class LockOptions {
             finishOnCancel,
             shared() ? "unlimited" : permits,
             weight,
-            fair);
+            fair,
+            waitForStore);
   }
 
   /** A mutable copy of the options, validated by the constructor. */
@@ -505,6 +535,7 @@ public final class LockOptions {
     Duration ttl;
     Retry retry = DEFAULT_RETRY;
     Duration waitAtMost = Duration.ofSeconds(10);
+    Duration waitForStore = Duration.ZERO;
     boolean autoRefresh = true;
     Duration maxHold = Duration.ofHours(24);
     boolean fenced;
@@ -524,6 +555,7 @@ public final class LockOptions {
       this.ttl = from.ttl;
       this.retry = from.retry;
       this.waitAtMost = from.waitAtMost;
+      this.waitForStore = from.waitForStore;
       this.autoRefresh = from.autoRefresh;
       this.maxHold = from.maxHold;
       this.fenced = from.fenced;

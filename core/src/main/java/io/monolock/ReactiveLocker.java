@@ -106,13 +106,15 @@ public interface ReactiveLocker {
    * <p>If the connection is dead or the store does not respond, the request is resent once with the
    * same token. If it is refused while this locker is still releasing one of the keys, for example
    * after a cancellation, it is repeated after that release. The call can therefore take twice the
-   * {@link Builder#commandTimeout}, plus the time spent connecting.
+   * {@link Builder#commandTimeout}, plus the time spent connecting. With {@link
+   * LockOptions#waitForStore(Duration)}, it takes up to that time instead, and only then does the
+   * retry spec apply.
    *
    * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as
    * described for {@link #acquire(Collection, LockOptions)}.
    *
    * @param keys 1 to 1,024 keys, locked all or none
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @return the lock, or an empty {@code Mono} if it is busy
    * @throws IllegalArgumentException if an argument is null or invalid
    */
@@ -172,7 +174,7 @@ public interface ReactiveLocker {
    * Makes one attempt to lock one key. See {@link #tryAcquire(Collection, LockOptions)}.
    *
    * @param key the key to lock
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @return the lock, or an empty {@code Mono} if it is busy
    * @throws IllegalArgumentException if an argument is null or invalid
    */
@@ -586,7 +588,7 @@ public interface ReactiveLocker {
    * an empty body, make the body emit a value, for example with {@code thenReturn}.
    *
    * @param keys 1 to 1,024 keys, locked all or none
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -719,7 +721,7 @@ public interface ReactiveLocker {
    * LockOptions, Function)}.
    *
    * @param key the key to lock
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -734,7 +736,7 @@ public interface ReactiveLocker {
    * LockOptions, Function)}.
    *
    * @param key the key to lock
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -750,7 +752,7 @@ public interface ReactiveLocker {
    * LockOptions, Function)}.
    *
    * @param keys 1 to 1,024 keys, locked all or none
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body the work; subscribed once per acquired lock
    * @param <T> the result type
    * @return the result of the body, or an empty {@code Mono} if the lock is busy
@@ -955,7 +957,7 @@ public interface ReactiveLocker {
    * of the body are passed on.
    *
    * @param keys 1 to 1,024 keys, locked all or none
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body creates the work from the lock handle; called once per acquired lock
    * @param <T> the element type
    * @return the elements of the body, or an empty {@code Flux} if the lock is busy
@@ -1004,7 +1006,7 @@ public interface ReactiveLocker {
    * #tryWithLockMany(Collection, LockOptions, Function)}.
    *
    * @param key the key to lock
-   * @param options the lock options; {@code retry} and {@code waitAtMost} are ignored
+   * @param options the lock options; {@code waitAtMost} is ignored
    * @param body the work; subscribed once per acquired lock
    * @param <T> the element type
    * @return the elements of the body, or an empty {@code Flux} if the lock is busy
@@ -1132,6 +1134,16 @@ public interface ReactiveLocker {
    */
   default List<LockActivity> activity() {
     return List.of();
+  }
+
+  /**
+   * Returns the timeout of one call to the store. A locker that wraps another one should forward
+   * this method.
+   *
+   * @return the value of {@link Builder#commandTimeout}; by default 2 seconds
+   */
+  default Duration commandTimeout() {
+    return Duration.ofSeconds(2);
   }
 
   /**

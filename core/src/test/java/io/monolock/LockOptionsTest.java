@@ -31,6 +31,7 @@ class LockOptionsTest {
           Map.entry("ttl", Duration.ofSeconds(11)),
           Map.entry("retry", Retry.max(3)),
           Map.entry("waitAtMost", Duration.ofSeconds(12)),
+          Map.entry("waitForStore", Duration.ofSeconds(19)),
           Map.entry("autoRefresh", false),
           Map.entry("maxHold", Duration.ofSeconds(13)),
           Map.entry("fenced", true),
@@ -119,6 +120,7 @@ class LockOptionsTest {
             Map.ofEntries(
                 Map.entry("ttl", Duration.ofSeconds(10)),
                 Map.entry("waitAtMost", Duration.ofSeconds(10)),
+                Map.entry("waitForStore", Duration.ZERO),
                 Map.entry("autoRefresh", true),
                 Map.entry("maxHold", Duration.ofHours(24)),
                 Map.entry("fenced", false),

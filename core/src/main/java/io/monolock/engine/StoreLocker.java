@@ -194,6 +194,11 @@ final class StoreLocker implements ReactiveLocker {
   }
 
   @Override
+  public Duration commandTimeout() {
+    return engine.commandTimeout();
+  }
+
+  @Override
   public void announceShutdown() {
     shutdown.announce();
   }

@@ -99,6 +99,13 @@ public class LockOptionsBuilder internal constructor(
         )
     }
 
+  /** How long a single attempt waits for an unavailable store. */
+  public var waitForStore: Duration
+    get() = options.waitForStore().toKotlinDuration()
+    set(value) {
+      options = options.waitForStore(value.toJavaDuration())
+    }
+
   /** The minimum time for which the keys stay locked, even after an earlier release. */
   public var holdAtLeast: Duration
     get() = options.holdAtLeast().toKotlinDuration()

@@ -98,7 +98,7 @@ public class SuspendingLocker internal constructor(
   ): Lock = reactive.acquire(keys, options).awaitGranted(options)
 
   /**
-   * Tries once to acquire a lock that the caller must release. Options for waiting are ignored, and
+   * Tries once to acquire a lock that the caller must release. `waitAtMost` is ignored, and
    * cancellation behaves as in [acquire].
    *
    * ```kotlin
@@ -193,8 +193,7 @@ public class SuspendingLocker internal constructor(
   ): T = withLock(keys, options(ttl), block)
 
   /**
-   * Runs [block] like [withLock] if a single attempt acquires the lock. Options for waiting are
-   * ignored.
+   * Runs [block] like [withLock] if a single attempt acquires the lock. `waitAtMost` is ignored.
    *
    * ```kotlin
    * locker.tryWithLock("nightly-report") { report() } ?: println("Already running")

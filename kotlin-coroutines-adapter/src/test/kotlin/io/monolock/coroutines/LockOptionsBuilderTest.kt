@@ -36,6 +36,7 @@ class LockOptionsBuilderTest {
       Setting(LockOptionsBuilder::metadata, "host-7"),
       Setting(LockOptionsBuilder::token, "a".repeat(22)),
       Setting(LockOptionsBuilder::holdAtLeast, 3.seconds),
+      Setting(LockOptionsBuilder::waitForStore, 19.seconds),
       Setting(LockOptionsBuilder::finishOnCancel, true),
       Setting(LockOptionsBuilder::permits, 5),
       Setting(LockOptionsBuilder::weight, 3),

@@ -226,7 +226,8 @@ public final class Leadership {
    *
    * <p>The result fails with the job's error, {@link LockLostException}, {@link
    * LockerClosedException} or {@link LockStoreException}. After a store error, this instance has
-   * not run the job and waits for its next tick.
+   * not run the job and waits for its next tick. Set {@link LockOptions#waitForStore(Duration)} to
+   * run the job through a short outage.
    *
    * <p>The job runs on the locker's {@code publishOn} scheduler, with the lock as its {@link
    * CurrentLock}. Do not use {@link #whileLeader} on the same key: the leader's lock would make

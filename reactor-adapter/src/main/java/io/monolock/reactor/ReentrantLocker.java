@@ -9,6 +9,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -253,6 +254,11 @@ public final class ReentrantLocker implements ReactiveLocker {
   @Override
   public List<LockActivity> activity() {
     return locker.activity();
+  }
+
+  @Override
+  public Duration commandTimeout() {
+    return locker.commandTimeout();
   }
 
   @Override

@@ -106,6 +106,14 @@ public @interface Locked {
   String waitAtMost() default "";
 
   /**
+   * Sets how long a single attempt waits for an unavailable store, so that a short outage does not
+   * skip a scheduled job. See {@link io.monolock.LockOptions#waitForStore(java.time.Duration)}.
+   *
+   * @return a duration, or empty for the locker's default
+   */
+  String waitForStore() default "";
+
+  /**
    * Chooses what happens if the lock is still busy when the wait ends.
    *
    * @return whether the call fails or is skipped

@@ -19,6 +19,7 @@ import reactor.util.retry.RetryBackoffSpec;
  *
  * @param ttl Time after which a lock expires unless it is refreshed, from 10 ms to 365 days.
  * @param waitAtMost Maximum time to wait for a lock. Zero makes a single attempt.
+ * @param waitForStore Maximum time for which a single attempt waits for an unavailable store.
  * @param retry Backoff between acquisition attempts.
  * @param autoRefresh Whether to refresh a lock while its body runs.
  * @param maxHold Maximum total time for which refreshes keep a lock.
@@ -54,6 +55,7 @@ import reactor.util.retry.RetryBackoffSpec;
 record MonolockProperties(
     @DefaultValue("30s") Duration ttl,
     @DefaultValue("10s") Duration waitAtMost,
+    @DefaultValue("0s") Duration waitForStore,
     @DefaultValue Retry retry,
     @DefaultValue("true") boolean autoRefresh,
     @DefaultValue("24h") Duration maxHold,
@@ -129,7 +131,8 @@ record MonolockProperties(
     String holder = metadata != null ? metadata : InstanceName.of(environment);
     LockOptions described = set("metadata", holder, simple::metadata);
     LockOptions waiting = set("wait-at-most", waitAtMost, described::waitAtMost);
-    LockOptions held = set("max-hold", maxHold, waiting::maxHold);
+    LockOptions retried = set("wait-for-store", waitForStore, waiting::waitForStore);
+    LockOptions held = set("max-hold", maxHold, retried::maxHold);
     return set("hold-at-least", holdAtLeast, held::holdAtLeast);
   }
 

@@ -17,6 +17,7 @@ final class PropertyNames {
       List.of(
           "monolock.ttl",
           "monolock.wait-at-most",
+          "monolock.wait-for-store",
           "monolock.retry.min-backoff",
           "monolock.retry.max-backoff",
           "monolock.retry.jitter",

@@ -122,7 +122,7 @@ class MetadataTest {
   void allTimesAreKnown() throws IOException {
     assertThat(properties())
         .filteredOn(property -> "java.time.Duration".equals(property.get("type")))
-        .hasSize(13);
+        .hasSize(14);
   }
 
   private static Stream<String> options(Class<?> type, int parameters) {

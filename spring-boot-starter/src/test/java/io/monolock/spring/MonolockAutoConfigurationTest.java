@@ -263,6 +263,7 @@ class MonolockAutoConfigurationTest {
             "monolock.fenced=true",
             "monolock.metadata=node 7",
             "monolock.hold-at-least=14s",
+            "monolock.wait-for-store=19s",
             "monolock.finish-on-cancel=true",
             "monolock.retry.min-backoff=15ms",
             "monolock.retry.max-backoff=16ms",
@@ -281,6 +282,7 @@ class MonolockAutoConfigurationTest {
                           .fenced(true)
                           .metadata("node 7")
                           .holdAtLeast(Duration.ofSeconds(14))
+                          .waitForStore(Duration.ofSeconds(19))
                           .finishOnCancel(true));
               assertThat(defaults.retry())
                   .hasFieldOrPropertyWithValue("minBackoff", Duration.ofMillis(15))

@@ -151,13 +151,18 @@ final class AcquireRequest {
       Duration retryAfter = queues.retryAfter(keys());
       caller.fail(notAcquired(retryAfter != null ? retryAfter : earlierRetryAfter));
     } else {
-      if (!isSingleAttempt()) {
-        timeout = engine.timers().at(caller.waitDeadline(), () -> giveUp(null));
+      if (timeout == null && caller.waitDeadline() != Nanos.NEVER) {
+        giveUpAt(caller.waitDeadline());
       }
       enqueuedAs = queues.nextSequence();
       queue = queues.queueFor(this);
       queue.add(this);
     }
+  }
+
+  private void giveUpAt(long time) {
+    engine.timers().cancel(timeout);
+    timeout = engine.timers().at(time, () -> giveUp(null));
   }
 
   void countAttempt() {
@@ -167,7 +172,11 @@ final class AcquireRequest {
 
   /** Records that the request cannot be served at once, and returns whether it may wait. */
   boolean startWaiting() {
-    if (admitted || queue == null || isSingleAttempt()) {
+    return !isSingleAttempt() && admit();
+  }
+
+  private boolean admit() {
+    if (admitted || queue == null) {
       return admitted;
     }
     LockStoreException limitExceeded = queue.tryAdmitWaiter();
@@ -193,8 +202,11 @@ final class AcquireRequest {
   private void repeatAfterEarlierReleases(@Nullable Duration retryAfter) {
     long mark = earlierReleases;
     earlierReleases = PendingReleases.NONE;
+    long since = admitted ? engine.now() : startedAt; // The wait for the store does not count.
     leaveQueue();
-    long limit = Nanos.after(startedAt, engine.commandTimeout().multipliedBy(2));
+    long limit =
+        Math.min(
+            Nanos.after(since, engine.commandTimeout().multipliedBy(2)), caller.waitDeadline());
     timeout = engine.timers().at(limit, () -> giveUp(notAcquired(retryAfter)));
     queues
         .leases()
@@ -210,10 +222,14 @@ final class AcquireRequest {
   }
 
   void onStoreFailure(StoreFailure failure) {
-    if (failure.isTransient()) {
-      retryOrFail(() -> storeError(failure));
-    } else {
+    if (!failure.isTransient()) {
       caller.fail(storeError(failure));
+    } else if (isSingleAttempt() && engine.now() < caller.storeRetryDeadline()) {
+      // The place keeps its token, so a retry finds the keys of an attempt whose reply was lost.
+      giveUpAt(caller.storeRetryDeadline());
+      retry(() -> storeError(failure));
+    } else {
+      retryOrFail(() -> storeError(failure));
     }
   }
 
@@ -225,7 +241,13 @@ final class AcquireRequest {
   private void retryOrFail(Supplier<LockException> reason) {
     if (isSingleAttempt()) {
       caller.fail(reason.get());
-    } else if (startWaiting() && !isBackingOff()) {
+    } else {
+      retry(reason);
+    }
+  }
+
+  private void retry(Supplier<LockException> reason) {
+    if (admit() && !isBackingOff()) {
       RetryDriver driver = retryDriver();
       LockException error = reason.get();
       engine.dispatch(caller.callbacks(), () -> driver.onAttemptFailed(error));

@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.monolock.Lock;
 import io.monolock.LockActivity;
 import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.runtime.EnclosingScope;
@@ -135,8 +136,23 @@ public final class AcquireSubscription implements Subscription {
     return Duration.ofNanos(engine.now() - startedAt);
   }
 
+  /** Returns when the call gives up, or {@link Nanos#NEVER} if only command timeouts limit it. */
   long waitDeadline() {
-    return Nanos.after(startedAt, acquisition.options().waitAtMost());
+    LockOptions options = acquisition.options();
+    Duration limit = isSingleAttempt() ? options.waitForStore() : options.waitAtMost();
+    return limit.isZero() ? Nanos.NEVER : Nanos.after(startedAt, limit);
+  }
+
+  /** Returns until when a single attempt is repeated after a transient store error. */
+  long storeRetryDeadline() {
+    LockOptions options = acquisition.options();
+    long limit = options.waitForStore().toNanos();
+    if (!options.holdAtLeast().isZero()) {
+      // Another instance's key lasts this long. The other half allows for clock skew.
+      long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.ttl().toNanos());
+      limit = Math.min(limit, keyLifetime / 2);
+    }
+    return Nanos.sum(startedAt, limit);
   }
 
   Optional<LockActivity> activity() {

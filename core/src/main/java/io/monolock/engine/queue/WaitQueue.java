@@ -245,7 +245,7 @@ final class WaitQueue {
       return true;
     }
     for (Place place = places.firstDue(now); place != null; place = places.firstDue(now)) {
-      if (!singleAttempt && !throttle().admitOrDefer(this)) {
+      if ((!singleAttempt || isContended()) && !throttle().admitOrDefer(this)) {
         if (throttle().isStoreUnreachable()) {
           head.startWaiting();
         }
@@ -335,7 +335,7 @@ final class WaitQueue {
       return now + AttemptSchedule.POLL_INTERVAL;
     }
     boolean retryIsDue = places.first().schedule().isDue(now) && refusalApplies(head);
-    return retryIsDue && !joinsStoreQueue(head)
+    return retryIsDue && !singleAttempt && !joinsStoreQueue(head)
         ? arbiter.requestAttempt(this, head.isBackingOff(), now)
         : Nanos.PAST;
   }

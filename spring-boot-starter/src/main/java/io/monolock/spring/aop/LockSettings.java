@@ -68,6 +68,7 @@ final class LockSettings {
       parser.settings.add(options -> options.waitAtMost(Duration.ZERO));
     }
     parser.duration("waitAtMost", LockOptions::waitAtMost);
+    parser.duration("waitForStore", LockOptions::waitForStore);
     parser.duration("maxHold", LockOptions::maxHold);
     parser.duration("holdAtLeast", LockOptions::holdAtLeast);
     parser.text("metadata", LockOptions::metadata);

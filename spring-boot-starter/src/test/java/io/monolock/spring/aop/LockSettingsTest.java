@@ -44,6 +44,7 @@ class LockSettingsTest {
       waitAtMost = "PT12S",
       maxHold = "${max}",
       holdAtLeast = "14000ms",
+      waitForStore = "19s",
       metadata = "node ${node}",
       autoRefresh = true,
       fenced = false,
@@ -76,6 +77,7 @@ class LockSettingsTest {
                 .waitAtMost(Duration.ofSeconds(12))
                 .maxHold(Duration.ofSeconds(13))
                 .holdAtLeast(Duration.ofSeconds(14))
+                .waitForStore(Duration.ofSeconds(19))
                 .metadata("node 7")
                 .autoRefresh(true)
                 .fenced(false)

@@ -60,7 +60,7 @@ class Snippets {
   static class App {}
 
   static class Reports {
-    private final AtomicInteger written = new AtomicInteger();
+    final AtomicInteger written = new AtomicInteger();
 
     Mono<Void> write() {
       return Mono.fromRunnable(written::incrementAndGet);
@@ -75,7 +75,12 @@ class Snippets {
     }
 
     @Scheduled(cron = "0 0 * * * *")
-    @Locked(key = "hourly-report", onBusy = OnBusy.SKIP, holdAtLeast = "30m")
+    @Locked(
+        key = "hourly-report",
+        onBusy = OnBusy.SKIP,
+        holdAtLeast = "30m",
+        waitForStore = "1m",
+        ttl = "2m")
     public Mono<Void> writeReport() {
       return reports.write();
     }
@@ -179,8 +184,10 @@ class Snippets {
         .verify(LIMIT);
   }
 
-  private static Flux<String> hourly(ReactiveLocker locker, InstantSource clock, Mono<String> job) {
-    Leadership leadership = Leadership.of(locker, "hourly-report", Duration.ofSeconds(30));
+  static Flux<String> hourly(ReactiveLocker locker, InstantSource clock, Mono<String> job) {
+    LockOptions options =
+        locker.defaults().waitForStore(Duration.ofMinutes(1)).ttl(Duration.ofMinutes(2));
+    Leadership leadership = Leadership.of(locker, "hourly-report", options);
     Duration hour = Duration.ofHours(1);
 
     Flux<String> results =
