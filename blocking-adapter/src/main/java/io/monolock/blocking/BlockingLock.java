@@ -168,6 +168,14 @@ public final class BlockingLock implements AutoCloseable {
     }
   }
 
+  /** Closes the lock without waiting for the release or reporting a loss. */
+  void closeInBackground() {
+    if (closed.compareAndSet(false, true)) {
+      interrupter.disarm();
+      scope.close().subscribe(null, loggedByLocker -> {});
+    }
+  }
+
   /** Runs the body with this lock as the current one, and then releases the lock. */
   <T extends @Nullable Object, E extends Throwable> T runAndRelease(BlockingLocker.Body<T, E> body)
       throws E {

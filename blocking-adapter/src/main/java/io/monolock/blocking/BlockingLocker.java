@@ -224,7 +224,7 @@ public final class BlockingLocker {
    * acquires the lock.
    *
    * @param keys 1 to 1,024 keys, acquired all or none
-   * @param options how to hold the lock; options for waiting are ignored
+   * @param options how to hold the lock; {@code waitAtMost} is ignored
    * @param body the work to protect
    * @param <T> the type of the result
    * @param <E> the checked exception of the body
@@ -265,7 +265,7 @@ public final class BlockingLocker {
    * Body)}.
    *
    * @param key the key to lock
-   * @param options how to hold the lock; options for waiting are ignored
+   * @param options how to hold the lock; {@code waitAtMost} is ignored
    * @param body the work to protect
    * @param <T> the type of the result
    * @param <E> the checked exception of the body
@@ -353,7 +353,7 @@ public final class BlockingLocker {
    * are queued for it.
    *
    * @param keys 1 to 1,024 keys, acquired all or none
-   * @param options how to hold the lock; options for waiting are ignored
+   * @param options how to hold the lock; {@code waitAtMost} is ignored
    * @return a handle that the caller must close, or empty if the lock is busy
    */
   public Optional<BlockingLock> tryAcquire(Collection<String> keys, LockOptions options) {
@@ -364,7 +364,7 @@ public final class BlockingLocker {
    * Makes a single attempt to lock one key. See {@link #tryAcquire(Collection, LockOptions)}.
    *
    * @param key the key to lock
-   * @param options how to hold the lock; options for waiting are ignored
+   * @param options how to hold the lock; {@code waitAtMost} is ignored
    * @return a handle that the caller must close, or empty if the lock is busy
    */
   public Optional<BlockingLock> tryAcquire(String key, LockOptions options) {
@@ -384,16 +384,24 @@ public final class BlockingLocker {
 
   /**
    * Returns a standard lock on one key. It is owned by the locking thread, reentrant, and refreshed
-   * while held. All views of the same key and locker are interchangeable, and a key that no thread
-   * holds uses no memory.
+   * while held. All views of the same key, mode and locker are equal and interchangeable, and an
+   * unlocked key uses no memory.
    *
    * <ul>
    *   <li>{@code lock} and {@code lockInterruptibly} wait without limit, also through an outage.
-   *   <li>A reentrant {@code tryLock} checks the lock in the store; a reentrant {@code lock} does
-   *       not. With a time limit, it waits that long for the reply, but at least one second.
+   *   <li>A timed {@code tryLock} waits for a busy key for its time. It gives the store at least
+   *       the command timeout to reply, and {@link LockOptions#waitForStore(java.time.Duration)} to
+   *       recover.
+   *   <li>Reentering and the last {@code unlock} check the lock in the store. That {@code unlock}
+   *       waits through an outage while the lease is valid. After {@code waitForStore}, or one
+   *       minute if that is zero, it throws {@link io.monolock.LockStoreException} and releases in
+   *       the background.
    *   <li>After a loss, and until the thread has unlocked as often as it locked, {@code tryLock}
    *       returns {@code false} and {@code lock} throws {@link LockLostException}. The last {@code
    *       unlock} throws it too.
+   *   <li>Without {@code autoRefresh}, the lease is fixed and may be left to expire, after which
+   *       the thread can lock again. Reentering starts it again, except through the untimed {@code
+   *       tryLock}.
    *   <li>{@code unlock} throws {@link IllegalMonitorStateException} on any other thread.
    *   <li>{@code newCondition} throws {@link UnsupportedOperationException}.
    * </ul>
@@ -447,6 +455,27 @@ public final class BlockingLocker {
    */
   public ReadWriteLock asReadWriteLock(String key) {
     return asReadWriteLock(key, locker.defaults());
+  }
+
+  /**
+   * Checks whether the calling thread holds a standard lock. If the thread has locked it, this asks
+   * the store, and waits through an outage as {@code unlock} does. Without an answer, a valid lease
+   * counts as held.
+   *
+   * <p>A lock that turns out to be lost needs no {@code unlock} before the thread locks it again.
+   * An {@code unlock} still throws the loss.
+   *
+   * @param lock a lock from {@link #asLock(String)} or {@link #asReadWriteLock(String)}
+   * @return whether the thread has locked it and neither unlocked nor lost it
+   * @throws IllegalArgumentException if the lock is of another kind
+   */
+  public boolean isHeldByCurrentThread(java.util.concurrent.locks.Lock lock) {
+    requireArgument(lock, "lock");
+    if (!(lock instanceof ThreadOwnedLock view)) {
+      throw new IllegalArgumentException(
+          "lock must come from asLock or asReadWriteLock, was a " + lock.getClass().getName());
+    }
+    return view.isHeldByCurrentThread();
   }
 
   private Optional<BlockingLock> open(

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import io.monolock.LockException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
@@ -21,17 +24,15 @@ final class ThreadOwnedLock implements Lock {
 
   private static final Duration LONGEST_WAIT = Duration.ofDays(365);
 
-  private static final Duration SLOW_ROUND_TRIP = Duration.ofSeconds(1);
-
   /** The read lock and the write lock of one key. */
   record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
 
   private final BlockingLocker locker;
-  private final String key;
+  private final ThreadHolds.Key key;
   private final LockOptions options;
 
   ThreadOwnedLock(BlockingLocker locker, String key, LockOptions options) {
-    this.key = LockKeys.of(key).asList().get(0);
+    this.key = new ThreadHolds.Key(locker.reactive(), LockKeys.of(key).asList().get(0));
     if (options.token().isPresent()) {
       throw new IllegalArgumentException(
           "A thread-owned lock on "
@@ -45,6 +46,7 @@ final class ThreadOwnedLock implements Lock {
 
   @Override
   public void lock() {
+    Awaiter.subscribeTo(beforeReentry(this::renewOrCheck)).awaitUninterruptibly();
     if (!reenterOrFail()) {
       while (!acquireUninterruptibly(LONGEST_WAIT)) {
         // Waits again.
@@ -55,8 +57,9 @@ final class ThreadOwnedLock implements Lock {
   @Override
   public void lockInterruptibly() throws InterruptedException {
     throwIfInterrupted();
+    awaitInterruptibly(beforeReentry(this::renewOrCheck));
     if (!reenterOrFail()) {
-      while (!acquire(LONGEST_WAIT)) {
+      while (!acquire(options.waitAtMost(LONGEST_WAIT))) {
         // Waits again.
       }
     }
@@ -64,52 +67,74 @@ final class ThreadOwnedLock implements Lock {
 
   @Override
   public boolean tryLock() {
-    ThreadHold hold = currentHold();
-    if (hold == null) {
-      return acquireUninterruptibly(Duration.ZERO);
-    }
-    Awaiter.subscribeTo(checkBeforeReentry(hold)).awaitUninterruptibly();
-    return tryReenter(hold);
+    Awaiter.subscribeTo(beforeReentry(hold -> hold.extendToAtLeast(Duration.ZERO)))
+        .awaitUninterruptibly();
+    ThreadHold hold = holdToReenter();
+    return hold == null ? acquireUninterruptibly(Duration.ZERO) : tryReenter(hold);
   }
 
   @Override
   public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
     throwIfInterrupted();
-    ThreadHold hold = currentHold();
-    long nanos = Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos()));
-    if (hold == null) {
-      return acquireWithin(Duration.ofNanos(nanos));
-    }
-    Duration limit = Duration.ofNanos(Math.max(nanos, SLOW_ROUND_TRIP.toNanos()));
-    var unused =
-        Awaiter.subscribeTo(checkBeforeReentry(hold).take(limit)).awaitInterruptibly(none -> {});
-    return tryReenter(hold);
+    Duration limit =
+        Duration.ofNanos(Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos())));
+    Duration lease = options.autoRefresh() ? Duration.ZERO : options.ttl();
+    awaitInterruptibly(
+        beforeReentry(hold -> hold.extendToAtLeast(lease).take(longer(limit, commandTimeout()))));
+    ThreadHold hold = holdToReenter();
+    return hold == null ? acquireWithin(limit) : tryReenter(hold);
   }
 
-  /** A free key must be acquired even if the time is too short for a round trip. */
+  /** The limit is for a busy key. A free key is acquired even if the store takes longer. */
   private boolean acquireWithin(Duration limit) throws InterruptedException {
     try {
-      return acquire(limit);
+      return acquire(options.waitAtMost(limit));
     } catch (LockStoreException e) {
-      boolean wasCutShort = !limit.isZero() && limit.compareTo(SLOW_ROUND_TRIP) < 0;
-      if (wasCutShort && e.isTransient()) {
-        return acquire(Duration.ZERO);
+      Duration forReply =
+          e.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME ? commandTimeout() : Duration.ZERO;
+      Duration forStore = longer(forReply, options.waitForStore());
+      if (limit.isZero() || !e.isTransient() || forStore.compareTo(limit) <= 0) {
+        throw e;
       }
-      throw e;
+      return acquire(options.waitAtMost(Duration.ZERO).waitForStore(forStore.minus(limit)));
     }
   }
 
   @Override
   public void unlock() {
-    ThreadHold hold = currentHold();
-    if (hold == null || !hold.exit(options.permits())) {
-      throw new IllegalMonitorStateException(
-          "The thread "
-              + Thread.currentThread().getName()
-              + " does not hold the lock on "
-              + shownKey()
-              + ". Unlock on the thread that locked, or use BlockingLocker.acquire.");
+    ThreadHold hold = ThreadHolds.find(key);
+    if (hold == null || !hold.isEnteredIn(options)) {
+      LockException loss = ThreadHolds.takeLoss(key);
+      throw loss != null ? loss : notOwner();
     }
+    if (hold.exit(options)) {
+      ThreadHolds.remove(key);
+      hold.confirmAndClose();
+    }
+  }
+
+  private IllegalMonitorStateException notOwner() {
+    return new IllegalMonitorStateException(
+        "The thread "
+            + Thread.currentThread().getName()
+            + " does not hold the lock on "
+            + shownKey()
+            + ". Unlock on the thread that locked, or use BlockingLocker.acquire.");
+  }
+
+  /** See {@link BlockingLocker#isHeldByCurrentThread}. */
+  boolean isHeldByCurrentThread() {
+    ThreadHold hold = ThreadHolds.find(key);
+    if (hold == null || !hold.isEnteredIn(options)) {
+      return false;
+    }
+    // After an exception the caller would not unlock, and the lock would still be refreshed.
+    var unused = hold.confirm();
+    boolean held = hold.isValid();
+    if (!held) {
+      ThreadHolds.giveUp(key);
+    }
+    return held;
   }
 
   @Override
@@ -118,28 +143,54 @@ final class ThreadOwnedLock implements Lock {
   }
 
   private String shownKey() {
-    return LockKeys.shown(List.of(key));
+    return LockKeys.shown(List.of(key.name()));
   }
 
-  private @Nullable ThreadHold currentHold() {
-    return ThreadHold.find(locker.reactive(), key);
+  private Duration commandTimeout() {
+    return locker.reactive().commandTimeout();
   }
 
-  private Mono<Void> checkBeforeReentry(ThreadHold hold) {
-    return hold.covers(options) ? hold.checkWithStore() : Mono.empty();
+  private static Duration longer(Duration a, Duration b) {
+    return a.compareTo(b) >= 0 ? a : b;
+  }
+
+  private static void awaitInterruptibly(Mono<Void> call) throws InterruptedException {
+    var unused = Awaiter.subscribeTo(call).awaitInterruptibly(none -> {});
+  }
+
+  /** Makes a store call if the thread is about to reenter its hold. */
+  private Mono<Void> beforeReentry(Function<ThreadHold, Mono<Void>> call) {
+    ThreadHold hold = ThreadHolds.find(key);
+    return hold != null && hold.covers(options) && hold.isValid() ? call.apply(hold) : Mono.empty();
+  }
+
+  private Mono<Void> renewOrCheck(ThreadHold hold) {
+    return options.autoRefresh()
+        ? hold.check().onErrorComplete(LockException.class)
+        : hold.extendToAtLeast(options.ttl());
+  }
+
+  /** A fixed lease that has ended does not count, because it may have been left to expire. */
+  private @Nullable ThreadHold holdToReenter() {
+    ThreadHold hold = ThreadHolds.find(key);
+    if (hold != null && hold.isEndedFixedLease()) {
+      ThreadHolds.giveUp(key);
+      return null;
+    }
+    return hold;
   }
 
   private boolean tryReenter(ThreadHold hold) {
-    boolean mayEnter = hold.covers(options) && hold.handle().isValid();
+    boolean mayEnter = hold.covers(options) && hold.isValid();
     if (mayEnter) {
-      hold.enter(options.permits());
+      hold.enter(options);
     }
     return mayEnter;
   }
 
   /** Returns false if the thread has no hold. Throws where waiting could never succeed. */
   private boolean reenterOrFail() {
-    ThreadHold hold = currentHold();
+    ThreadHold hold = holdToReenter();
     if (hold == null) {
       return false;
     }
@@ -149,8 +200,8 @@ final class ThreadOwnedLock implements Lock {
               + shownKey()
               + " and would wait for itself. Unlock that first.");
     }
-    hold.handle().ensureHeld();
-    hold.enter(options.permits());
+    hold.ensureValid();
+    hold.enter(options);
     return true;
   }
 
@@ -159,7 +210,7 @@ final class ThreadOwnedLock implements Lock {
     try {
       while (true) {
         try {
-          return acquire(limit);
+          return acquire(options.waitAtMost(limit));
         } catch (InterruptedException e) {
           interrupted = true;
         }
@@ -171,10 +222,9 @@ final class ThreadOwnedLock implements Lock {
     }
   }
 
-  private boolean acquire(Duration limit) throws InterruptedException {
+  private boolean acquire(LockOptions request) throws InterruptedException {
     try {
-      BlockingLock handle = locker.acquire(key, options.waitAtMost(limit));
-      ThreadHold.open(locker.reactive(), key, handle, options);
+      ThreadHolds.add(key, new ThreadHold(locker.acquire(key.name(), request), options));
       return true;
     } catch (LockNotAcquiredException busy) {
       return false;
@@ -188,6 +238,18 @@ final class ThreadOwnedLock implements Lock {
     if (Thread.interrupted()) {
       throw new InterruptedException("Interrupted while waiting for the lock on " + shownKey());
     }
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof ThreadOwnedLock view
+        && key.equals(view.key)
+        && options.permits() == view.options.permits();
+  }
+
+  @Override
+  public int hashCode() {
+    return 31 * key.hashCode() + options.permits();
   }
 
   @Override

@@ -83,7 +83,7 @@ class StandardLockTest {
     blocking.asLock("a").unlock();
 
     assertThat(isHeld()).isFalse();
-    assertThat(ThreadHold.find(locker, "a")).isNull();
+    assertThat(ThreadHolds.find(new ThreadHolds.Key(locker, "a"))).isNull();
     assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
   }
 

@@ -5,6 +5,7 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.assignableTo;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -305,7 +306,9 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
+      packageUsesOnly(
+          BLOCKING,
+          resideInAnyPackage(API, REACTOR).or(belongToAnyOf(LockKeys.class, StoreProblem.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
@@ -315,7 +318,11 @@ class ArchitectureTest {
   @ArchTest
   static void integrationsUseOnlyTheApiAndTheBlockingAdapter(JavaClasses classes) {
     packageUsesOnly(INTEGRATION, resideInAnyPackage(API, BLOCKING)).check(classes);
-    packageUsesOnly(SHEDLOCK, resideInAnyPackage(API, BLOCKING)).check(classes);
+    packageUsesOnly(
+            SHEDLOCK,
+            resideInAnyPackage(API, BLOCKING)
+                .or(belongToAnyOf(LockKeys.class, StoreProblem.class, Holder.class)))
+        .check(classes);
   }
 
   @ArchTest
@@ -375,7 +382,10 @@ class ArchitectureTest {
           .doNotHaveFullyQualifiedName(BLOCKING + ".Awaiter")
           .and()
           // implements a synchronous interface of ShedLock
-          .doNotHaveFullyQualifiedName(SHEDLOCK + ".JobLock")
+          .doNotHaveFullyQualifiedName(SHEDLOCK + ".JobSettings")
+          .and()
+          // implements the waiting of java.util.concurrent.locks.Lock
+          .doNotHaveFullyQualifiedName("io.monolock.integration.LocalOwner")
           .and()
           // Spring runs synchronous endpoint operations on threads that may block
           .doNotHaveFullyQualifiedName("io.monolock.spring.actuate.LocksWebExtension")
@@ -458,6 +468,9 @@ class ArchitectureTest {
           .and()
           // blocking code has no Reactor context to carry its locks
           .doNotHaveFullyQualifiedName(BLOCKING + ".BlockingLock")
+          .and()
+          // the standard lock interfaces are owned by a thread
+          .doNotHaveFullyQualifiedName(BLOCKING + ".ThreadHolds")
           .and()
           // restores Spring's own thread local for the current proxy
           .doNotHaveFullyQualifiedName("io.monolock.spring.aop.AopInternals")
