@@ -9,6 +9,7 @@ import java.util.ConcurrentModificationException;
 import java.util.concurrent.locks.Lock;
 import org.springframework.dao.CannotAcquireLockException;
 import org.springframework.integration.support.locks.ExpirableLockRegistry;
+import org.springframework.util.ClassUtils;
 
 /**
  * A Spring Integration lock registry that uses the keys of {@code RedisLockRegistry}.
@@ -19,11 +20,14 @@ import org.springframework.integration.support.locks.ExpirableLockRegistry;
  * <ul>
  *   <li>{@link CannotAcquireLockException} if the store fails or the locker is closed;
  *   <li>{@link IllegalStateException} if a thread unlocks a lock that it does not hold;
- *   <li>{@link ConcurrentModificationException} if it unlocks a lock that was lost.
+ *   <li>{@link ConcurrentModificationException} if it unlocks a lock that was lost;
+ *   <li>{@link org.springframework.dao.DataAccessResourceFailureException} if an outage keeps
+ *       {@code unlock} from finding that out.
  * </ul>
  *
  * <p>A {@code tryLock} that finds the thread's lock lost returns {@code false} and gives that lock
- * up, so that the next call can acquire it again. Instances are thread-safe.
+ * up, so that the next call can acquire it again. Calls wait for an unavailable store for the
+ * locker's {@code waitForStore}, or one minute if that is zero. Instances are thread-safe.
  */
 // The interface has a type parameter only from version 7, and naming it would fail on 6.5.
 @SuppressWarnings({"rawtypes", "unchecked"})
@@ -32,19 +36,45 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
   /** A leader holds its lock for as long as it runs. */
   private static final Duration LONGEST_HOLD = Duration.ofDays(365);
 
+  /** The default of {@code RedisLockRegistry}, whose locks survive an outage of that length. */
+  private static final Duration DEFAULT_EXPIRY = Duration.ofSeconds(60);
+
+  /** The TTL of a locker that has none configured. */
+  private static final Duration BUILT_IN_TTL = Duration.ofSeconds(30);
+
+  /** Lettuce's default command timeout, for which {@code RedisLockRegistry} waits. */
+  private static final Duration DEFAULT_WAIT_FOR_STORE = Duration.ofSeconds(60);
+
+  private static final boolean HAS_DISTRIBUTED_LOCK =
+      ClassUtils.isPresent(
+          "org.springframework.integration.support.locks.DistributedLock",
+          MonolockLockRegistry.class.getClassLoader());
+
   private final BlockingLocker locker;
-  private final HandledLosses losses = new HandledLosses();
   private final String prefix;
   private final LockOptions options;
 
   /**
-   * Creates a registry with the locker's default options.
+   * Creates a registry with the locker's default options. The built-in TTL of 30 seconds is raised
+   * to the 60 seconds of {@code RedisLockRegistry}, if the store allows it.
    *
    * @param locker the locker, whose key prefix comes before the registry key
    * @param registryKey the first part of each key, which is {@code <registryKey>:<lockKey>}
    * @throws IllegalArgumentException if the locker is null or the registry key is null or empty
    */
   public MonolockLockRegistry(ReactiveLocker locker, String registryKey) {
+    this(locker, registryKey, defaultExpiry(BlockingLocker.of(locker).reactive()));
+  }
+
+  /**
+   * Creates a registry with a TTL and the locker's other default options.
+   *
+   * @param locker the locker, whose key prefix comes before the registry key
+   * @param registryKey the first part of each key, which is {@code <registryKey>:<lockKey>}
+   * @param expireAfter how long a lock lasts without a refresh, 10 ms to 365 days
+   * @throws IllegalArgumentException if an argument is null, empty or out of range
+   */
+  public MonolockLockRegistry(ReactiveLocker locker, String registryKey, Duration expireAfter) {
     this.locker = BlockingLocker.of(locker);
     if (registryKey == null || registryKey.isEmpty()) {
       throw new IllegalArgumentException(
@@ -52,9 +82,12 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
               + (registryKey == null ? "null" : "empty"));
     }
     this.prefix = registryKey + ":";
+    Duration waitForStore = locker.defaults().waitForStore();
     this.options =
         locker
             .defaults()
+            .ttl(expireAfter)
+            .waitForStore(waitForStore.isZero() ? DEFAULT_WAIT_FOR_STORE : waitForStore)
             .permits(1)
             .weight(1)
             .autoRefresh(true)
@@ -62,11 +95,25 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
             .holdAtLeast(Duration.ZERO);
   }
 
+  private static Duration defaultExpiry(ReactiveLocker locker) {
+    Duration ttl = locker.defaults().ttl();
+    if (!ttl.equals(BUILT_IN_TTL)) {
+      return ttl;
+    }
+    try {
+      var unused = locker.tryAcquire("any", LockOptions.of(DEFAULT_EXPIRY)); // Only validates.
+      return DEFAULT_EXPIRY;
+    } catch (IllegalArgumentException tooLong) {
+      return ttl;
+    }
+  }
+
   /**
    * Returns the lock for a key.
    *
    * @param lockKey a string
-   * @return a lock that is interchangeable with all others for this key and locker
+   * @return a lock that equals all others for this key and locker; on Spring Integration 7, a
+   *     {@code DistributedLock} whose per-call TTL is not refreshed
    * @throws IllegalArgumentException if the key is not a string
    */
   @Override
@@ -76,7 +123,9 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
           "lockKey must be a String, was "
               + (lockKey == null ? "null" : lockKey.getClass().getName()));
     }
-    return new RegistryLock(locker.asLock(prefix + key, options), key, losses);
+    return HAS_DISTRIBUTED_LOCK
+        ? DistributedRegistryLock.create(locker, prefix + key, options)
+        : new RegistryLock(locker, prefix + key, options);
   }
 
   /**

@@ -26,6 +26,7 @@ import org.springframework.integration.leader.DefaultCandidate;
 import org.springframework.integration.store.SimpleMessageStore;
 import org.springframework.integration.support.MessageBuilder;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
+import org.springframework.integration.support.locks.DistributedLock;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
@@ -98,6 +99,40 @@ class MonolockLockRegistryTest {
         .isInstanceOf(ConcurrentModificationException.class);
     assertThatThrownBy(registry.obtain("42")::unlock)
         .isExactlyInstanceOf(IllegalStateException.class);
+  }
+
+  @Test
+  void locksOfOneKeyAreEqual() {
+    assertThat(registry.obtain("42"))
+        .isEqualTo(registry.obtain("42"))
+        .hasSameHashCodeAs(registry.obtain("42"))
+        .isNotEqualTo(registry.obtain("43"))
+        .isNotEqualTo(new MonolockLockRegistry(locker(), "orders").obtain("42"));
+  }
+
+  @Test
+  void onlyTheBuiltInTtlIsRaisedToOneMinute() {
+    ReactiveLocker unconfigured =
+        ReactiveLocker.builder(store).timer(time).publishOn(Schedulers.immediate()).build();
+    new MonolockLockRegistry(unconfigured, "default").obtain("42").lock();
+    new MonolockLockRegistry(unconfigured, "own", Duration.ofSeconds(30)).obtain("42").lock();
+    registry.obtain("42").lock();
+
+    assertThat(store.inspect("default:42").block().remaining()).contains(Duration.ofMinutes(1));
+    assertThat(store.inspect("own:42").block().remaining()).contains(Duration.ofSeconds(30));
+    assertThat(store.inspect("orders:42").block().remaining()).contains(TTL);
+  }
+
+  @Test
+  void expiredPerCallTtlFreesTheKeyButKeepsLocalThreadsOutUntilTheUnlock() {
+    DistributedLock lock = (DistributedLock) registry.obtain("42");
+    lock.lock(Duration.ofSeconds(5));
+    time.advanceTimeBy(Duration.ofSeconds(6));
+
+    assertThat(CompletableFuture.supplyAsync(lock::tryLock).join()).isFalse();
+    assertThat(store.inspect("orders:42").blockOptional()).isEmpty();
+    assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
+    assertThat(CompletableFuture.supplyAsync(lock::tryLock).join()).isTrue();
   }
 
   @Test

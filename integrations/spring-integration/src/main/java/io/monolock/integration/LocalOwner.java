@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.integration;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The thread of this process that is between {@code lock} and {@code unlock} of a key. As in {@code
+ * RedisLockRegistry}, other threads wait for it even after the key has been lost or has expired.
+ *
+ * <p>A thread enters only once it has the distributed lock, and exits before releasing it. Without
+ * a loss, all waiting therefore happens in the locker.
+ */
+final class LocalOwner {
+
+  private static final Map<Lock, LocalOwner> ALL = new ConcurrentHashMap<>();
+
+  private final Thread thread = Thread.currentThread();
+  private final CountDownLatch left = new CountDownLatch(1);
+  private long entries;
+
+  private LocalOwner() {}
+
+  /** Enters and returns null, or returns the other thread that has yet to unlock. */
+  static @Nullable LocalOwner tryEnter(Lock lock) {
+    LocalOwner owner = ALL.computeIfAbsent(lock, free -> new LocalOwner());
+    if (owner.isCurrent()) {
+      owner.entries++;
+      return null;
+    }
+    if (owner.thread.isAlive()) {
+      return owner;
+    }
+    owner.leave(lock);
+    return tryEnter(lock);
+  }
+
+  /** Undoes one entry of the calling thread, if it has any. */
+  static void exit(Lock lock) {
+    LocalOwner owner = ALL.get(lock);
+    if (owner != null && owner.isCurrent() && --owner.entries == 0) {
+      owner.leave(lock);
+    }
+  }
+
+  /** Undoes all entries of the calling thread. */
+  static void exitAll(Lock lock) {
+    LocalOwner owner = ALL.get(lock);
+    if (owner != null && owner.isCurrent()) {
+      owner.leave(lock);
+    }
+  }
+
+  /** Returns whether the thread has left in time. */
+  boolean awaitExit(long nanos) throws InterruptedException {
+    return left.await(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  private boolean isCurrent() {
+    return thread.equals(Thread.currentThread());
+  }
+
+  private void leave(Lock lock) {
+    ALL.remove(lock, this);
+    left.countDown();
+  }
+}
