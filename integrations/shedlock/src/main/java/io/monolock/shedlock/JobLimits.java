@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import reactor.core.publisher.Mono;
@@ -22,25 +21,35 @@ final class JobLimits {
   private static final Duration SHORTEST = Duration.ofMillis(10);
   private static final Duration LONGEST = Duration.ofDays(365);
 
-  private static final Duration SLOW_ROUND_TRIP = Duration.ofSeconds(1);
+  private static final Duration SHORTEST_REFRESH_PERIOD = Duration.ofMillis(100);
 
-  private final Duration ttl;
-  private final Scheduler timer;
+  private final JobSettings settings;
   private final long startedAt;
   private final Duration minimum;
   private final Duration maximum;
 
-  JobLimits(LockConfiguration configuration, Duration ttl, Scheduler timer) {
-    Instant now = ClockProvider.now();
-    this.ttl = ttl;
-    this.timer = timer;
-    this.startedAt = timer.now(TimeUnit.NANOSECONDS);
-    this.minimum = Duration.between(now, configuration.getLockAtLeastUntil());
-    this.maximum = Duration.between(now, configuration.getLockAtMostUntil());
+  private JobLimits(JobSettings settings, Duration minimum, Duration maximum) {
+    this.settings = settings;
+    this.startedAt = settings.now();
+    this.minimum = minimum;
+    this.maximum = maximum;
   }
 
-  JobLimits replacedBy(LockConfiguration configuration) {
-    return new JobLimits(configuration, ttl, timer);
+  static JobLimits of(LockConfiguration configuration, JobSettings settings) {
+    Instant now = ClockProvider.now();
+    return new JobLimits(
+        settings,
+        Duration.between(now, configuration.getLockAtLeastUntil()),
+        Duration.between(now, configuration.getLockAtMostUntil()));
+  }
+
+  /** Returns the same limits, counted from now. */
+  JobLimits restarted() {
+    return new JobLimits(settings, minimum, maximum);
+  }
+
+  JobSettings settings() {
+    return settings;
   }
 
   Duration untilMinimum() {
@@ -53,33 +62,45 @@ final class JobLimits {
 
   /** Returns the TTL to request now. It covers the minimum, which must survive a crash. */
   Duration lease() {
-    return clamp(clamp(ttl, untilMinimum(), untilMaximum()), SHORTEST, LONGEST);
+    Duration wanted = settings.shortLease() ? settings.options().ttl() : LONGEST;
+    return clamp(clamp(wanted, untilMinimum(), untilMaximum()), SHORTEST, LONGEST);
   }
 
   /** Returns the TTL for the acquisition, which must outlast its round trip. */
   Duration firstLease() {
-    return Collections.max(List.of(lease(), Collections.min(List.of(ttl, SLOW_ROUND_TRIP))));
+    Duration roundTrip = clamp(settings.commandTimeout(), SHORTEST, settings.options().ttl());
+    return clamp(lease(), roundTrip, LONGEST);
   }
 
-  /** Extends the lock until the maximum is reached, and then completes. */
+  /**
+   * Extends the lock until the maximum is reached, and then completes. For a lease that covers the
+   * maximum, this finds a loss and makes up for the handle's margin for clock drift.
+   */
   Mono<Void> refresh(Lock lock) {
-    Duration period = ttl.dividedBy(3);
+    Scheduler timer = settings.timer();
+    Duration period = settings.options().ttl().dividedBy(3);
     Mono<Void> extension =
         Mono.defer(() -> lock.extend(lease()))
             .retryWhen(
                 Retry.fixedDelay(Long.MAX_VALUE, period.dividedBy(8))
                     .scheduler(timer)
                     .filter(LockStoreException.class::isInstance));
-    return extension
-        .delaySubscription(period, timer)
+    return Mono.defer(
+            () ->
+                extension.delaySubscription(
+                    clamp(
+                        Duration.ofMillis(lock.remaining().toMillis() / 2),
+                        SHORTEST_REFRESH_PERIOD,
+                        period),
+                    timer))
         .repeat()
         .onErrorComplete(LockLostException.class)
         .then(Mono.<Void>never())
         .or(Mono.delay(untilMaximum(), timer).then());
   }
 
-  private Duration elapsed() {
-    return Duration.ofNanos(timer.now(TimeUnit.NANOSECONDS) - startedAt);
+  Duration elapsed() {
+    return settings.since(startedAt);
   }
 
   private static Duration clamp(Duration value, Duration least, Duration most) {

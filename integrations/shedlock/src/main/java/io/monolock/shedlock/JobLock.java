@@ -4,6 +4,7 @@ package io.monolock.shedlock;
 import io.monolock.LockException;
 import io.monolock.LockLostException;
 import io.monolock.blocking.BlockingLock;
+import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -12,6 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import reactor.core.Disposable;
+import reactor.core.publisher.Mono;
 
 /** The lock of a running job, from its acquisition or latest extension. */
 final class JobLock extends AbstractSimpleLock {
@@ -36,8 +38,12 @@ final class JobLock extends AbstractSimpleLock {
 
   @Override
   protected void doUnlock() {
+    release(limits.untilMinimum());
+  }
+
+  void release(Duration keepFor) {
     refresh.dispose();
-    handle.reactive().releaseAndKeepFor(limits.untilMinimum()).subscribe(null, this::logFailure);
+    handle.reactive().releaseAndKeepFor(keepFor).subscribe(null, this::logFailure);
     try {
       handle.close(); // Waits for that release.
     } catch (LockException e) {
@@ -47,15 +53,24 @@ final class JobLock extends AbstractSimpleLock {
 
   @Override
   protected Optional<SimpleLock> doExtend(LockConfiguration configuration) {
-    JobLimits next = limits.replacedBy(configuration);
+    JobLimits next;
     try {
-      handle.reactive().extend(next.lease()).block();
+      next =
+          limits
+              .settings()
+              .withAcceptedLease(settings -> extendTo(JobLimits.of(configuration, settings)));
     } catch (LockLostException e) {
       doUnlock();
       return Optional.empty();
     }
     refresh.dispose();
     return Optional.of(new JobLock(configuration, handle, next));
+  }
+
+  /** Waits through an outage, because {@code KeepAliveLockProvider} stops at the first error. */
+  private JobLimits extendTo(JobLimits next) {
+    var unused = next.settings().await(Mono.defer(() -> handle.reactive().extend(next.lease())));
+    return next;
   }
 
   /** The locker has already warned about a loss or a failed release. */

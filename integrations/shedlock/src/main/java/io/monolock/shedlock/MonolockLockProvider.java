@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.shedlock;
 
-import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.blocking.BlockingLocker;
-import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -16,16 +13,14 @@ import reactor.core.scheduler.Schedulers;
 /**
  * A ShedLock provider that uses the keys of {@code RedisLockProvider}.
  *
- * <p>A running job's lock is refreshed until {@code lockAtMostFor}. If its instance crashes, the
- * lock expires after the locker's default TTL, or after {@code lockAtLeastFor} if that is later.
- * Instances are thread-safe.
+ * <p>A job cannot be cancelled, so its lease covers {@code lockAtMostFor} and survives an outage of
+ * the store. See {@link #shortLease} for the alternative. Instances are immutable and thread-safe.
  */
 public final class MonolockLockProvider implements ExtensibleLockProvider {
 
-  private final BlockingLocker locker;
-  private final String prefix;
-  private final LockOptions options;
-  private final Scheduler timer;
+  private final JobSettings settings;
+  private final String keyPrefix;
+  private final String environment;
 
   /**
    * Creates a provider.
@@ -40,29 +35,60 @@ public final class MonolockLockProvider implements ExtensibleLockProvider {
   }
 
   MonolockLockProvider(ReactiveLocker locker, String environment, Scheduler timer) {
+    this(JobSettings.of(locker, timer), "job-lock", environment);
+  }
+
+  private MonolockLockProvider(JobSettings settings, String keyPrefix, String environment) {
     if (environment == null) {
       throw new IllegalArgumentException("environment was null; ShedLock's default is 'default'");
     }
-    this.locker = BlockingLocker.of(locker);
-    this.prefix = "job-lock:" + environment + ":";
-    // A job can change both limits while it runs, so JobLock applies them instead of the locker.
-    this.options =
-        locker.defaults().permits(1).weight(1).autoRefresh(false).holdAtLeast(Duration.ZERO);
-    this.timer = timer;
+    if (keyPrefix == null) {
+      throw new IllegalArgumentException("keyPrefix was null; ShedLock's default is 'job-lock'");
+    }
+    this.settings = settings;
+    this.keyPrefix = keyPrefix;
+    this.environment = environment;
   }
 
   /**
-   * Makes a single attempt to lock a job. The lock is not reentrant.
+   * Sets the first part of each key, which is {@code <keyPrefix>:<environment>:<name>}.
+   *
+   * @param keyPrefix the key prefix of {@code RedisLockProvider}; the default is {@code job-lock}
+   * @return a copy with this setting
+   * @throws IllegalArgumentException if the prefix is null
+   */
+  public MonolockLockProvider keyPrefix(String keyPrefix) {
+    return new MonolockLockProvider(settings, keyPrefix, environment);
+  }
+
+  /**
+   * Sets whether a job's lease is the locker's default TTL, refreshed until {@code lockAtMostFor}.
+   * The job of a crashed instance is then free after that TTL, or after {@code lockAtLeastFor} if
+   * that is later. In return, an outage that outlasts the lease lets a running job start again.
+   *
+   * <p>The short lease is always used where the store refuses the long one, as a quorum can.
+   *
+   * @param on whether to use the short lease; the default is {@code false}
+   * @return a copy with this setting
+   */
+  public MonolockLockProvider shortLease(boolean on) {
+    return new MonolockLockProvider(settings.withShortLease(on), keyPrefix, environment);
+  }
+
+  /**
+   * Locks a job unless it is locked. The lock is not reentrant.
+   *
+   * <p>The call waits for an unavailable store for the locker's {@code waitForStore}, or one minute
+   * if that is zero. After such a delay, the job's limits count from the grant.
    *
    * @param configuration the job's name and limits
-   * @return the lock, or empty if the job is locked
+   * @return the lock, or empty if the job is locked or is known to have run during the delay
    * @throws LockStoreException if the store fails
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration configuration) {
-    JobLimits limits = new JobLimits(configuration, options.ttl(), timer);
-    return locker
-        .tryAcquire(prefix + configuration.getName(), options.ttl(limits.firstLease()))
-        .map(handle -> new JobLock(configuration, handle, limits));
+    String key = keyPrefix + ":" + environment + ":" + configuration.getName();
+    return settings.withAcceptedLease(
+        accepted -> new JobTrigger(accepted, key, configuration).lock());
   }
 }

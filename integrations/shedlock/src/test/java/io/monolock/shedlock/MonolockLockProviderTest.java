@@ -21,8 +21,6 @@ import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender;
-import net.javacrumbs.shedlock.core.LockProvider;
-import net.javacrumbs.shedlock.core.LockingTaskExecutor;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,7 +36,7 @@ class MonolockLockProviderTest {
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final LockStore store = InMemoryLockStore.create(time);
   private final AtomicInteger failingExtensions = new AtomicInteger();
-  private final LockProvider provider =
+  private MonolockLockProvider provider =
       new MonolockLockProvider(
           ReactiveLocker.builder(failing(store))
               .defaults(LockOptions.of(TTL))
@@ -47,7 +45,6 @@ class MonolockLockProviderTest {
               .build(),
           "default",
           time);
-  private final LockingTaskExecutor executor = new DefaultLockingTaskExecutor(provider);
 
   private LockStore failing(LockStore healthy) {
     return new DelegatingLockStore(healthy) {
@@ -94,12 +91,31 @@ class MonolockLockProviderTest {
           runs.incrementAndGet();
           body.run();
         };
-    executor.executeWithLock(counted, job);
+    new DefaultLockingTaskExecutor(provider).executeWithLock(counted, job);
     assertThat(runs).hasValue(1);
   }
 
   @Test
+  void leaseCoversTheMaximumAndSurvivesAnOutage() {
+    run(
+        job(minutes(60), Duration.ZERO),
+        () -> {
+          failingExtensions.set(Integer.MAX_VALUE);
+          time.advanceTimeBy(minutes(50));
+          assertThat(remaining()).isEqualTo(minutes(10));
+        });
+    assertThat(remaining()).isZero();
+  }
+
+  @Test
+  void minimumAppliesToAJobThatEndsJustBeforeItsMaximum() {
+    run(job(minutes(60), minutes(60)), () -> time.advanceTimeBy(minutes(60).minusSeconds(1)));
+    assertThat(remaining()).isEqualTo(Duration.ofSeconds(1));
+  }
+
+  @Test
   void runningJobKeepsAShortLeaseThroughFailedRefreshesAndIsNotReentrant() {
+    provider = provider.shortLease(true);
     LockConfiguration job = job(minutes(60), Duration.ZERO);
     run(
         job,
@@ -114,6 +130,7 @@ class MonolockLockProviderTest {
 
   @Test
   void minimumSurvivesACrashAndTheUnlock() {
+    provider = provider.shortLease(true);
     run(
         job(minutes(60), minutes(5)),
         () -> {
@@ -133,7 +150,7 @@ class MonolockLockProviderTest {
           time.advanceTimeBy(Duration.ofSeconds(5));
           assertThat(provider.lock(job(minutes(2), Duration.ZERO))).isPresent();
         });
-    assertThat(remaining()).isEqualTo(TTL);
+    assertThat(remaining()).isEqualTo(minutes(2));
   }
 
   @Test
@@ -181,7 +198,7 @@ class MonolockLockProviderTest {
   @Test
   void tinyMaximumGetsALeaseThatOutlastsTheRoundTripAndStillEndsOnTime() {
     assertThat(provider.lock(job(Duration.ofMillis(5), Duration.ZERO))).isPresent();
-    assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(1));
+    assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(2));
 
     time.advanceTimeBy(Duration.ofMillis(5));
 

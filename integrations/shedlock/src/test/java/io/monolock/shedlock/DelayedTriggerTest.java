@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.shedlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.FutureTask;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
+
+/** One instance cannot reach the store at its trigger, while another can. */
+class DelayedTriggerTest {
+
+  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+  private final LockStore memory = InMemoryLockStore.create(time);
+  private final LockProvider healthy = provider(memory);
+  private volatile boolean down = true;
+  private volatile Duration longestTtl = Duration.ofDays(365);
+
+  private LockProvider provider(LockStore store) {
+    return new MonolockLockProvider(
+        ReactiveLocker.builder(store).timer(time).publishOn(Schedulers.immediate()).build(),
+        "default",
+        time);
+  }
+
+  private LockStore cutOff() {
+    return new DelegatingLockStore(memory) {
+      @Override
+      public void check(LockKeys keys, Duration ttl, boolean fenced) {
+        if (ttl.compareTo(longestTtl) > 0) {
+          throw new IllegalArgumentException("too long");
+        }
+      }
+
+      @Override
+      public Mono<Grant> acquire(
+          LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+        return down
+            ? Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null))
+            : super.acquire(keys, token, metadata, ttl, fenced);
+      }
+    };
+  }
+
+  private static boolean runs(LockProvider instance, int lockAtLeastFor) {
+    Optional<SimpleLock> lock =
+        instance.lock(
+            new LockConfiguration(
+                ClockProvider.now(),
+                "report",
+                Duration.ofHours(1),
+                Duration.ofSeconds(lockAtLeastFor)));
+    lock.ifPresent(SimpleLock::unlock);
+    return lock.isPresent();
+  }
+
+  private FutureTask<Boolean> triggerInOutage(int lockAtLeastFor) {
+    LockProvider instance = provider(cutOff());
+    FutureTask<Boolean> result = new FutureTask<>(() -> runs(instance, lockAtLeastFor));
+    Thread thread = new Thread(result);
+    thread.setDaemon(true);
+    thread.start();
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> result.isDone() || thread.getState() == Thread.State.WAITING);
+    return result;
+  }
+
+  private void recoverAfter(int seconds) {
+    time.advanceTimeBy(Duration.ofSeconds(seconds));
+    down = false;
+    time.advanceTimeBy(Duration.ofMillis(600));
+  }
+
+  @Test
+  void skipsAJobThatRanMeanwhileAlthoughItsMinimumHasPassed() throws Exception {
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+    assertThat(runs(healthy, 15)).isTrue();
+
+    recoverAfter(40);
+
+    assertThat(delayed.get()).isFalse();
+    assertThat(runs(healthy, 15)).as("the next trigger runs").isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, false", "17, true"})
+  void earlierRunCountsOnlyIfItsMinimumCoveredTheTrigger(int age, boolean expected)
+      throws Exception {
+    assertThat(runs(healthy, 15)).isTrue();
+    time.advanceTimeBy(Duration.ofSeconds(age));
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+
+    recoverAfter(40);
+
+    assertThat(delayed.get()).isEqualTo(expected);
+  }
+
+  @Test
+  void minimumCountsFromTheDelayedGrant() throws Exception {
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+
+    recoverAfter(40);
+
+    assertThat(delayed.get()).isTrue();
+    assertThat(runs(healthy, 15)).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, true", "40, false"})
+  void storeThatCannotKeepARecordRunsTheJobOnlyWithinItsMinimum(int outage, boolean expected)
+      throws Exception {
+    longestTtl = Duration.ofSeconds(30);
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+
+    recoverAfter(outage);
+
+    assertThat(delayed.get()).isEqualTo(expected);
+  }
+}
