@@ -199,11 +199,11 @@ public final class LockOptions {
    * retry spec}, and a busy lock still ends the call at once. Acquisitions that wait for the lock
    * are limited by {@link #waitAtMost(Duration)} alone.
    *
-   * <p>With {@link #holdAtLeast(Duration)}, retries end after half of that time or half of the TTL
-   * at the latest. A later attempt could miss the key of an instance that has run the job.
+   * <p>With {@link #holdAtLeast(Duration)}, the limit is at most half of that time and half of the
+   * TTL. A later attempt could miss the key of an instance that has run the job.
    *
-   * @param limit 0 to 365 days from subscription; with the default of zero, an unanswered attempt
-   *     is sent once more and then fails
+   * @param limit 0 to 365 days from subscription; the default is zero. Whatever the limit, an
+   *     unanswered first attempt is sent once more.
    * @return a copy with this setting
    * @throws IllegalArgumentException if the value is out of range
    */

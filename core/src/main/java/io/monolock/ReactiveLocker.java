@@ -107,7 +107,7 @@ public interface ReactiveLocker {
    * same token. If it is refused while this locker is still releasing one of the keys, for example
    * after a cancellation, it is repeated after that release. The call can therefore take twice the
    * {@link Builder#commandTimeout}, plus the time spent connecting. With {@link
-   * LockOptions#waitForStore(Duration)}, it takes up to that time instead, and only then does the
+   * LockOptions#waitForStore(Duration)}, it is then retried until that time, and only then does the
    * retry spec apply.
    *
    * <p>The subscriber must release the lock. Cancellation and leaked handles are handled as

@@ -70,7 +70,7 @@ class WaitForStoreTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"60, 300, 0, 60", "1, 300, 0, 1", "60, 300, 20, 10", "60, 30, 600, 15"})
+  @CsvSource({"60, 300, 0, 60", "1, 300, 0, 2", "60, 300, 20, 10", "60, 30, 600, 15"})
   void callFailsAtItsLimitAndLeavesNoKey(int waitForStore, int ttl, int holdAtLeast, int limit) {
     rig.store.next(ACQUIRE, answerLost()).always(ACQUIRE, swallowed());
     SignalProbe<Lock> call =

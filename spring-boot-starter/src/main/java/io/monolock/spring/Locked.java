@@ -107,7 +107,9 @@ public @interface Locked {
 
   /**
    * Sets how long a single attempt waits for an unavailable store, so that a short outage does not
-   * skip a scheduled job. See {@link io.monolock.LockOptions#waitForStore(java.time.Duration)}.
+   * skip a scheduled job. With {@link #holdAtLeast}, both that and {@link #ttl} must be twice as
+   * long for all of it to apply. See {@link
+   * io.monolock.LockOptions#waitForStore(java.time.Duration)}.
    *
    * @return a duration, or empty for the locker's default
    */

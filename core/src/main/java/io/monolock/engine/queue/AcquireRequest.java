@@ -151,7 +151,7 @@ final class AcquireRequest {
       Duration retryAfter = queues.retryAfter(keys());
       caller.fail(notAcquired(retryAfter != null ? retryAfter : earlierRetryAfter));
     } else {
-      if (timeout == null && caller.waitDeadline() != Nanos.NEVER) {
+      if (!isSingleAttempt()) {
         giveUpAt(caller.waitDeadline());
       }
       enqueuedAs = queues.nextSequence();
@@ -204,9 +204,7 @@ final class AcquireRequest {
     earlierReleases = PendingReleases.NONE;
     long since = admitted ? engine.now() : startedAt; // The wait for the store does not count.
     leaveQueue();
-    long limit =
-        Math.min(
-            Nanos.after(since, engine.commandTimeout().multipliedBy(2)), caller.waitDeadline());
+    long limit = Nanos.after(since, engine.commandTimeout().multipliedBy(2));
     timeout = engine.timers().at(limit, () -> giveUp(notAcquired(retryAfter)));
     queues
         .leases()

@@ -136,11 +136,8 @@ public final class AcquireSubscription implements Subscription {
     return Duration.ofNanos(engine.now() - startedAt);
   }
 
-  /** Returns when the call gives up, or {@link Nanos#NEVER} if only command timeouts limit it. */
   long waitDeadline() {
-    LockOptions options = acquisition.options();
-    Duration limit = isSingleAttempt() ? options.waitForStore() : options.waitAtMost();
-    return limit.isZero() ? Nanos.NEVER : Nanos.after(startedAt, limit);
+    return Nanos.after(startedAt, acquisition.options().waitAtMost());
   }
 
   /** Returns until when a single attempt is repeated after a transient store error. */

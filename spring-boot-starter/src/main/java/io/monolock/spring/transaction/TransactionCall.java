@@ -266,7 +266,9 @@ final class TransactionCall {
   // Waiting
 
   LockOptions withRemainingWait(LockOptions options) {
-    return options.waitAtMost(remainingWait());
+    LockOptions rest = options.waitAtMost(remainingWait());
+    // A call that has used up its wait must not begin a wait for the store.
+    return request.options().waitAtMost().isZero() ? rest : rest.waitForStore(Duration.ZERO);
   }
 
   Duration remainingWait() {
