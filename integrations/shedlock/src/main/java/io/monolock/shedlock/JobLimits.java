@@ -43,9 +43,9 @@ final class JobLimits {
         Duration.between(now, configuration.getLockAtMostUntil()));
   }
 
-  /** Returns the same limits, counted from now. */
-  JobLimits restarted() {
-    return new JobLimits(settings, minimum, maximum);
+  /** Returns the limits of a run that starts now, with the whole minimum or what is left of it. */
+  JobLimits fromGrant(boolean wholeMinimum) {
+    return new JobLimits(settings, wholeMinimum ? minimum : untilMinimum(), maximum);
   }
 
   JobSettings settings() {
@@ -68,7 +68,11 @@ final class JobLimits {
 
   /** Returns the TTL for the acquisition, which must outlast its round trip. */
   Duration firstLease() {
-    Duration roundTrip = clamp(settings.commandTimeout(), SHORTEST, settings.options().ttl());
+    Duration roundTrip =
+        clamp(
+            settings.locker().reactive().commandTimeout().dividedBy(2),
+            SHORTEST,
+            settings.options().ttl());
     return clamp(lease(), roundTrip, LONGEST);
   }
 

@@ -5,6 +5,8 @@ import io.monolock.LockException;
 import io.monolock.LockLostException;
 import io.monolock.blocking.BlockingLock;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -24,10 +26,15 @@ final class JobLock extends AbstractSimpleLock {
   private final JobLimits limits;
   private final Disposable refresh;
 
-  JobLock(LockConfiguration configuration, BlockingLock handle, JobLimits limits) {
+  /** Completes once the run has been recorded, if it needs to be. */
+  private final Mono<Void> recorded;
+
+  JobLock(
+      LockConfiguration configuration, BlockingLock handle, JobLimits limits, Mono<Void> recorded) {
     super(configuration);
     this.handle = handle;
     this.limits = limits;
+    this.recorded = recorded;
     // A lease cannot be shortened, so it may last beyond a maximum that an extension has lowered.
     this.refresh =
         limits
@@ -38,14 +45,19 @@ final class JobLock extends AbstractSimpleLock {
 
   @Override
   protected void doUnlock() {
-    release(limits.untilMinimum());
-  }
-
-  void release(Duration keepFor) {
+    JobSettings settings = limits.settings();
+    var unused = settings.await(recorded, Duration.ZERO); // The next holder must find the record.
     refresh.dispose();
-    handle.reactive().releaseAndKeepFor(keepFor).subscribe(null, this::logFailure);
-    try {
-      handle.close(); // Waits for that release.
+    // If the process ended with the release still pending, a long lease would block later runs.
+    Duration limit =
+        settings.shortLease()
+            ? Duration.ZERO
+            : Collections.min(List.of(handle.remaining(), settings.waitForStore()));
+    handle.reactive().releaseAndKeepFor(limits.untilMinimum()).subscribe(null, this::logFailure);
+    try (handle) {
+      if (!limit.isZero()) {
+        var unusedResult = settings.await(handle.reactive().release(), limit);
+      }
     } catch (LockException e) {
       logFailure(e); // ShedLock's callers do not expect a job to fail because it overran.
     }
@@ -64,12 +76,16 @@ final class JobLock extends AbstractSimpleLock {
       return Optional.empty();
     }
     refresh.dispose();
-    return Optional.of(new JobLock(configuration, handle, next));
+    return Optional.of(new JobLock(configuration, handle, next, recorded));
   }
 
   /** Waits through an outage, because {@code KeepAliveLockProvider} stops at the first error. */
   private JobLimits extendTo(JobLimits next) {
-    var unused = next.settings().await(Mono.defer(() -> handle.reactive().extend(next.lease())));
+    var unused =
+        next.settings()
+            .await(
+                Mono.defer(() -> handle.reactive().extend(next.lease())),
+                next.settings().waitForStore());
     return next;
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.shedlock;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
@@ -8,8 +10,10 @@ import io.monolock.blocking.BlockingLocker;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import reactor.core.Exceptions;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.util.retry.Retry;
@@ -66,22 +70,26 @@ record JobSettings(
     }
   }
 
-  /** Makes a store call, and repeats it through an outage for up to {@code waitForStore}. */
-  <T> Optional<T> await(Mono<T> call) {
+  /** Makes a store call, and repeats it through an outage. Interrupts do not end the wait. */
+  <T> Optional<T> await(Mono<T> call, Duration limit) {
     long startedAt = now();
-    return call.retryWhen(
-            BACKOFF
-                .scheduler(timer)
-                .filter(
-                    error ->
-                        error instanceof LockStoreException failure
-                            && failure.isTransient()
-                            && since(startedAt).compareTo(options.waitForStore()) < 0))
-        .blockOptional();
+    Retry retry =
+        BACKOFF
+            .scheduler(timer)
+            .filter(
+                error ->
+                    error instanceof LockStoreException failure
+                        && failure.isTransient()
+                        && since(startedAt).compareTo(limit) < 0);
+    try {
+      return Optional.ofNullable(call.retryWhen(retry).toFuture().join());
+    } catch (CompletionException e) {
+      throw Exceptions.propagate(requireNonNullElse(e.getCause(), e));
+    }
   }
 
-  Duration commandTimeout() {
-    return locker.reactive().commandTimeout();
+  Duration waitForStore() {
+    return options.waitForStore();
   }
 
   long now() {

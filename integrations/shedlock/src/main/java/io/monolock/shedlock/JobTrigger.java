@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import reactor.core.publisher.Mono;
 
 /** One request to run a job, which an outage may delay. */
 final class JobTrigger {
@@ -34,29 +35,19 @@ final class JobTrigger {
   }
 
   private Optional<SimpleLock> start(BlockingLock handle) {
-    boolean delayed = retried || limits.elapsed().compareTo(settings.commandTimeout()) >= 0;
-    JobLimits run = delayed ? limits.restarted() : limits;
     Duration minimum = configuration.getLockAtLeastFor();
-    LastRun lastRun = new LastRun(settings, key);
-    JobLock lock = new JobLock(configuration, handle, run);
-    boolean runs = false;
-    try {
-      if (delayed && lastRun.covers(limits, minimum)) {
+    boolean delayed = retried || (!minimum.isZero() && limits.untilMinimum().isZero());
+    Mono<Void> recorded = Mono.empty();
+    // An outage delays the other instances too, and they return at different times.
+    if (delayed || !minimum.isZero()) {
+      LastRun lastRun = new LastRun(settings, key, minimum);
+      if (delayed && lastRun.covers(limits)) {
+        handle.close();
         return Optional.empty();
       }
-      // An outage delays the other instances too, and they return at different times.
-      if (delayed || !minimum.isZero()) {
-        lastRun.record(run.untilMinimum());
-      }
-      if (delayed) {
-        handle.ensureHeld(); // Reading the record may have outlasted the lease.
-      }
-      runs = true;
-      return Optional.of(lock);
-    } finally {
-      if (!runs) {
-        lock.release(Duration.ZERO);
-      }
+      handle.ensureHeld(); // Reading the record may have outlasted the lease.
+      recorded = lastRun.record(delayed ? minimum : limits.untilMinimum());
     }
+    return Optional.of(new JobLock(configuration, handle, limits.fromGrant(delayed), recorded));
   }
 }

@@ -3,16 +3,15 @@ package io.monolock.shedlock;
 
 import io.monolock.LockException;
 import io.monolock.LockOptions;
-import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.blocking.BlockingLock;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.time.format.DateTimeParseException;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
+import reactor.core.publisher.Mono;
 
 /**
  * The record of a job's latest run, which outlives its lock. A trigger that an outage has delayed
@@ -31,60 +30,93 @@ final class LastRun {
 
   private final JobSettings settings;
   private final String key;
+  private final ReactiveLocker locker;
+  private final Duration minimum;
+
+  /** Zero if no record is needed or possible. */
   private final Duration retention;
 
-  LastRun(JobSettings settings, String jobKey) {
+  LastRun(JobSettings settings, String jobKey, Duration minimum) {
     this.settings = settings;
     this.key = jobKey + "#last-run";
-    this.retention = settings.options().waitForStore().multipliedBy(2);
+    this.locker = settings.locker().reactive();
+    this.minimum = minimum;
+    // A lock that outlasts the retries of the other instances needs no record.
+    Duration wanted = settings.waitForStore().multipliedBy(2);
+    this.retention = minimum.compareTo(wanted) < 0 ? acceptedRetention(wanted) : Duration.ZERO;
   }
 
-  /** Records a run that is starting, unless its lock outlasts the retries of other instances. */
-  void record(Duration untilMinimum) {
-    if (untilMinimum.compareTo(retention) >= 0) {
-      return;
+  /** A store can limit the TTL, as a quorum does. */
+  private Duration acceptedRetention(Duration wanted) {
+    for (long millis = wanted.toMillis(); millis > 0; millis /= 2) {
+      try {
+        var unused = locker.tryAcquire(key, LockOptions.of(minimum.plusMillis(millis)));
+        return Duration.ofMillis(millis);
+      } catch (IllegalArgumentException tooLong) {
+        // Validation happens at the call, without a store command.
+      }
     }
-    try {
-      settings.locker().tryAcquire(key, options(untilMinimum)).ifPresent(BlockingLock::close);
-    } catch (LockException | IllegalArgumentException e) {
-      LOG.debug("Could not record the run of a job in {}", shownKey(), e);
-    }
+    return Duration.ZERO;
   }
 
   /**
-   * Returns whether another run has started, or was within its minimum, since a trigger.
-   *
-   * @param trigger limits that count from the trigger
-   * @param minimum the job's {@code lockAtLeastFor}
+   * Starts to record a run, and returns a signal that completes when that is done or has failed.
    */
-  boolean covers(JobLimits trigger, Duration minimum) {
-    ReactiveLocker locker = settings.locker().reactive();
-    try {
-      // Throws if the store is unable to keep a record, as a quorum can be.
-      var unused = locker.tryAcquire(key, options(minimum));
-      return settings
-          .await(locker.inspect(key))
-          .flatMap(run -> run.remaining().map(Duration.parse(run.metadata().orElse(""))::minus))
-          .filter(sinceMinimum -> sinceMinimum.compareTo(trigger.elapsed()) < 0)
-          .isPresent();
-    } catch (LockStoreException | IllegalArgumentException | DateTimeParseException e) {
-      boolean mayHaveRun = !minimum.isZero() && trigger.untilMinimum().isZero();
-      LOG.atLevel(mayHaveRun ? Level.WARN : Level.DEBUG)
-          .setCause(e)
-          .log(
-              "{} is unavailable, so a trigger that was delayed by {} runs the job only within its lockAtLeastFor of {}",
-              shownKey(),
-              trigger.elapsed(),
-              minimum);
-      return mayHaveRun;
+  Mono<Void> record(Duration untilMinimum) {
+    if (retention.isZero()) {
+      return Mono.empty();
     }
+    Mono<Void> recorded =
+        Mono.defer(
+                () ->
+                    locker.tryWithLock(key, options(untilMinimum.plus(retention)), Mono.just(true)))
+            .doOnError(e -> LOG.debug("Could not record the run of a job in {}", shownKey(), e))
+            .onErrorComplete()
+            .then()
+            .cache();
+    recorded.subscribe(null, none -> {});
+    return recorded;
   }
 
-  private LockOptions options(Duration untilMinimum) {
-    Duration lifetime = untilMinimum.plus(retention);
+  /**
+   * Returns whether another run may have started, or been within its minimum, since a trigger.
+   *
+   * @param trigger limits that count from the trigger
+   */
+  boolean covers(JobLimits trigger) {
+    boolean needsRecord = !minimum.isZero() && trigger.untilMinimum().isZero();
+    RuntimeException failure = null;
+    if (!retention.isZero()) {
+      try {
+        Optional<Duration> sinceMinimum =
+            settings
+                .await(locker.inspect(key), needsRecord ? settings.waitForStore() : Duration.ZERO)
+                .flatMap(
+                    run -> run.remaining().map(Duration.parse(run.metadata().orElse(""))::minus));
+        if (sinceMinimum.isPresent()) {
+          return sinceMinimum.get().compareTo(trigger.elapsed()) < 0;
+        }
+        if (trigger.elapsed().compareTo(minimum.plus(retention)) < 0) {
+          return false;
+        }
+      } catch (LockException | DateTimeParseException e) {
+        failure = e;
+      }
+    }
+    if (needsRecord) {
+      LOG.warn(
+          "Skipping a trigger that was delayed by {}, because {} cannot show whether the job ran meanwhile. Raise lockAtLeastFor, which is {}, above such delays.",
+          trigger.elapsed(),
+          shownKey(),
+          minimum,
+          failure);
+    }
+    return needsRecord;
+  }
+
+  private LockOptions options(Duration lifetime) {
     return LockOptions.of(lifetime)
         .holdAtLeast(lifetime)
-        .autoRefresh(false)
         .token(OWNER)
         .metadata(retention.toString());
   }

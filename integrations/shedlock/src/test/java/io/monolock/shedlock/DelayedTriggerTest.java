@@ -126,8 +126,8 @@ class DelayedTriggerTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"2, true", "40, false"})
-  void storeThatCannotKeepARecordRunsTheJobOnlyWithinItsMinimum(int outage, boolean expected)
+  @CsvSource({"2, true", "20, true", "40, false"})
+  void storeThatLimitsTheTtlRunsTheJobOnlyWhileARecordWouldExist(int outage, boolean expected)
       throws Exception {
     longestTtl = Duration.ofSeconds(30);
     FutureTask<Boolean> delayed = triggerInOutage(15);

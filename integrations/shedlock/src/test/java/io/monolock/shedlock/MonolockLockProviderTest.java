@@ -198,7 +198,7 @@ class MonolockLockProviderTest {
   @Test
   void tinyMaximumGetsALeaseThatOutlastsTheRoundTripAndStillEndsOnTime() {
     assertThat(provider.lock(job(Duration.ofMillis(5), Duration.ZERO))).isPresent();
-    assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(2));
+    assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(1));
 
     time.advanceTimeBy(Duration.ofMillis(5));
 
