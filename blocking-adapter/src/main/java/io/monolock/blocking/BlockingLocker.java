@@ -389,12 +389,12 @@ public final class BlockingLocker {
    *
    * <ul>
    *   <li>{@code lock} and {@code lockInterruptibly} wait without limit, also through an outage.
-   *   <li>A timed {@code tryLock} waits for a busy key for its time. It gives the store at least
-   *       the command timeout to reply, and {@link LockOptions#waitForStore(java.time.Duration)} to
-   *       recover.
+   *   <li>A timed {@code tryLock} waits for a busy key for its time, and for an unavailable store
+   *       also for {@link LockOptions#waitForStore(java.time.Duration)}. A time below half the
+   *       command timeout still lets the store answer once.
    *   <li>Reentering and the last {@code unlock} check the lock in the store. That {@code unlock}
-   *       waits through an outage while the lease is valid. After {@code waitForStore}, or one
-   *       minute if that is zero, it throws {@link io.monolock.LockStoreException} and releases in
+   *       waits through an outage while the lease is valid. After {@code waitForStore}, or 10
+   *       seconds if that is zero, it throws {@link io.monolock.LockStoreException} and releases in
    *       the background.
    *   <li>After a loss, and until the thread has unlocked as often as it locked, {@code tryLock}
    *       returns {@code false} and {@code lock} throws {@link LockLostException}. The last {@code

@@ -5,16 +5,16 @@ import io.monolock.LockException;
 import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.LockerClosedException;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.retry.Retry;
 
 /** What one thread holds on one key through the standard lock interfaces. */
 final class ThreadHold {
@@ -22,8 +22,8 @@ final class ThreadHold {
   private static final Duration SHORTEST_TTL = Duration.ofMillis(10);
   private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
-  /** Lettuce's default command timeout, for which a blocking client waits through an outage. */
-  private static final Duration DEFAULT_WAIT_FOR_STORE = Duration.ofSeconds(60);
+  /** Covers a restart, and is about as long as Redisson retries a command. */
+  private static final Duration DEFAULT_WAIT_TO_CONFIRM = Duration.ofSeconds(10);
 
   private final BlockingLock handle;
   private final LockOptions options;
@@ -31,7 +31,8 @@ final class ThreadHold {
   /** The hold count for each mode, which is identified by its number of permits. */
   private final Map<Integer, Integer> counts = new HashMap<>();
 
-  private boolean refreshed;
+  /** The hold count from which the lease is refreshed, or zero while it is fixed. */
+  private int refreshedFrom;
 
   /** Whether the store has said that the key is gone. Written on a thread of the locker. */
   private volatile boolean missing;
@@ -39,7 +40,7 @@ final class ThreadHold {
   ThreadHold(BlockingLock handle, LockOptions options) {
     this.handle = handle;
     this.options = options;
-    this.refreshed = options.autoRefresh();
+    this.refreshedFrom = options.autoRefresh() ? 1 : 0;
     counts.put(options.permits(), 1);
   }
 
@@ -59,8 +60,8 @@ final class ThreadHold {
 
   void enter(LockOptions mode) {
     counts.merge(mode.permits(), 1, Integer::sum);
-    if (mode.autoRefresh() && !refreshed) {
-      refreshed = true;
+    if (mode.autoRefresh() && refreshedFrom == 0) {
+      refreshedFrom = count();
       handle.reactive().refreshFor(mode.maxHold());
     }
   }
@@ -68,6 +69,10 @@ final class ThreadHold {
   /** Returns whether this was the last exit from any mode. */
   boolean exit(LockOptions mode) {
     counts.computeIfPresent(mode.permits(), (same, count) -> count == 1 ? null : count - 1);
+    if (refreshedFrom > 1 && count() < refreshedFrom) {
+      refreshedFrom = 0;
+      handle.reactive().refreshFor(SHORTEST_TTL);
+    }
     return counts.isEmpty();
   }
 
@@ -76,7 +81,7 @@ final class ThreadHold {
   }
 
   boolean isEndedFixedLease() {
-    return !refreshed && !isValid();
+    return refreshedFrom == 0 && !isValid();
   }
 
   void ensureValid() {
@@ -84,60 +89,77 @@ final class ThreadHold {
     throwIfMissing();
   }
 
-  /** Extends the lease, which lets the handle find a loss. Ignores store errors. */
-  Mono<Void> extendToAtLeast(Duration lease) {
-    Duration ttl = Collections.max(List.of(lease, handle.remaining()));
-    return ttl.compareTo(SHORTEST_TTL) < 0
-        ? Mono.empty()
-        : handle.reactive().extend(ttl).onErrorComplete(LockException.class);
+  /** Restarts a fixed lease. Fails with a store error, but a loss only invalidates the hold. */
+  Mono<Void> renew(LockOptions mode) {
+    return retried(handle.reactive().extend(mode.ttl()), mode.waitForStore());
   }
 
-  /** Asks the store once whether the key is still owned, with a command that writes nothing. */
-  Mono<Void> check() {
-    return handle
-        .reactive()
-        .ttl()
-        .filter(ttl -> ttl.isZero() && handle.isValid())
-        .delayUntil(
-            none -> {
-              missing = true;
-              // The locker must know too, or it could hand the lock to a local waiter.
-              return extendToAtLeast(Duration.ZERO);
-            })
-        .then();
+  /** Lets the handle find a loss, with an extension that adds no time. Ignores store errors. */
+  Mono<Void> check(Duration waitForStore) {
+    Mono<Void> extension =
+        Mono.defer(
+            () -> {
+              Duration ttl = handle.remaining();
+              return ttl.compareTo(SHORTEST_TTL) < 0 ? Mono.empty() : handle.reactive().extend(ttl);
+            });
+    return retried(extension, waitForStore).onErrorComplete(LockStoreException.class);
+  }
+
+  /** Asks whether the key is still owned, with a command that neither writes nor is batched. */
+  Mono<Void> read(Duration waitForStore) {
+    Mono<Void> read =
+        handle
+            .reactive()
+            .ttl()
+            .filter(ttl -> ttl.isZero() && handle.isValid())
+            .delayUntil(
+                none -> {
+                  missing = true;
+                  // The locker must know too, or it could hand the lock to a local waiter.
+                  return check(Duration.ZERO);
+                })
+            .then();
+    return retried(read, waitForStore);
+  }
+
+  /** Repeats a call after transient errors. Once the lease has ended, every call ends at once. */
+  private static Mono<Void> retried(Mono<Void> call, Duration limit) {
+    Scheduler timer = Schedulers.parallel();
+    long startedAt = timer.now(TimeUnit.NANOSECONDS);
+    return call.retryWhen(
+            Retry.fixedDelay(Long.MAX_VALUE, RETRY_DELAY)
+                .filter(
+                    error ->
+                        error instanceof LockStoreException failure
+                            && failure.isTransient()
+                            && timer.now(TimeUnit.NANOSECONDS) - startedAt < limit.toNanos()))
+        .onErrorComplete(
+            error -> error instanceof LockLostException || error instanceof LockerClosedException);
   }
 
   /**
-   * Checks the lock, and waits through an outage for as long as the lease is valid.
+   * Asks the store about the lock, and waits through a short outage.
    *
-   * @return the last error if the outage outlasted {@code waitForStore}, or null
+   * @return the last error if the outage lasted longer, or null
    */
   @Nullable LockStoreException confirm() {
     Duration limit =
-        options.waitForStore().isZero() ? DEFAULT_WAIT_FOR_STORE : options.waitForStore();
-    Scheduler timer = Schedulers.parallel();
-    long startedAt = timer.now(TimeUnit.NANOSECONDS);
-    Mono<Void> check = check();
-    while (isValid()) {
-      try {
-        Awaiter.subscribeTo(check).awaitUninterruptibly();
-        break;
-      } catch (LockException e) {
-        if (!(e instanceof LockStoreException failure && failure.isTransient())) {
-          break; // Without the permission to read a TTL, for example, the local state decides.
-        }
-        if (timer.now(TimeUnit.NANOSECONDS) - startedAt >= limit.toNanos()) {
-          return failure;
-        }
-        check = check().delaySubscription(RETRY_DELAY, timer);
+        options.waitForStore().isZero() ? DEFAULT_WAIT_TO_CONFIRM : options.waitForStore();
+    try {
+      if (isValid()) {
+        Awaiter.subscribeTo(read(limit)).awaitUninterruptibly();
       }
+      return null;
+    } catch (LockStoreException e) {
+      // Without the permission to read a TTL, for example, the local state decides.
+      return e.isTransient() ? e : null;
     }
-    return null;
   }
 
   /**
-   * Releases the lock, and throws unless it was held to the end. The release cannot show that: a
-   * local handoff sends no command, and a repeated release does not know who deleted the key.
+   * Releases the lock, and throws unless it is known to have been held to the end. The release
+   * cannot show that: a local handoff sends no command, and a repeated release does not know who
+   * deleted the key.
    */
   void confirmAndClose() {
     LockStoreException outage;

@@ -56,11 +56,13 @@ final class ThreadHolds {
     thread.detachIfEmpty();
   }
 
-  /** Closes a lost hold, and keeps the loss for its remaining unlocks. */
-  static void giveUp(Key key) {
+  /** Closes a lost hold, and returns the loss, which its remaining unlocks will throw. */
+  static LockException giveUp(Key key) {
     ThreadHolds thread = requireNonNull(CURRENT.get());
     ThreadHold hold = requireNonNull(thread.holds.remove(key));
-    thread.remember(key, hold.closeAfterLoss(), hold.count());
+    LockException loss = hold.closeAfterLoss();
+    thread.remember(key, loss, hold.count());
+    return loss;
   }
 
   /** Counts an unlock of a hold that was given up, and returns its loss. Otherwise returns null. */

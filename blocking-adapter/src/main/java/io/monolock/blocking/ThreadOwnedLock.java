@@ -2,12 +2,13 @@
 package io.monolock.blocking;
 
 import io.monolock.LockException;
+import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.store.LockKeys;
-import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -67,7 +68,7 @@ final class ThreadOwnedLock implements Lock {
 
   @Override
   public boolean tryLock() {
-    Awaiter.subscribeTo(beforeReentry(hold -> hold.extendToAtLeast(Duration.ZERO)))
+    Awaiter.subscribeTo(beforeReentry(hold -> hold.check(options.waitForStore())))
         .awaitUninterruptibly();
     ThreadHold hold = holdToReenter();
     return hold == null ? acquireUninterruptibly(Duration.ZERO) : tryReenter(hold);
@@ -78,9 +79,13 @@ final class ThreadOwnedLock implements Lock {
     throwIfInterrupted();
     Duration limit =
         Duration.ofNanos(Math.max(0, Math.min(unit.toNanos(time), LONGEST_WAIT.toNanos())));
-    Duration lease = options.autoRefresh() ? Duration.ZERO : options.ttl();
+    Duration forStore = Collections.max(List.of(limit, replyTime(), options.waitForStore()));
     awaitInterruptibly(
-        beforeReentry(hold -> hold.extendToAtLeast(lease).take(longer(limit, commandTimeout()))));
+        beforeReentry(
+            hold ->
+                options.autoRefresh()
+                    ? hold.check(options.waitForStore()).take(forStore)
+                    : hold.renew(options)));
     ThreadHold hold = holdToReenter();
     return hold == null ? acquireWithin(limit) : tryReenter(hold);
   }
@@ -90,13 +95,12 @@ final class ThreadOwnedLock implements Lock {
     try {
       return acquire(options.waitAtMost(limit));
     } catch (LockStoreException e) {
-      Duration forReply =
-          e.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME ? commandTimeout() : Duration.ZERO;
-      Duration forStore = longer(forReply, options.waitForStore());
-      if (limit.isZero() || !e.isTransient() || forStore.compareTo(limit) <= 0) {
+      Duration rest = Collections.max(List.of(options.waitForStore().minus(limit), Duration.ZERO));
+      boolean wasCutShort = limit.compareTo(replyTime()) < 0 || !rest.isZero();
+      if (limit.isZero() || !e.isTransient() || !wasCutShort) {
         throw e;
       }
-      return acquire(options.waitAtMost(Duration.ZERO).waitForStore(forStore.minus(limit)));
+      return acquire(options.waitAtMost(Duration.ZERO).waitForStore(rest));
     }
   }
 
@@ -146,12 +150,9 @@ final class ThreadOwnedLock implements Lock {
     return LockKeys.shown(List.of(key.name()));
   }
 
-  private Duration commandTimeout() {
-    return locker.reactive().commandTimeout();
-  }
-
-  private static Duration longer(Duration a, Duration b) {
-    return a.compareTo(b) >= 0 ? a : b;
+  /** Returns how long a healthy store may take, going by the configured command timeout. */
+  private Duration replyTime() {
+    return locker.reactive().commandTimeout().dividedBy(2);
   }
 
   private static void awaitInterruptibly(Mono<Void> call) throws InterruptedException {
@@ -166,16 +167,21 @@ final class ThreadOwnedLock implements Lock {
 
   private Mono<Void> renewOrCheck(ThreadHold hold) {
     return options.autoRefresh()
-        ? hold.check().onErrorComplete(LockException.class)
-        : hold.extendToAtLeast(options.ttl());
+        ? hold.read(options.waitForStore()).onErrorComplete(LockException.class)
+        : hold.renew(options);
   }
 
-  /** A fixed lease that has ended does not count, because it may have been left to expire. */
+  /**
+   * An ended fixed lease may never be unlocked. It fails only this call, and only if its key was
+   * taken.
+   */
   private @Nullable ThreadHold holdToReenter() {
     ThreadHold hold = ThreadHolds.find(key);
     if (hold != null && hold.isEndedFixedLease()) {
-      ThreadHolds.giveUp(key);
-      return null;
+      boolean wasTaken =
+          ThreadHolds.giveUp(key) instanceof LockLostException loss
+              && loss.reason() == LockLostException.Reason.TAKEN;
+      return wasTaken ? hold : null;
     }
     return hold;
   }

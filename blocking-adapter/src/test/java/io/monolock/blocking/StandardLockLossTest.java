@@ -174,10 +174,23 @@ class StandardLockLossTest {
   }
 
   @Test
-  void fixedLeaseIsRefreshedOnceARefreshedViewEntersIt() {
+  void reenteringAFixedLeaseReportsADeletedKeyOnce() {
+    fixed.lock();
+    memory.forceRelease("a").block();
+
+    assertThat(fixed.tryLock()).isFalse();
+    assertThat(fixed.tryLock()).isTrue();
+  }
+
+  @Test
+  void fixedLeaseIsRefreshedOnlyWhileARefreshedViewIsInside() {
     fixed.lock();
     lock.lock();
     time.advanceTimeBy(TTL.multipliedBy(3));
     assertThat(isInStore()).isTrue();
+
+    lock.unlock();
+    time.advanceTimeBy(TTL.plusSeconds(1));
+    assertThat(isInStore()).isFalse();
   }
 }

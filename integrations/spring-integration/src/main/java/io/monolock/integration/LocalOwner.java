@@ -10,12 +10,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The thread of this process that is between {@code lock} and {@code unlock} of a key. As in {@code
- * RedisLockRegistry}, other threads wait for it even after the key has been lost or has expired.
+ * RedisLockRegistry}, other threads wait for it even after the key has been lost or has expired,
+ * unless a failed {@code tryLock} has told it of the loss.
  *
  * <p>A thread enters only once it has the distributed lock, and exits before releasing it. Without
  * a loss, all waiting therefore happens in the locker.
  */
 final class LocalOwner {
+
+  private static final long LIVENESS_INTERVAL = TimeUnit.SECONDS.toNanos(1);
 
   private static final Map<Lock, LocalOwner> ALL = new ConcurrentHashMap<>();
 
@@ -55,9 +58,15 @@ final class LocalOwner {
     }
   }
 
-  /** Returns whether the thread has left in time. */
+  /** Returns whether the thread has left or died in time. */
   boolean awaitExit(long nanos) throws InterruptedException {
-    return left.await(nanos, TimeUnit.NANOSECONDS);
+    for (long rest = nanos; rest > 0; rest -= LIVENESS_INTERVAL) {
+      if (left.await(Math.min(rest, LIVENESS_INTERVAL), TimeUnit.NANOSECONDS)
+          || !thread.isAlive()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private boolean isCurrent() {

@@ -55,8 +55,8 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
   private final LockOptions options;
 
   /**
-   * Creates a registry with the locker's default options. The built-in TTL of 30 seconds is raised
-   * to the 60 seconds of {@code RedisLockRegistry}, if the store allows it.
+   * Creates a registry with the locker's default options. A TTL of 30 seconds, the built-in value,
+   * is raised to the 60 seconds of {@code RedisLockRegistry}, if the store allows it.
    *
    * @param locker the locker, whose key prefix comes before the registry key
    * @param registryKey the first part of each key, which is {@code <registryKey>:<lockKey>}

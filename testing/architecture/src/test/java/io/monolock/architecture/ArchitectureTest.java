@@ -306,9 +306,7 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(
-          BLOCKING,
-          resideInAnyPackage(API, REACTOR).or(belongToAnyOf(LockKeys.class, StoreProblem.class)));
+      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
