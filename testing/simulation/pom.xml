@@ -87,11 +87,9 @@
   </build>
 
   <profiles>
-    <!-- what computes for minutes, for which the second compiler pays -->
     <profile>
       <id>thorough</id>
       <properties>
-        <surefire.argLine>-XX:+UseSerialGC</surefire.argLine>
         <test.forks>2</test.forks>
       </properties>
     </profile>
