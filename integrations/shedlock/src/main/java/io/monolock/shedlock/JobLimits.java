@@ -18,7 +18,7 @@ import reactor.util.retry.Retry;
 final class JobLimits {
 
   // The range of a lock's TTL.
-  private static final Duration SHORTEST = Duration.ofMillis(10);
+  static final Duration SHORTEST = Duration.ofMillis(10);
   private static final Duration LONGEST = Duration.ofDays(365);
 
   private static final Duration SHORTEST_REFRESH_PERIOD = Duration.ofMillis(100);
@@ -46,6 +46,10 @@ final class JobLimits {
   /** Returns the limits of a run that starts now, with the whole minimum or what is left of it. */
   JobLimits fromGrant(boolean wholeMinimum) {
     return new JobLimits(settings, wholeMinimum ? minimum : untilMinimum(), maximum);
+  }
+
+  JobLimits withoutMinimum() {
+    return new JobLimits(settings, Duration.ZERO, maximum);
   }
 
   JobSettings settings() {

@@ -25,16 +25,13 @@ final class JobLock extends AbstractSimpleLock {
   private final BlockingLock handle;
   private final JobLimits limits;
   private final Disposable refresh;
+  private final LastRun lastRun;
 
-  /** Completes once the run has been recorded, if it needs to be. */
-  private final Mono<Void> recorded;
-
-  JobLock(
-      LockConfiguration configuration, BlockingLock handle, JobLimits limits, Mono<Void> recorded) {
+  JobLock(LockConfiguration configuration, BlockingLock handle, JobLimits limits, LastRun lastRun) {
     super(configuration);
     this.handle = handle;
     this.limits = limits;
-    this.recorded = recorded;
+    this.lastRun = lastRun;
     // A lease cannot be shortened, so it may last beyond a maximum that an extension has lowered.
     this.refresh =
         limits
@@ -46,21 +43,29 @@ final class JobLock extends AbstractSimpleLock {
   @Override
   protected void doUnlock() {
     JobSettings settings = limits.settings();
-    var unused = settings.await(recorded, Duration.ZERO); // The next holder must find the record.
-    refresh.dispose();
-    // If the process ended with the release still pending, a long lease would block later runs.
-    Duration limit =
-        settings.shortLease()
-            ? Duration.ZERO
-            : Collections.min(List.of(handle.remaining(), settings.waitForStore()));
-    handle.reactive().releaseAndKeepFor(limits.untilMinimum()).subscribe(null, this::logFailure);
+    long startedAt = settings.now();
+    Duration limit = Collections.min(List.of(handle.remaining(), settings.waitForStore()));
     try (handle) {
-      if (!limit.isZero()) {
-        var unusedResult = settings.await(handle.reactive().release(), limit);
+      try {
+        var unused = JobSettings.await(lastRun.written().take(limit, settings.timer()));
+      } finally {
+        startRelease();
+      }
+      // If the process ended with the release still pending, a long lease would block later runs.
+      Duration rest = limit.minus(settings.since(startedAt));
+      if (!settings.shortLease() && rest.compareTo(Duration.ZERO) > 0) {
+        var unused = JobSettings.await(settings.retried(handle.reactive().release(), rest));
       }
     } catch (LockException e) {
       logFailure(e); // ShedLock's callers do not expect a job to fail because it overran.
     }
+  }
+
+  /** A delayed trigger must find the record of this run, or else its lock. */
+  private void startRelease() {
+    refresh.dispose();
+    Duration keepFor = Collections.max(List.of(limits.untilMinimum(), lastRun.missingFor()));
+    handle.reactive().releaseAndKeepFor(keepFor).subscribe(null, this::logFailure);
   }
 
   @Override
@@ -76,16 +81,14 @@ final class JobLock extends AbstractSimpleLock {
       return Optional.empty();
     }
     refresh.dispose();
-    return Optional.of(new JobLock(configuration, handle, next, recorded));
+    return Optional.of(new JobLock(configuration, handle, next, lastRun));
   }
 
   /** Waits through an outage, because {@code KeepAliveLockProvider} stops at the first error. */
   private JobLimits extendTo(JobLimits next) {
-    var unused =
-        next.settings()
-            .await(
-                Mono.defer(() -> handle.reactive().extend(next.lease())),
-                next.settings().waitForStore());
+    JobSettings settings = next.settings();
+    Mono<Void> extension = Mono.defer(() -> handle.reactive().extend(next.lease()));
+    var unused = JobSettings.await(settings.retried(extension, settings.waitForStore()));
     return next;
   }
 

@@ -16,6 +16,7 @@ import java.util.function.Function;
 import reactor.core.Exceptions;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 import reactor.util.retry.RetryBackoffSpec;
 
@@ -70,19 +71,31 @@ record JobSettings(
     }
   }
 
-  /** Makes a store call, and repeats it through an outage. Interrupts do not end the wait. */
-  <T> Optional<T> await(Mono<T> call, Duration limit) {
+  /** Repeats a store call through an outage, for a time that counts from now. */
+  <T> Mono<T> retried(Mono<T> call, Duration limit) {
     long startedAt = now();
-    Retry retry =
+    return call.retryWhen(
         BACKOFF
             .scheduler(timer)
             .filter(
                 error ->
                     error instanceof LockStoreException failure
                         && failure.isTransient()
-                        && since(startedAt).compareTo(limit) < 0);
+                        && since(startedAt).compareTo(limit) < 0));
+  }
+
+  /** Waits for a result. Interrupts do not end the wait. */
+  static <T> Optional<T> await(Mono<T> result) {
+    String thread = Thread.currentThread().getName();
+    // Lettuce does not mark its threads as non-blocking, yet the awaited reply may need one.
+    if (Schedulers.isInNonBlockingThread() || thread.startsWith("lettuce-")) {
+      throw new IllegalStateException(
+          "Cannot wait for the lock of a job on the non-blocking thread "
+              + thread
+              + ". Make the call on Schedulers.boundedElastic().");
+    }
     try {
-      return Optional.ofNullable(call.retryWhen(retry).toFuture().join());
+      return Optional.ofNullable(result.toFuture().join());
     } catch (CompletionException e) {
       throw Exceptions.propagate(requireNonNullElse(e.getCause(), e));
     }

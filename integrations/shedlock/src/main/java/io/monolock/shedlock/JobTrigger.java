@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
-import reactor.core.publisher.Mono;
 
 /** One request to run a job, which an outage may delay. */
 final class JobTrigger {
@@ -36,18 +35,18 @@ final class JobTrigger {
 
   private Optional<SimpleLock> start(BlockingLock handle) {
     Duration minimum = configuration.getLockAtLeastFor();
-    boolean delayed = retried || (!minimum.isZero() && limits.untilMinimum().isZero());
-    Mono<Void> recorded = Mono.empty();
+    boolean beyondMinimum = !minimum.isZero() && limits.untilMinimum().isZero();
+    boolean delayed = retried || beyondMinimum;
+    LastRun lastRun = new LastRun(settings, key, minimum);
+    if (delayed && lastRun.covers(limits, beyondMinimum)) {
+      new JobLock(configuration, handle, limits.withoutMinimum(), lastRun).unlock();
+      return Optional.empty();
+    }
     // An outage delays the other instances too, and they return at different times.
     if (delayed || !minimum.isZero()) {
-      LastRun lastRun = new LastRun(settings, key, minimum);
-      if (delayed && lastRun.covers(limits)) {
-        handle.close();
-        return Optional.empty();
-      }
       handle.ensureHeld(); // Reading the record may have outlasted the lease.
-      recorded = lastRun.record(delayed ? minimum : limits.untilMinimum());
+      lastRun.record(delayed ? minimum : limits.untilMinimum());
     }
-    return Optional.of(new JobLock(configuration, handle, limits.fromGrant(delayed), recorded));
+    return Optional.of(new JobLock(configuration, handle, limits.fromGrant(delayed), lastRun));
   }
 }

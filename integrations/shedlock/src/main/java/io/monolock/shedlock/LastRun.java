@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
@@ -36,6 +37,11 @@ final class LastRun {
   /** Zero if no record is needed or possible. */
   private final Duration retention;
 
+  private volatile Mono<Void> written = Mono.empty();
+
+  /** When the record would expire, while it is being written. */
+  private volatile @Nullable Long pendingExpiry;
+
   LastRun(JobSettings settings, String jobKey, Duration minimum) {
     this.settings = settings;
     this.key = jobKey + "#last-run";
@@ -59,38 +65,53 @@ final class LastRun {
     return Duration.ZERO;
   }
 
-  /**
-   * Starts to record a run, and returns a signal that completes when that is done or has failed.
-   */
-  Mono<Void> record(Duration untilMinimum) {
+  /** Starts to record a run that begins now. Retries for as long as the record would last. */
+  void record(Duration untilMinimum) {
     if (retention.isZero()) {
-      return Mono.empty();
+      return;
     }
-    Mono<Void> recorded =
-        Mono.defer(
-                () ->
-                    locker.tryWithLock(key, options(untilMinimum.plus(retention)), Mono.just(true)))
+    Duration lifetime = untilMinimum.plus(retention);
+    pendingExpiry = settings.now() + lifetime.toNanos();
+    Mono<Boolean> write =
+        Mono.fromSupplier(this::missingFor)
+            .filter(rest -> !rest.isZero())
+            .flatMap(rest -> locker.tryWithLock(key, options(rest), Mono.just(true)));
+    written =
+        settings
+            .retried(write, lifetime)
             .doOnError(e -> LOG.debug("Could not record the run of a job in {}", shownKey(), e))
             .onErrorComplete()
             .then()
+            .doOnTerminate(() -> pendingExpiry = null)
             .cache();
-    recorded.subscribe(null, none -> {});
-    return recorded;
+    written.subscribe(null, none -> {});
+  }
+
+  /** Returns a signal that completes when no record is being written. */
+  Mono<Void> written() {
+    return written;
+  }
+
+  /** Returns for how long a record that is not written yet is needed, or zero. */
+  Duration missingFor() {
+    Long expiry = pendingExpiry;
+    Duration rest = expiry == null ? Duration.ZERO : settings.since(expiry).negated();
+    return rest.compareTo(JobLimits.SHORTEST) < 0 ? Duration.ZERO : rest;
   }
 
   /**
    * Returns whether another run may have started, or been within its minimum, since a trigger.
    *
    * @param trigger limits that count from the trigger
+   * @param needsRecord whether the lock of such a run could have expired already
    */
-  boolean covers(JobLimits trigger) {
-    boolean needsRecord = !minimum.isZero() && trigger.untilMinimum().isZero();
+  boolean covers(JobLimits trigger, boolean needsRecord) {
     RuntimeException failure = null;
     if (!retention.isZero()) {
       try {
+        Duration limit = needsRecord ? settings.waitForStore() : Duration.ZERO;
         Optional<Duration> sinceMinimum =
-            settings
-                .await(locker.inspect(key), needsRecord ? settings.waitForStore() : Duration.ZERO)
+            JobSettings.await(settings.retried(locker.inspect(key), limit))
                 .flatMap(
                     run -> run.remaining().map(Duration.parse(run.metadata().orElse(""))::minus));
         if (sinceMinimum.isPresent()) {

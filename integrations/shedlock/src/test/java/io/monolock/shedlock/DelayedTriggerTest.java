@@ -15,6 +15,7 @@ import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -61,20 +62,42 @@ class DelayedTriggerTest {
     };
   }
 
+  /** Grants the job's lock, and fails to write its record until the given time has passed. */
+  private LockProvider failingToRecord(int seconds, boolean isTransient) {
+    long end = time.now(TimeUnit.SECONDS) + seconds;
+    return provider(
+        new DelegatingLockStore(memory) {
+          @Override
+          public Mono<Grant> acquire(
+              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            return keys.asList().get(0).endsWith("#last-run") && time.now(TimeUnit.SECONDS) < end
+                ? Mono.error(
+                    new StoreFailure(StoreProblem.Reason.UNAVAILABLE, isTransient, "down", null))
+                : super.acquire(keys, token, metadata, ttl, fenced);
+          }
+        });
+  }
+
+  private static Optional<SimpleLock> trigger(LockProvider instance, int lockAtLeastFor) {
+    return instance.lock(
+        new LockConfiguration(
+            ClockProvider.now(),
+            "report",
+            Duration.ofHours(1),
+            Duration.ofSeconds(lockAtLeastFor)));
+  }
+
   private static boolean runs(LockProvider instance, int lockAtLeastFor) {
-    Optional<SimpleLock> lock =
-        instance.lock(
-            new LockConfiguration(
-                ClockProvider.now(),
-                "report",
-                Duration.ofHours(1),
-                Duration.ofSeconds(lockAtLeastFor)));
+    Optional<SimpleLock> lock = trigger(instance, lockAtLeastFor);
     lock.ifPresent(SimpleLock::unlock);
     return lock.isPresent();
   }
 
   private FutureTask<Boolean> triggerInOutage(int lockAtLeastFor) {
-    LockProvider instance = provider(cutOff());
+    return runsInBackground(provider(cutOff()), lockAtLeastFor);
+  }
+
+  private static FutureTask<Boolean> runsInBackground(LockProvider instance, int lockAtLeastFor) {
     FutureTask<Boolean> result = new FutureTask<>(() -> runs(instance, lockAtLeastFor));
     Thread thread = new Thread(result);
     thread.setDaemon(true);
@@ -100,6 +123,52 @@ class DelayedTriggerTest {
 
     assertThat(delayed.get()).isFalse();
     assertThat(runs(healthy, 15)).as("the next trigger runs").isTrue();
+  }
+
+  @Test
+  void skipsAJobWhoseOutageBeganJustAfterItsGrant() throws Exception {
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+    FutureTask<Boolean> punctual = runsInBackground(failingToRecord(30, true), 15);
+
+    recoverAfter(40);
+
+    assertThat(punctual.get()).isTrue();
+    assertThat(delayed.get()).isFalse();
+  }
+
+  @Test
+  void jobStaysLockedInPlaceOfARecordThatIsStillMissing() throws Exception {
+    FutureTask<Boolean> punctual = runsInBackground(failingToRecord(1000, true), 15);
+    time.advanceTimeBy(Duration.ofSeconds(10));
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+
+    recoverAfter(55);
+
+    assertThat(punctual.get()).isTrue();
+    assertThat(delayed.get()).isFalse();
+    time.advanceTimeBy(Duration.ofSeconds(70));
+    assertThat(runs(healthy, 15)).as("runs once a record would have expired").isTrue();
+  }
+
+  @Test
+  void refusedRecordDoesNotExtendTheMinimum() {
+    assertThat(runs(failingToRecord(1000, false), 15)).isTrue();
+
+    time.advanceTimeBy(Duration.ofSeconds(16));
+
+    assertThat(runs(healthy, 15)).isTrue();
+  }
+
+  @Test
+  void recordThatIsWrittenLateHasTheTimeOfTheGrant() throws Exception {
+    SimpleLock job = trigger(failingToRecord(10, true), 15).orElseThrow();
+    time.advanceTimeBy(Duration.ofSeconds(17));
+    job.unlock();
+    FutureTask<Boolean> delayed = triggerInOutage(15);
+
+    recoverAfter(40);
+
+    assertThat(delayed.get()).isTrue();
   }
 
   @ParameterizedTest

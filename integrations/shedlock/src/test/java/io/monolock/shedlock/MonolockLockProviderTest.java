@@ -16,6 +16,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 class MonolockLockProviderTest {
@@ -104,6 +106,19 @@ class MonolockLockProviderTest {
           time.advanceTimeBy(minutes(50));
           assertThat(remaining()).isEqualTo(minutes(10));
         });
+    assertThat(remaining()).isZero();
+  }
+
+  @Test
+  void nonBlockingThreadIsRefusedAndStillReleasesTheLock() {
+    SimpleLock lock = provider.lock(job(minutes(60), Duration.ZERO)).orElseThrow();
+
+    for (Runnable call :
+        List.<Runnable>of(() -> lock.extend(minutes(90), Duration.ZERO), lock::unlock)) {
+      assertThatThrownBy(() -> Mono.fromRunnable(call).subscribeOn(Schedulers.single()).block())
+          .isInstanceOf(IllegalStateException.class)
+          .hasMessageContaining("non-blocking thread");
+    }
     assertThat(remaining()).isZero();
   }
 
