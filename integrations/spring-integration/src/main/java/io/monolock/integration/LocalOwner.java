@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.integration;
 
+import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
@@ -20,7 +20,11 @@ final class LocalOwner {
 
   private static final long LIVENESS_INTERVAL = TimeUnit.SECONDS.toNanos(1);
 
-  private static final Map<Lock, LocalOwner> ALL = new ConcurrentHashMap<>();
+  /** Bounds the memory for leases that are left to expire, as the original's cache does. */
+  static final int CAPACITY = 100_000;
+
+  /** In the order of entry. Guarded by the class. */
+  private static final Map<Lock, LocalOwner> ALL = new LinkedHashMap<>();
 
   private final Thread thread = Thread.currentThread();
   private final CountDownLatch left = new CountDownLatch(1);
@@ -29,8 +33,12 @@ final class LocalOwner {
   private LocalOwner() {}
 
   /** Enters and returns null, or returns the other thread that has yet to unlock. */
-  static @Nullable LocalOwner tryEnter(Lock lock) {
+  static synchronized @Nullable LocalOwner tryEnter(Lock lock) {
     LocalOwner owner = ALL.computeIfAbsent(lock, free -> new LocalOwner());
+    if (ALL.size() > CAPACITY) {
+      var oldest = ALL.entrySet().iterator().next();
+      oldest.getValue().leave(oldest.getKey());
+    }
     if (owner.isCurrent()) {
       owner.entries++;
       return null;
@@ -43,7 +51,7 @@ final class LocalOwner {
   }
 
   /** Undoes one entry of the calling thread, if it has any. */
-  static void exit(Lock lock) {
+  static synchronized void exit(Lock lock) {
     LocalOwner owner = ALL.get(lock);
     if (owner != null && owner.isCurrent() && --owner.entries == 0) {
       owner.leave(lock);
@@ -51,7 +59,7 @@ final class LocalOwner {
   }
 
   /** Undoes all entries of the calling thread. */
-  static void exitAll(Lock lock) {
+  static synchronized void exitAll(Lock lock) {
     LocalOwner owner = ALL.get(lock);
     if (owner != null && owner.isCurrent()) {
       owner.leave(lock);

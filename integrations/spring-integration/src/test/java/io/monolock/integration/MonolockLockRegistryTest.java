@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.dao.CannotAcquireLockException;
 import org.springframework.integration.aggregator.AggregatingMessageHandler;
@@ -133,6 +135,32 @@ class MonolockLockRegistryTest {
     assertThat(store.inspect("orders:42").blockOptional()).isEmpty();
     assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
     assertThat(CompletableFuture.supplyAsync(lock::tryLock).join()).isTrue();
+  }
+
+  @Test
+  void threadThatEndedWithoutUnlockingDoesNotKeepLocalThreadsOut() throws Exception {
+    DistributedLock lock = (DistributedLock) registry.obtain("42");
+    Thread holder = new Thread(() -> lock.lock(Duration.ofSeconds(5)));
+    holder.start();
+    holder.join();
+    time.advanceTimeBy(Duration.ofSeconds(6));
+
+    assertThat(lock.tryLock()).isTrue();
+  }
+
+  @Test
+  void oldestLockThatWasLeftToExpireIsForgottenAtTheCapacity() {
+    DistributedLock lock = (DistributedLock) registry.obtain("42");
+    lock.lock(Duration.ofSeconds(5));
+    time.advanceTimeBy(Duration.ofSeconds(6));
+    List<Lock> others =
+        Stream.<Lock>generate(ReentrantLock::new).limit(LocalOwner.CAPACITY).toList();
+
+    others.subList(1, others.size()).forEach(LocalOwner::tryEnter);
+    assertThat(CompletableFuture.supplyAsync(lock::tryLock).join()).isFalse();
+    assertThat(LocalOwner.tryEnter(others.get(0))).isNull();
+    assertThat(CompletableFuture.supplyAsync(lock::tryLock).join()).isTrue();
+    others.forEach(LocalOwner::exit);
   }
 
   @Test
