@@ -69,7 +69,7 @@ final class Clients {
   }
 
   /** Raises Redisson's timeouts and retries, because a busy machine stretches an outage. */
-  static RedissonClient redisson(int port, Duration watchdogTimeout) {
+  static RedissonClient redisson(int port, Duration watchdogTimeout, Duration retryTime) {
     Config config =
         new Config()
             .setCodec(StringCodec.INSTANCE)
@@ -82,7 +82,7 @@ final class Clients {
         .setAddress("redis://" + HOST + ":" + port)
         .setConnectionMinimumIdleSize(1)
         .setTimeout((int) PATIENCE.toMillis())
-        .setRetryAttempts((int) PATIENCE.dividedBy(RETRY_DELAY))
+        .setRetryAttempts((int) retryTime.dividedBy(RETRY_DELAY))
         .setRetryDelay(new ConstantDelay(RETRY_DELAY))
         .setReconnectionDelay(new ConstantDelay(RETRY_DELAY));
     return Redisson.create(config);

@@ -28,6 +28,7 @@ final class Deployment implements AutoCloseable {
   private final boolean usesMonolock;
   private final RedisServer redis;
   private Duration commandTimeout = PATIENCE;
+  private Duration retryTime = PATIENCE;
 
   private Deployment(boolean usesMonolock) {
     this.usesMonolock = usesMonolock;
@@ -66,6 +67,15 @@ final class Deployment implements AutoCloseable {
   /** Gives later lockers a command timeout that an {@link Outage} exceeds several times. */
   void shortenCommandTimeout() {
     commandTimeout = Duration.ofSeconds(1);
+  }
+
+  /** Limits how long later Redisson clients and their counterparts retry in an outage. */
+  void retryFor(Duration time) {
+    retryTime = time;
+  }
+
+  Duration retryTime() {
+    return retryTime;
   }
 
   LettuceConnectionFactory connectionFactory(int port) {

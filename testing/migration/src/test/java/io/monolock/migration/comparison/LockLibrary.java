@@ -2,7 +2,6 @@
 package io.monolock.migration.comparison;
 
 import static io.monolock.migration.comparison.Timing.LONG_LEASE;
-import static io.monolock.migration.comparison.Timing.PATIENCE;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
@@ -47,11 +46,11 @@ enum LockLibrary {
     LockInstance start(Deployment deployment, Duration lease) {
       int port = deployment.redis().port();
       if (deployment.usesMonolock()) {
-        LockOptions defaults = LockOptions.of(lease).waitForStore(PATIENCE);
+        LockOptions defaults = LockOptions.of(lease).waitForStore(deployment.retryTime());
         return new OnBlockingLocker(
             BlockingLocker.of(deployment.locker(deployment.store(port), defaults)));
       }
-      LockInstance instance = new OnRedisson(Clients.redisson(port, lease));
+      LockInstance instance = new OnRedisson(Clients.redisson(port, lease, deployment.retryTime()));
       deployment.onClose(instance::shutDown);
       return instance;
     }

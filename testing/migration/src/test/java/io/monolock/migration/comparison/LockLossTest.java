@@ -64,6 +64,19 @@ class LockLossTest {
         .assertBoth("sibling waits", REGISTRY.originalLoss(), "sibling lock: ok");
   }
 
+  @Test
+  void onlyMonolockAdmitsLocalThreadAfterHolderHasFoundItsLoss() throws Exception {
+    compare(
+            deployment -> {
+              LockUser holder = REGISTRY.holder(deployment);
+              LockUser other = takeOver(deployment, REGISTRY);
+              holder.tryLock().expect("false");
+              other.unlock().expect("ok");
+              return List.of(holder.sibling().tryLock().result());
+            })
+        .assertDifference(List.of("sibling tryLock: false"), List.of("sibling tryLock: true"));
+  }
+
   @ParameterizedTest
   @EnumSource
   void tryLockDoesNotReenterLockOfNextHolder(LockLibrary library) throws Exception {

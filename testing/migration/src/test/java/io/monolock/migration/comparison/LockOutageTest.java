@@ -138,6 +138,40 @@ class LockOutageTest {
         .assertBoth("holder isHeld: false");
   }
 
+  @Test
+  void withoutWaitForStoreOnlyRedissonRetriesTryLock() throws Exception {
+    compare(
+            deployment -> {
+              deployment.shortenCommandTimeout();
+              deployment.retryFor(deployment.usesMonolock() ? Duration.ZERO : Timing.PATIENCE);
+              LockUser user = REDISSON.user(deployment, "user");
+              Outage.RESTART.begin(deployment.redis());
+              Worker.Call call = user.tryLock().awaitBlocked();
+              if (deployment.usesMonolock()) {
+                call.result();
+              }
+              Outage.RESTART.end(deployment.redis());
+              return List.of(call.result());
+            })
+        .assertDifference(
+            List.of("user tryLock: true"), List.of("user tryLock: LockStoreException"));
+  }
+
+  @Test
+  void onlyMonolockAnswersOwnershipCheckFromLeaseInLongOutage() throws Exception {
+    compare(
+            deployment -> {
+              deployment.shortenCommandTimeout();
+              deployment.retryFor(EXPIRING_LEASE);
+              LockUser holder = REDISSON.holder(deployment);
+              Outage.RESTART.begin(deployment.redis());
+              String held = holder.isHeld().result();
+              Outage.RESTART.end(deployment.redis());
+              return List.of(held.replaceAll("\\w+Exception", "throws"));
+            })
+        .assertDifference(List.of("holder isHeld: throws"), List.of("holder isHeld: true"));
+  }
+
   private static Comparison acquireDuring(
       Outage outage, LockLibrary library, Function<LockUser, Worker.Call> acquisition)
       throws Exception {
