@@ -120,7 +120,7 @@ final class IdleCapacity extends ProgressRule {
   }
 
   private String circumstance(Call call, long since, boolean isBehindPermit) {
-    if (hasDepartureSince(since - RECENT)) {
+    if (departures.hasAnySince(since - RECENT)) {
       return " while waiters time out";
     }
     if (refusals.getOrDefault(call.instance.process(), 0) >= MANY_REFUSALS) {

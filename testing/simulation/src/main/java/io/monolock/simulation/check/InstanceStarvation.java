@@ -10,6 +10,10 @@ import java.util.Map;
  * A process that keeps waiting is not overtaken by later callers in other processes for longer than
  * it takes to give every process two time slices. Callers that arrive within one switch of each
  * other are simultaneous.
+ *
+ * <p>A caller that has inherited the turn of a waiter that gave up has that waiter's rank. Under
+ * overload nearly every grant is inherited, and goes to the process that had the oldest waiter a
+ * moment earlier. That favors no process, but one can be unlucky many times in a row.
  */
 final class InstanceStarvation extends ProgressRule {
 
@@ -29,8 +33,10 @@ final class InstanceStarvation extends ProgressRule {
     heads.remove(handle.instance());
     overtakes.keySet().retainAll(heads.keySet());
     for (Call head : heads.values()) {
+      long tiedUntil = head.askedAt + Load.switchTime(load.latencies());
       if (load.mode() != null
-          && head.askedAt + Load.switchTime(load.latencies()) < handle.call.askedAt) {
+          && tiedUntil < handle.call.askedAt
+          && !departures.inheritsFromOlder(handle, tiedUntil)) {
         onOvertaken(head);
       }
     }

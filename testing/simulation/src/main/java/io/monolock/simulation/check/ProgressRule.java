@@ -14,7 +14,7 @@ abstract class ProgressRule extends Rule {
   private static final long RECOVERY = 4_000_000_000L;
 
   final Load load;
-  private long departedAt = Long.MIN_VALUE;
+  final Departures departures = new Departures(checker);
   private final List<Call> waiting = new ArrayList<>();
   private final Set<Instance> instances = new LinkedHashSet<>();
 
@@ -34,13 +34,8 @@ abstract class ProgressRule extends Rule {
   @Override
   final void ended(Call call) {
     if (call.wantsLock() && !call.hasLock()) {
-      departedAt = checker.world.now();
+      departures.add(call);
     }
-  }
-
-  /** Whether a waiter has given up since then. */
-  final boolean hasDepartureSince(long time) {
-    return departedAt > time;
   }
 
   /** Returns the callers that wait, in the order of their arrival. */

@@ -33,7 +33,7 @@ final class Throughput extends ProgressRule {
       }
       long capacity = mode.permits() * (now - windowStart) / cycle;
       if (grants < capacity / 2 && hasRecoveredBy(windowStart)) {
-        String circumstance = hasDepartureSince(windowStart) ? " while waiters time out" : "";
+        String circumstance = departures.hasAnySince(windowStart) ? " while waiters time out" : "";
         broken(
             modeOf(waiting.get(0)) + " serves less than half of its capacity" + circumstance,
             "",

@@ -12,8 +12,6 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,9 +24,6 @@ final class Turns extends Rule {
 
   /** A line that has given a grant back asks again after this at the latest. */
   private static final long LONGEST_PAUSE = 1_000_000_000;
-
-  /** A waiter that was refused asks again, and takes its place, after this. */
-  private static final long WITHOUT_PLACE = 10_000_000;
 
   /** Those in one process that wait for the same keys. */
   private record Line(SimulatedProcess process, LockKeys keys) {}
@@ -46,7 +41,7 @@ final class Turns extends Rule {
 
   private final List<Waiter> waiting = new ArrayList<>();
   private final Map<Line, Long> givenBackAt = new HashMap<>();
-  private final NavigableMap<Long, List<Call>> departures = new TreeMap<>();
+  private final Departures departures = new Departures(checker);
   private final Map<String, Long> forcedAt = new HashMap<>();
 
   /** All that were served in the order of arrival, in the order in which they were. */
@@ -106,7 +101,7 @@ final class Turns extends Rule {
       givenBackAt.put(lineOf(call), checker.world.now());
     }
     if (call.wantsLock() && !call.hasLock() && !call.options.waitAtMost().isZero()) {
-      departures.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(call);
+      departures.add(call);
     }
     left(call, false);
   }
@@ -133,9 +128,9 @@ final class Turns extends Rule {
     // After a failed attempt, the first of a line may have had no entry to protect those behind it.
     boolean handsOver = checker.settings.abilities().transfers() && handle.permits == 1;
     left(handle.call, handsOver && isUndisturbed(handle, handle.call.askedAt));
-    if (handle.permits > 1 && inheritsFromOlder(handle, handle.call.askedAt)) {
+    if (handle.permits > 1 && departures.inheritsFromOlder(handle, handle.call.askedAt)) {
       // It may have been served through an inherited entry, and then leaves its own to the next.
-      departures.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(handle.call);
+      departures.add(handle.call);
     }
     if (isOrdered(handle.call.options) && !handle.isUsers) {
       served.add(handle);
@@ -159,7 +154,7 @@ final class Turns extends Rule {
           && !other.instance().equals(call.instance)
           && hasToWaitFor(other, handle)
           && !leftRoomFor(other, handle)
-          && !inheritsFromOlder(other, call.askedAt + underWay)
+          && !departures.inheritsFromOlder(other, call.askedAt + underWay)
           && isUndisturbed(handle, call.askedAt)
           && isUndisturbed(other, call.askedAt)
           && checker.calls.stream().noneMatch(one -> isUnfairBefore(one, call))) {
@@ -167,21 +162,6 @@ final class Turns extends Rule {
         broken("a caller is served after one that came later", call.keys.asList().get(0), detail);
       }
     }
-  }
-
-  /**
-   * Whether the attempt was made for a waiter that had asked by then, and gave up meanwhile. Its
-   * entry cannot move while an earlier attempt is in flight.
-   */
-  private boolean inheritsFromOlder(Handle handle, long askedBy) {
-    long hops = 4 * checker.settings.longestHop();
-    long roundTrip = 2 * handle.instance().usualDelay() + hops;
-    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
-    long grant = checker.settings.abilities().isReplicated() ? 3 * roundTrip : roundTrip;
-    long sentAt = handle.deliveredAt - grant - Math.max(roundTrip, WITHOUT_PLACE);
-    return departures.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
-        .flatMap(List::stream)
-        .anyMatch(call -> call.askedAt <= askedBy && lineOf(call).equals(lineOf(handle.call)));
   }
 
   /** A later permit waiter may enter first if a permit stays free for the earlier one. */
@@ -212,7 +192,7 @@ final class Turns extends Rule {
         + 6 * call.instance.usualDelay()
         + 4 * checker.settings.longestHop()
         + (handle.grantedAt - call.askedAt) / 50
-        + WITHOUT_PLACE;
+        + Departures.UNTIL_ENTRY_MOVES;
   }
 
   /**

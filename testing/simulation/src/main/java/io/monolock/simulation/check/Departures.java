@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.check;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+
+/** The waiters that have left an entry in the store's queue to the next caller of their locker. */
+final class Departures {
+
+  /** The next caller moves the entry to its own position after this time, in nanoseconds. */
+  static final long UNTIL_ENTRY_MOVES = 10_000_000;
+
+  private final Checker checker;
+  private final NavigableMap<Long, List<Call>> byTime = new TreeMap<>();
+
+  Departures(Checker checker) {
+    this.checker = checker;
+  }
+
+  void add(Call call) {
+    byTime.computeIfAbsent(checker.world.now(), any -> new ArrayList<>()).add(call);
+  }
+
+  boolean hasAnySince(long time) {
+    return byTime.higherKey(time) != null;
+  }
+
+  /**
+   * Returns whether the handle may come from the turn of a waiter that had asked by the given time.
+   * An entry cannot move while an earlier attempt is in flight.
+   */
+  boolean inheritsFromOlder(Handle handle, long askedBy) {
+    long hops = 4 * checker.settings.longestHop();
+    long roundTrip = 2 * handle.instance().usualDelay() + hops;
+    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
+    long grant = checker.settings.abilities().isReplicated() ? 3 * roundTrip : roundTrip;
+    long sentAt = handle.deliveredAt - grant - Math.max(roundTrip, UNTIL_ENTRY_MOVES);
+    return byTime.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
+        .flatMap(List::stream)
+        .anyMatch(
+            call ->
+                call.askedAt <= askedBy
+                    && call.instance.equals(handle.instance())
+                    && call.keys.equals(handle.keys));
+  }
+}
