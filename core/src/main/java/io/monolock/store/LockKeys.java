@@ -56,11 +56,10 @@ public final class LockKeys {
     }
     SortedSet<String> distinct = new TreeSet<>();
     for (String key : keys) {
-      distinct.add(checked(key));
-    }
-    if (distinct.size() > MAX_KEYS) {
-      throw new IllegalArgumentException(
-          "a lock can have at most " + MAX_KEYS + " keys, but got " + distinct.size());
+      if (distinct.add(checked(key)) && distinct.size() > MAX_KEYS) {
+        throw new IllegalArgumentException(
+            "a lock can have at most " + MAX_KEYS + " keys, but got " + keys.size());
+      }
     }
     return new LockKeys(List.copyOf(distinct), Collections.unmodifiableSet(distinct));
   }
@@ -230,7 +229,13 @@ public final class LockKeys {
    * @return {@code true} if the key sets intersect
    */
   public boolean overlaps(LockKeys others) {
-    return equals(others) || !Collections.disjoint(asSet(), others.asSet());
+    if (size() > others.size()) {
+      return others.overlaps(this);
+    }
+    if (others.several == null) {
+      return equals(others);
+    }
+    return equals(others) || !Collections.disjoint(others.several, sorted);
   }
 
   @Override

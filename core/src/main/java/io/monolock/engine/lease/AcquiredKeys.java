@@ -5,7 +5,10 @@ import io.monolock.engine.runtime.SmallSet;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * The keys that a token has acquired, or may have, and that no caller or release is responsible for
@@ -14,18 +17,25 @@ import java.util.function.Predicate;
  */
 final class AcquiredKeys {
 
-  private final SmallSet<LockKeys> groups = new SmallSet<>();
+  private record Group(LockKeys keys) implements KeyedSet.Element {}
+
+  private final KeyedSet<Group> groups = new KeyedSet<>();
+
+  /** The groups that may have keys which nothing needs any more. */
+  private final SmallSet<Group> unchecked = new SmallSet<>();
 
   boolean isEmpty() {
     return groups.isEmpty();
   }
 
   boolean containsAny(LockKeys keys) {
-    return groups.anyMatch(keys::overlaps);
+    return groups.hasAny(keys);
   }
 
   void add(LockKeys keys) {
-    groups.add(keys);
+    Group group = new Group(keys);
+    groups.add(group);
+    unchecked.add(group);
   }
 
   /** Adds both halves of a partly lost group, so that bisection finds the keys still owned. */
@@ -38,25 +48,47 @@ final class AcquiredKeys {
   }
 
   void remove(LockKeys keys) {
-    groups.remove(keys);
-    if (!groups.isEmpty()) {
-      removeIf(keys.asSet()::contains);
+    for (Group group : groups.withAny(keys)) {
+      if (group.keys.equals(keys)) {
+        forget(group);
+      } else {
+        var unused = split(group, keys.asSet()::contains);
+      }
     }
   }
 
-  /** Removes the matching keys from every group, and returns them by group. */
-  List<LockKeys> removeIf(Predicate<String> condition) {
+  /** Records that a hold, release or command on the keys has ended. */
+  void checkAgain(LockKeys keys) {
+    groups.withAny(keys).forEach(unchecked::add);
+  }
+
+  /** Removes the keys that are not needed, and returns them by group. */
+  List<LockKeys> removeUnneeded(Predicate<LockKeys> isAnyNeeded) {
     List<LockKeys> removed = new ArrayList<>();
-    for (LockKeys group : groups.toList()) {
-      List<String> matching = group.asList().stream().filter(condition).toList();
-      if (!matching.isEmpty()) {
-        groups.remove(group);
-        removed.add(LockKeys.of(matching));
-        if (matching.size() < group.size()) {
-          groups.add(LockKeys.of(group.asList().stream().filter(condition.negate()).toList()));
-        }
-      }
+    for (Group group : unchecked.toList()) {
+      unchecked.remove(group);
+      split(group, key -> !isAnyNeeded.test(LockKeys.of(key))).ifPresent(removed::add);
     }
     return removed;
+  }
+
+  /** Removes the matching keys of a group, and returns them. */
+  private Optional<LockKeys> split(Group group, Predicate<String> condition) {
+    Map<Boolean, List<String>> matches =
+        group.keys.asList().stream().collect(Collectors.partitioningBy(condition));
+    List<String> matching = matches.getOrDefault(true, List.of());
+    if (matching.isEmpty()) {
+      return Optional.empty();
+    }
+    forget(group);
+    if (matching.size() < group.keys.size()) {
+      add(LockKeys.of(matches.getOrDefault(false, List.of())));
+    }
+    return Optional.of(LockKeys.of(matching));
+  }
+
+  private void forget(Group group) {
+    groups.remove(group);
+    unchecked.remove(group);
   }
 }

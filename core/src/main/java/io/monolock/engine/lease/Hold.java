@@ -29,7 +29,7 @@ import reactor.util.context.Context;
  * drift, so the store never expires a key while the hold is valid. Every validity check compares
  * the deadline with the clock, so correctness does not depend on a punctual timer.
  */
-public final class Hold {
+public final class Hold implements KeyedSet.Element {
 
   private final EngineContext engine;
   private final Lease lease;
@@ -75,6 +75,7 @@ public final class Hold {
     return lease;
   }
 
+  @Override
   public LockKeys keys() {
     return acquisition.keys();
   }

@@ -10,10 +10,8 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,9 +44,9 @@ public final class Lease {
   private final PendingCommands commands = new PendingCommands();
   private final AcquiredKeys acquiredKeys = new AcquiredKeys();
   private final SmallSet<Object> requesters = new SmallSet<>();
-  private final SmallSet<Hold> holds = new SmallSet<>();
-  private final SmallSet<Release> releases = new SmallSet<>();
-  private final SmallSet<PendingReleases.Entry> announcements = new SmallSet<>();
+  private final KeyedSet<Hold> holds = new KeyedSet<>();
+  private final KeyedSet<Release> releases = new KeyedSet<>();
+  private final KeyedSet<PendingReleases.Entry> announcements = new KeyedSet<>();
 
   /** The latest acquisition that was attempted. Supplies the TTL and context for cleanup. */
   private Acquisition lastAcquisition;
@@ -197,8 +195,14 @@ public final class Lease {
     }
     extensionInDoubt |= outcomeUnknown && command.kind() == Kind.EXTEND;
     commands.remove(command);
+    acquiredKeys.checkAgain(command.keys());
     advance();
     endAnnouncements(command.keys());
+  }
+
+  void onCommandOverdue(LeaseCommand<?> command) {
+    acquiredKeys.checkAgain(command.keys());
+    advance();
   }
 
   void recordExpiry(long requestedAt, Duration ttl) {
@@ -229,9 +233,7 @@ public final class Lease {
    * Returns whether an attempt may have acquired the keys, or still may, without a hold on them.
    */
   public boolean mayOwnUnheld(LockKeys keys) {
-    return !holdsAny(keys)
-        && (acquiredKeys.containsAny(keys)
-            || commands.keysBeingAcquired().anyMatch(keys::overlaps));
+    return !holdsAny(keys) && (acquiredKeys.containsAny(keys) || commands.isAcquiring(keys));
   }
 
   /** Submits an acquire or transfer command on behalf of an acquisition. */
@@ -318,7 +320,7 @@ public final class Lease {
   }
 
   public boolean holdsAny(LockKeys keys) {
-    return holds.anyMatch(hold -> hold.keys().overlaps(keys));
+    return holds.hasAny(keys);
   }
 
   /**
@@ -342,6 +344,7 @@ public final class Lease {
 
   void removeHold(Hold hold) {
     holds.remove(hold);
+    acquiredKeys.checkAgain(hold.keys());
   }
 
   /** From now on the keys are released through their hold, so cleanup need not track them. */
@@ -438,12 +441,10 @@ public final class Lease {
 
   /** Makes a release responsible for its keys, and ends the other holds on any of them. */
   void addRelease(Release release) {
-    for (Hold hold : holds.toList()) {
-      if (hold.keys().overlaps(release.keys())) {
-        hold.onReleasedByOtherHold();
-        hold.parts().forEach(acquiredKeys::add);
-        hold.parts().forEach(release::addEndedLock);
-      }
+    for (Hold hold : holds.withAny(release.keys())) {
+      hold.onReleasedByOtherHold();
+      hold.parts().forEach(acquiredKeys::add);
+      hold.parts().forEach(release::addEndedLock);
     }
     releases.add(release);
     commands.onReleaseStarted(release.keys());
@@ -452,14 +453,15 @@ public final class Lease {
 
   void removeRelease(Release release) {
     releases.remove(release);
+    acquiredKeys.checkAgain(release.keys());
     advance();
     endAnnouncements(release.keys());
   }
 
   void onReleaseResponse(Release release, boolean wasOwned) {
     if (wasOwned) {
-      for (Release other : releases.toList()) {
-        if (other != release && other.keys().overlaps(release.keys())) {
+      for (Release other : releases.withAny(release.keys())) {
+        if (other != release) {
           other.onFreedByOtherRelease();
         }
       }
@@ -492,19 +494,19 @@ public final class Lease {
   }
 
   private boolean isReleasing(LockKeys keys) {
-    return releases.anyMatch(release -> release.keys().overlaps(keys));
+    return releases.hasAny(keys);
   }
 
   /** Lists the keys in the {@link PendingReleases} until the lease has given them up. */
   void announceRelease(LockKeys keys) {
-    if (!announcements.anyMatch(entry -> entry.keys().equals(keys))) {
+    if (!announcements.hasAny(keys, entry -> entry.keys().equals(keys))) {
       announcements.add(registry.pendingReleases().add(keys));
     }
   }
 
   private void endAnnouncements(LockKeys affected) {
-    for (PendingReleases.Entry entry : announcements.toList()) {
-      if (entry.keys().overlaps(affected) && !isGivingUp(entry.keys())) {
+    for (PendingReleases.Entry entry : announcements.withAny(affected)) {
+      if (!isGivingUp(entry.keys())) {
         endAnnouncement(entry);
       }
     }
@@ -518,7 +520,7 @@ public final class Lease {
 
   private boolean isGivingUp(LockKeys keys) {
     return isReleasing(keys)
-        || holds.anyMatch(hold -> hold.isReleaseAnnounced() && hold.keys().overlaps(keys))
+        || holds.hasAny(keys, Hold::isReleaseAnnounced)
         || (requesters.isEmpty() && commands.hasAttempt(keys));
   }
 
@@ -550,13 +552,13 @@ public final class Lease {
   }
 
   /** Requesters do not count here: a waiter must not keep some keys while it lacks others. */
+  private boolean needsAny(LockKeys keys) {
+    return holdsAny(keys) || isReleasing(keys) || commands.isAcquiring(keys);
+  }
+
   private void releaseUnusedKeys() {
-    Set<String> needed = new HashSet<>();
-    holds.toList().forEach(hold -> needed.addAll(hold.keys().asList()));
-    releases.toList().forEach(release -> needed.addAll(release.keys().asList()));
-    commands.keysBeingAcquired().forEach(keys -> needed.addAll(keys.asList()));
     List<Release> cleanups =
-        acquiredKeys.removeIf(key -> !needed.contains(key)).stream()
+        acquiredKeys.removeUnneeded(this::needsAny).stream()
             .map(keys -> Release.ofUnusedKeys(this, keys))
             .toList();
     cleanups.forEach(this::addRelease);

@@ -8,7 +8,7 @@ import reactor.util.context.Context;
 /**
  * A store command for the token of a lease. Pass it to {@link Lease#submit} to send it in order.
  */
-public abstract class LeaseCommand<T> extends StoreCommand<T> {
+public abstract class LeaseCommand<T> extends StoreCommand<T> implements KeyedSet.Element {
 
   /** Determines which commands wait for each other; see {@link PendingCommands}. */
   public enum Kind {
@@ -36,6 +36,7 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
     return lease;
   }
 
+  @Override
   public final LockKeys keys() {
     return keys;
   }
@@ -69,7 +70,7 @@ public abstract class LeaseCommand<T> extends StoreCommand<T> {
 
   @Override
   protected final void onOverdue() {
-    lease.advance();
+    lease.onCommandOverdue(this);
   }
 
   @Override

@@ -2,7 +2,6 @@
 package io.monolock.engine.lease;
 
 import io.monolock.engine.lease.LeaseCommand.Kind;
-import io.monolock.engine.runtime.SmallSet;
 import io.monolock.store.LockKeys;
 import java.util.List;
 import java.util.function.Predicate;
@@ -25,8 +24,8 @@ import java.util.stream.Stream;
  */
 final class PendingCommands {
 
-  private final SmallSet<LeaseCommand<?>> blocked = new SmallSet<>();
-  private final SmallSet<LeaseCommand<?>> inFlight = new SmallSet<>();
+  private final KeyedSet<LeaseCommand<?>> blocked = new KeyedSet<>();
+  private final KeyedSet<LeaseCommand<?>> inFlight = new KeyedSet<>();
 
   /** The number of release commands in both sets. Usually zero, which saves searching them. */
   private int releaseCount;
@@ -65,8 +64,7 @@ final class PendingCommands {
   private boolean mustWait(LeaseCommand<?> command) {
     LockKeys keys = command.keys();
     return switch (command.kind()) {
-      case RELEASE ->
-          inFlight.anyMatch(other -> blocksRelease(other) && other.keys().overlaps(keys));
+      case RELEASE -> inFlight.hasAny(keys, PendingCommands::blocksRelease);
       case LEAVE_QUEUE -> hasRelease(keys) || hasAcquisitionInFlight(keys);
       case ACQUIRE, PARKED, EXTEND -> hasRelease(keys);
     };
@@ -90,21 +88,17 @@ final class PendingCommands {
   }
 
   void onReleaseStarted(LockKeys keys) {
-    if (!isEmpty()) {
-      all().filter(command -> command.keys().overlaps(keys)).forEach(LeaseCommand::markStale);
-    }
+    blocked.withAny(keys).forEach(LeaseCommand::markStale);
+    inFlight.withAny(keys).forEach(LeaseCommand::markStale);
   }
 
   boolean isWaitingForRelease(LockKeys keys) {
-    return blocked.anyMatch(
-        command -> command.kind() != Kind.RELEASE && command.keys().overlaps(keys));
+    return blocked.hasAny(keys, command -> command.kind() != Kind.RELEASE);
   }
 
-  /** Returns the keys of the acquisitions that cleanup has to wait for. */
-  Stream<LockKeys> keysBeingAcquired() {
-    return all()
-        .filter(command -> command.kind() == Kind.ACQUIRE && !command.mayBeOvertaken())
-        .map(LeaseCommand::keys);
+  /** Returns whether cleanup has to wait for an acquisition of any of the keys. */
+  boolean isAcquiring(LockKeys keys) {
+    return hasAny(keys, command -> command.kind() == Kind.ACQUIRE && !command.mayBeOvertaken());
   }
 
   /** Returns the keys of the commands that can still create or remove a grant or a queue entry. */
@@ -113,9 +107,11 @@ final class PendingCommands {
   }
 
   boolean hasAttempt(LockKeys keys) {
-    Predicate<LeaseCommand<?>> matches =
-        command -> isAttempt(command) && command.keys().overlaps(keys);
-    return blocked.anyMatch(matches) || inFlight.anyMatch(matches);
+    return hasAny(keys, PendingCommands::isAttempt);
+  }
+
+  private boolean hasAny(LockKeys keys, Predicate<LeaseCommand<?>> condition) {
+    return blocked.hasAny(keys, condition) || inFlight.hasAny(keys, condition);
   }
 
   private static boolean isAttempt(LeaseCommand<?> command) {
@@ -126,7 +122,7 @@ final class PendingCommands {
     return Stream.concat(blocked.toList().stream(), inFlight.toList().stream());
   }
 
-  private static boolean contains(SmallSet<LeaseCommand<?>> commands, Kind kind, LockKeys keys) {
-    return commands.anyMatch(command -> command.kind() == kind && command.keys().overlaps(keys));
+  private static boolean contains(KeyedSet<LeaseCommand<?>> commands, Kind kind, LockKeys keys) {
+    return commands.hasAny(keys, command -> command.kind() == kind);
   }
 }

@@ -17,7 +17,7 @@ public final class PendingReleases {
   public static final long NONE = 0;
 
   /** One lease's cleanup of a key set. */
-  record Entry(long number, LockKeys keys) {}
+  record Entry(long number, LockKeys keys) implements KeyedSet.Element {}
 
   /** Each set is in the order of the entries' numbers. */
   private final Map<String, SmallSet<Entry>> byKey = new HashMap<>();

@@ -36,7 +36,7 @@ import reactor.util.context.Context;
  * <p>The release of a lock with several parts sends nothing itself. It starts one release for each
  * part and combines their results, so that a failing part neither delays nor repeats the others.
  */
-public final class Release {
+public final class Release implements KeyedSet.Element {
 
   /** Receives the result of a release, under the engine lock. */
   public interface Callback {
@@ -127,7 +127,8 @@ public final class Release {
     return release;
   }
 
-  LockKeys keys() {
+  @Override
+  public LockKeys keys() {
     return keys;
   }
 

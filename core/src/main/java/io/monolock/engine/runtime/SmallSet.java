@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * An insertion-ordered set that allocates no collection while it has at most one element, which is
  * the usual case for the per-lock sets of the engine. Not thread-safe.
  */
-public final class SmallSet<T> {
+public class SmallSet<T> {
 
   private @Nullable T first;
   private @Nullable Set<T> rest;
@@ -44,6 +44,10 @@ public final class SmallSet<T> {
 
   public boolean isEmpty() {
     return first == null;
+  }
+
+  public int size() {
+    return first == null ? 0 : rest == null ? 1 : 1 + rest.size();
   }
 
   public boolean contains(T element) {
