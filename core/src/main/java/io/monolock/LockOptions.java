@@ -4,7 +4,6 @@ package io.monolock;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -64,8 +63,8 @@ public final class LockOptions {
     this.autoRefresh = draft.autoRefresh;
     this.maxHold = duration("maxHold", draft.maxHold, SHORTEST_TTL);
     this.fenced = draft.fenced;
-    this.metadata = checkedMetadata(draft.metadata);
-    this.token = draft.token == null ? null : checkedToken(draft.token);
+    this.metadata = draft.metadata;
+    this.token = draft.token;
     this.holdAtLeast = duration("holdAtLeast", draft.holdAtLeast, Duration.ZERO);
     this.finishOnCancel = draft.finishOnCancel;
     this.permits = checkedPermits(draft.permits);
@@ -123,18 +122,22 @@ public final class LockOptions {
     if (metadata == null) {
       throw new IllegalArgumentException("metadata was null; use an empty string for no metadata");
     }
-    if (!StandardCharsets.UTF_8.newEncoder().canEncode(metadata)) {
+    if (metadata.codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE)) {
       throw new IllegalArgumentException(
           "metadata must be valid Unicode, but has an unpaired surrogate: "
               + LockKeys.shown(List.of(metadata)));
     }
-    int bytes = metadata.getBytes(StandardCharsets.UTF_8).length;
+    long bytes = metadata.codePoints().mapToLong(LockOptions::utf8Length).sum();
     if (bytes > MAX_METADATA_BYTES) {
       throw new IllegalArgumentException(
           "metadata must not exceed %,d bytes of UTF-8, was %,d"
               .formatted(MAX_METADATA_BYTES, bytes));
     }
     return metadata;
+  }
+
+  private static int utf8Length(int codePoint) {
+    return codePoint < 0x80 ? 1 : codePoint < 0x800 ? 2 : codePoint < 0x10000 ? 3 : 4;
   }
 
   /**
@@ -256,7 +259,7 @@ public final class LockOptions {
    *     surrogate
    */
   public LockOptions metadata(String metadata) {
-    return with(draft -> draft.metadata = metadata);
+    return with(draft -> draft.metadata = checkedMetadata(metadata));
   }
 
   /**
@@ -530,7 +533,9 @@ public final class LockOptions {
             waitForStore);
   }
 
-  /** A mutable copy of the options, validated by the constructor. */
+  /**
+   * A mutable copy of the options, validated by the constructor. Text is validated when it is set.
+   */
   private static final class Draft {
     Duration ttl;
     Retry retry = DEFAULT_RETRY;

@@ -56,6 +56,11 @@ final class Administration {
   }
 
   Flux<LockInfo> list(String prefix) {
+    if (prefix.length() > LockKeys.MAX_KEY_BYTES) {
+      throw new IllegalArgumentException(
+          "prefix must not be longer than a key, which has at most %,d bytes, but has %,d characters"
+              .formatted(LockKeys.MAX_KEY_BYTES, prefix.length()));
+    }
     Flux<LockInfo> scan =
         store
             .list(prefix)

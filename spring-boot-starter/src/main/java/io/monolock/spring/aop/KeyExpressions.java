@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.store.LockKeys;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
@@ -155,7 +156,12 @@ final class KeyExpressions {
     if (several.isEmpty()) {
       throw new IllegalArgumentException("expected at least one key, got none");
     }
-    several.forEach(one -> keys.add(key(one)));
+    for (Object one : several) {
+      if (keys.add(key(one)) && keys.size() > LockKeys.MAX_KEYS) {
+        throw new IllegalArgumentException(
+            "expected at most " + LockKeys.MAX_KEYS + " keys, got " + several.size());
+      }
+    }
   }
 
   private static String key(@Nullable Object value) {

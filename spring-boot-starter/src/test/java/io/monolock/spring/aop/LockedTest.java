@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
@@ -617,6 +618,8 @@ class LockedTest {
           isRefused(all.by(""), "#value", "got an empty string");
           isRefused(all.by(List.of()), "#value", "got none");
           isRefused(all.by(new String[0]), "#value", "got none");
+          isRefused(
+              all.by(IntStream.range(0, 5_000).toArray()), "#value", "at most 1024 keys, got 5000");
           isRefused(all.by(List.of("a", "")), "#value", "got an empty string");
           isRefused(all.by(new Object()), "#value", "got java.lang.Object. Use a property");
           isRefused(all.byField("text"), "#value.id", "failed");

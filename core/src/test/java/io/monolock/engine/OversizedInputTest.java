@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.store.Allocation;
+import io.monolock.store.InVirtualTime;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Test;
+
+/** Input beyond a limit is refused before it is encoded or copied. */
+class OversizedInputTest extends InVirtualTime {
+
+  private static final String TEXT = "é".repeat(2_000_000);
+
+  private final ReactiveLocker locker = another();
+
+  private static void assertRefusedCheaply(ThrowingCallable call, String message) {
+    long bytes =
+        Allocation.of(
+            () ->
+                assertThatIllegalArgumentException()
+                    .isThrownBy(call)
+                    .withMessageContaining(message));
+    assertThat(bytes).isLessThan(500_000);
+  }
+
+  @Test
+  void longMetadataIsNotEncoded() {
+    assertRefusedCheaply(() -> locker.defaults().metadata(TEXT), "was 4,000,000");
+  }
+
+  @Test
+  void longPrefixIsNotSentAsAPattern() {
+    assertRefusedCheaply(() -> locker.list(TEXT), "has 2,000,000 characters");
+  }
+
+  @Test
+  void manyKeysAreNotSorted() {
+    List<String> keys = IntStream.range(0, 100_000).mapToObj(Integer::toString).toList();
+
+    assertRefusedCheaply(() -> locker.acquire(keys, locker.defaults()), "but got 100000");
+  }
+}
