@@ -47,7 +47,8 @@ import reactor.core.scheduler.Scheduler;
  *   <li>Nothing happens until the result is subscribed to. Each subscription is a separate
  *       acquisition. Locks are not reentrant and are not tied to a thread.
  *   <li>Multiple keys are acquired all or none, and their order cannot cause a deadlock. Duplicates
- *       count once. Keys in different hash slots are acquired slot by slot, and cannot be fenced.
+ *       count once. Keys in different hash slots are acquired slot by slot, and cannot be fenced. A
+ *       caller that cannot get one slot gives the others back, unless it supplies its token.
  *   <li>Invalid arguments throw {@link IllegalArgumentException} before anything is sent. A lock
  *       has 1 to 1,024 keys, and each key is non-empty, valid Unicode of at most 64 KiB in UTF-8.
  *       See also {@link Builder#maxRequestBytes}.
@@ -1289,6 +1290,19 @@ public interface ReactiveLocker {
      * @throws IllegalArgumentException if the value is out of range
      */
     Builder turn(Duration longest);
+
+    /**
+     * Sets whether this locker gives up FIFO order across processes for the throughput of busy
+     * semaphores. Only its oldest waiter for a full semaphore is then queued in the store, instead
+     * of two. Its callers are still served in order and none starves, but later callers in other
+     * processes overtake them more often.
+     *
+     * @param on whether the order is approximate; the default is {@code false}
+     * @return this builder
+     */
+    default Builder approximatePermitOrder(boolean on) {
+      throw unsupported(this, "approximatePermitOrder");
+    }
 
     /**
      * Limits the number of acquisitions that wait in this locker at the same time, across all keys.

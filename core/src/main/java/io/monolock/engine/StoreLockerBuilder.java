@@ -33,6 +33,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   private Duration commandTimeout = Duration.ofSeconds(2);
   private Duration closeTimeout = Duration.ofSeconds(5);
   private Duration turn = Duration.ofMillis(100);
+  private boolean approximatePermitOrder;
   private int maxWaiters = DEFAULT_MAX_WAITERS;
   private int maxAwaitedKeySets = DEFAULT_MAX_AWAITED_KEY_SETS;
   private int maxRequestBytes = DEFAULT_MAX_REQUEST_BYTES;
@@ -90,6 +91,12 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   }
 
   @Override
+  public ReactiveLocker.Builder approximatePermitOrder(boolean on) {
+    this.approximatePermitOrder = on;
+    return this;
+  }
+
+  @Override
   public ReactiveLocker.Builder maxWaiters(int limit) {
     this.maxWaiters = positive("maxWaiters", limit);
     return this;
@@ -118,7 +125,9 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
     Tokens.initialize();
     Scheduler scheduler = timer != null ? timer : Schedulers.newSingle("monolock-timer", true);
     EngineContext engine = new EngineContext(store, scheduler, publishOn, observer, commandTimeout);
-    WaitQueues queues = new WaitQueues(engine, turn, new WaitLimits(maxWaiters, maxAwaitedKeySets));
+    WaitQueues queues =
+        new WaitQueues(
+            engine, turn, approximatePermitOrder, new WaitLimits(maxWaiters, maxAwaitedKeySets));
     Shutdown shutdown =
         new Shutdown(engine, queues, closeTimeout, timer == null ? scheduler : null);
     StoreLocker locker =

@@ -30,8 +30,9 @@ for i = 1, #replies do
   local offset = (i - 1) * #ARG
   local token, metadata, ttl = ARGV[offset + ARG.token], ARGV[offset + ARG.metadata], ARGV[offset + ARG.ttl]
   local reader = {token = token, kind = Queue.SHARED, arrival = micros - ARGV[offset + ARG.waited]}
-  if not Queue.position(queue, reader).blocker and Clock.isTtl(ttl) and not Queue.find(queue, token) then
-    local held = Holders.weight(set, token)
+  local held = Holders.weight(set, token)
+  if not Queue.position(queue, reader).blocker and Clock.isTtl(ttl) and not Queue.find(queue, token)
+      and Holders.fitInBatch(held or 1) then
     local reenters = isAdmitted[token] or held
     isAdmitted[token] = true
     table.insert(admitted, {token = token, metadata = metadata, ttl = ttl, weight = held or 1})

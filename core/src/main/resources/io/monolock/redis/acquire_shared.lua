@@ -60,7 +60,7 @@ local needed, shared = {}, false
 for lock, set in ipairs(sets) do
   local wasShared = set and not set.isFree
   if from then
-    Holders.remove(set, {[from] = true})
+    Holders.remove(set, {[from] = Share.weight(set.key, from, set.now)})
   end
   if not held[lock] or from == token then
     table.insert(needed, lock)

@@ -3,7 +3,7 @@
 -- script's modules and body.
 -- KEYS     the keys of each lock in turn; all locks have the same number
 -- ARGV     for each lock, the arguments of the inserted script
--- Returns  for each lock 1 if it was extended, or 0 if it is not held or its extension failed
+-- Returns  for each lock the reply of that script, or 0 if it failed
 local allKeys, allArgs, count = KEYS, ARGV, #ARGV / #ARG
 local keysPerLock = #allKeys / count
 
@@ -23,6 +23,6 @@ for lock = 1, count do
     ARGV[arg] = allArgs[(lock - 1) * #ARG + arg]
   end
   local succeeded, reply = pcall(extend)
-  replies[lock] = succeeded and reply == 1 and 1 or 0
+  replies[lock] = succeeded and type(reply) == 'number' and reply or 0
 end
 return replies

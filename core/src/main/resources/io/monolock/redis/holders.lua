@@ -9,6 +9,10 @@ local Holders = {
   MAX_MEMBERS = 1000,
   -- How long unknown holders are assumed to stay if the lock key has no TTL, in ms.
   MAX_UNKNOWN = 2 ^ 36,
+  -- A batch leaves out the holders that would take it beyond this many members. The sender bounds it
+  -- by their weights, but does not know that of a token that has reentered or was attached.
+  MAX_WRITTEN = 16384, SKIPPED = 2,
+  written = 0,
 }
 
 -- Describes one key for the other functions. KEYS must start with count lock keys, their :shared keys
@@ -18,6 +22,13 @@ function Holders.of(lock, count, value, now, micros)
     lock = lock, key = count + lock, about = 2 * count + lock, now = now,
     isFree = not value, value = value or Lock.SHARED_PREFIX .. Clock.format(micros),
   }
+end
+
+-- Counts the members of one holder in a batch, and returns whether they fit. The first always do.
+function Holders.fitInBatch(members)
+  local fits = Holders.written == 0 or Holders.written + members <= Holders.MAX_WRITTEN
+  Holders.written = Holders.written + (fits and members or 0)
+  return fits
 end
 
 -- Returns the token's weight, or nil if it is not a holder.
@@ -111,6 +122,16 @@ function Holders.setExtras(key, token, weight, expiry)
   end
 end
 
+function Holders.removeExtras(key, token, weight)
+  for first = 2, weight, Holders.MAX_MEMBERS do
+    local prefix, members = Share.extraPrefix(token), {}
+    for index = first, math.min(weight, first + Holders.MAX_MEMBERS - 1) do
+      members[#members + 1] = Share.extra(prefix, index)
+    end
+    redis.call('ZREM', KEYS[key], unpack(members))
+  end
+end
+
 -- Adds or extends holders, each {token, metadata, ttl, weight}, and prunes expired ones.
 function Holders.add(set, holders)
   local last, scores, metadata = set.isFree and 0 or Holders.lastExpiry(set), {}, {}
@@ -141,28 +162,24 @@ function Holders.add(set, holders)
 end
 
 -- Makes a holder expire after the given ms, which may be earlier or later than before.
-function Holders.keep(set, token, millis)
+function Holders.keep(set, token, weight, millis)
   local expiry = Clock.format(set.now + millis)
-  Holders.setExtras(set.key, token, Share.weight(set.key, token, set.now), expiry)
+  Holders.setExtras(set.key, token, weight, expiry)
   redis.call('ZADD', KEYS[set.key], expiry, token)
   Holders.expireAt(set, Holders.lastExpiry(set))
 end
 
--- Removes the holders that are keys of the table leaving, and frees the key if none remains.
+-- Removes holders, given as a table of token -> weight, and frees the key if none remains.
 function Holders.remove(set, leaving)
-  local members, isLeaving, last = {}, {}, 0
-  for token in pairs(leaving) do
-    local weight = Share.weight(set.key, token, set.now)
-    local prefix = weight > 1 and Share.extraPrefix(token)
-    for index = 1, weight do
-      local member = index == 1 and token or Share.extra(prefix, index)
-      members[#members + 1], isLeaving[member] = member, true
-    end
+  local members, last = {}, 0
+  for token, weight in pairs(leaving) do
+    Holders.removeExtras(set.key, token, weight)
+    members[#members + 1] = token
   end
   -- The read comes first, because a migrating slot rejects access to a key once it is empty.
   local longest = redis.call('ZRANGE', KEYS[set.key], -1 - #members, '-1', 'WITHSCORES')
   for i = 1, #longest, 2 do
-    last = isLeaving[longest[i]] and last or tonumber(longest[i + 1])
+    last = leaving[longest[i]] and last or tonumber(longest[i + 1])
   end
   if last <= set.now then
     set.isFree = true

@@ -18,22 +18,16 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.TreeMap;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -54,71 +48,6 @@ class PartitionedLockTest extends InVirtualTime {
   private final ScriptedStore store = new ScriptedStore(new ByFirstLetter(memory));
   private final RecordingObserver observed = new RecordingObserver();
   private final ReactiveLocker locker = builder(store).observer(observed).build();
-
-  private static final class ByFirstLetter extends DelegatingLockStore {
-
-    ByFirstLetter(LockStore store) {
-      super(store);
-    }
-
-    /** Other lockers go on using the delegate. */
-    @Override
-    public Mono<Void> close() {
-      return Mono.empty();
-    }
-
-    @Override
-    public List<LockKeys> partition(LockKeys keys) {
-      return keys.asList().stream()
-          .collect(Collectors.groupingBy(key -> key.charAt(0), TreeMap::new, Collectors.toList()))
-          .values()
-          .stream()
-          .map(LockKeys::of)
-          .toList();
-    }
-
-    @Override
-    public LockStore in(Mode mode) {
-      return new ByFirstLetter(store.in(mode));
-    }
-
-    @Override
-    public LockStore weighted(int weight) {
-      return new ByFirstLetter(store.weighted(weight));
-    }
-
-    @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-      return store.acquire(onePart(keys), token, metadata, ttl, fenced, turn);
-    }
-
-    private LockKeys onePart(LockKeys keys) {
-      assertThat(partition(keys)).hasSize(1);
-      return keys;
-    }
-
-    @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return store.acquire(onePart(keys), token, metadata, ttl, fenced);
-    }
-
-    @Override
-    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return store.extend(onePart(keys), token, ttl);
-    }
-
-    @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return store.release(onePart(keys), token, keepFor);
-    }
-
-    @Override
-    public Mono<Duration> remaining(LockKeys keys, String token) {
-      return store.remaining(onePart(keys), token);
-    }
-  }
 
   private Lock block(String key) {
     return run(another().acquire(key, OPTIONS.ttl(Duration.ofHours(1)))).value();
@@ -238,7 +167,12 @@ class PartitionedLockTest extends InVirtualTime {
     var waiter =
         run(
             locker.acquire(
-                KEYS, OPTIONS.autoRefresh(false).maxHold(TTL).holdAtLeast(TTL.multipliedBy(2))));
+                KEYS,
+                OPTIONS
+                    .token("t".repeat(22))
+                    .autoRefresh(false)
+                    .maxHold(TTL)
+                    .holdAtLeast(TTL.multipliedBy(2))));
     pass(Duration.ofMillis(20_500));
     assertThat(held()).hasSize(3);
 

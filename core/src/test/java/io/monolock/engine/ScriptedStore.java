@@ -63,9 +63,9 @@ public final class ScriptedStore extends DelegatingLockStore {
     tokens = new CopyOnWriteArrayList<>();
   }
 
-  /** In another mode, under the same script. */
-  private ScriptedStore(ScriptedStore scripted, Mode mode) {
-    super(scripted.store.in(mode));
+  /** Another view, under the same script. */
+  private ScriptedStore(ScriptedStore scripted, LockStore view) {
+    super(view);
     next = scripted.next;
     always = scripted.always;
     calls = scripted.calls;
@@ -74,7 +74,12 @@ public final class ScriptedStore extends DelegatingLockStore {
 
   @Override
   public LockStore in(Mode mode) {
-    return new ScriptedStore(this, mode);
+    return new ScriptedStore(this, store.in(mode));
+  }
+
+  @Override
+  public LockStore weighted(int weight) {
+    return new ScriptedStore(this, store.weighted(weight));
   }
 
   /** What becomes of the next calls of this operation, in this order. */

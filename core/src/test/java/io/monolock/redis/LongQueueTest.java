@@ -77,6 +77,10 @@ class LongQueueTest extends StoreOnRedis {
     return closedAtTheEnd(new RedisLockStore(RedisLockStore.builder(client, uri), time));
   }
 
+  private List<RedisLockStore> storesInVirtualTime(int count) {
+    return Stream.generate(this::storeInVirtualTime).limit(count).toList();
+  }
+
   private void fill(LockType type, int waiters) {
     acquire(store, A, ALICE);
     type.enqueue(store, A, 0);
@@ -208,22 +212,23 @@ class LongQueueTest extends StoreOnRedis {
   void releaseWakesOnlyWaitersThatFitAndADepartureOnlyThoseThatItBlocked(LockType type) {
     withinEntryTtl(
         () -> {
-          RedisLockStore waiting = storeInVirtualTime();
+          // One store queues only two waiters for a full semaphore.
+          List<RedisLockStore> waiting = storesInVirtualTime(type == FAIR ? 1 : 15);
           Set<Integer> woken = ConcurrentHashMap.newKeySet();
           Disposable waiters = subscribe(waiting, 30, woken);
           acquire(store, A, ALICE);
           // The first call of the script that tracks a ticket takes two round trips.
-          receivePushes(waiting);
-          IntStream.range(0, 30).forEach(i -> type.enqueue(waiting, A, i));
+          waiting.forEach(LongQueueTest::receivePushes);
+          IntStream.range(0, 30).forEach(i -> type.enqueue(waiting.get(i % waiting.size()), A, i));
           woken.clear();
 
           PLAIN.release(store, A, ALICE);
-          receivePushes(waiting);
+          waiting.forEach(LongQueueTest::receivePushes);
           assertThat(woken).isEqualTo(type == FAIR ? Set.of(0) : Set.of(0, 1));
 
-          assertThat(type.enqueue(waiting, A, 0)).isInstanceOf(Granted.class);
+          assertThat(type.enqueue(waiting.get(0), A, 0)).isInstanceOf(Granted.class);
           result(type.of(store).leave(A, token(5)));
-          receivePushes(waiting);
+          waiting.forEach(LongQueueTest::receivePushes);
           assertThat(woken)
               .isEqualTo(
                   type == FAIR ? Set.of(0, 1, 6, QueueGate.MAX_AHEAD) : Set.of(0, 1, 2, 6, 7));
@@ -237,12 +242,13 @@ class LongQueueTest extends StoreOnRedis {
     withinEntryTtl(
         () -> {
           RedisLockStore waiting = storeInVirtualTime();
-          LockStore semaphore = waiting.in(new Mode(permits, true));
+          LockStore semaphore = store.in(new Mode(permits, true));
+          LockStore ofLast = waiting.in(new Mode(permits, true));
           int last = permits + stuck - 1;
           AtomicInteger wakeUps = new AtomicInteger();
           Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt = attemptsOn(semaphore);
+          IntFunction<Grant> attempt = i -> attemptsOn(i == last ? ofLast : semaphore).apply(i);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .hasOnlyElementsOfType(Busy.class);
           // The first call of the script that tracks a ticket takes two round trips.
@@ -278,11 +284,12 @@ class LongQueueTest extends StoreOnRedis {
     withinEntryTtl(
         () -> {
           RedisLockStore waiting = storeInVirtualTime();
-          LockStore semaphore = waiting.in(new Mode(permits, true));
+          LockStore semaphore = store.in(new Mode(permits, true));
+          LockStore ofLast = waiting.in(new Mode(permits, true));
           AtomicInteger wakeUps = new AtomicInteger();
           Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt = attemptsOn(semaphore);
+          IntFunction<Grant> attempt = i -> attemptsOn(i == last ? ofLast : semaphore).apply(i);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .allMatch(Busy.class::isInstance);
           PLAIN.release(store, A, ALICE);
@@ -318,20 +325,20 @@ class LongQueueTest extends StoreOnRedis {
   void releaseWakesDistantPermitWaitersLaterAndAFullSemaphoreWakesNobody() {
     withinEntryTtl(
         () -> {
-          RedisLockStore waiting = storeInVirtualTime();
+          List<RedisLockStore> waiting = storesInVirtualTime(4);
           Set<Integer> woken = ConcurrentHashMap.newKeySet();
           Disposable waiters = subscribe(waiting, 8, woken);
           PERMIT.acquire(store, A, ALICE);
           PERMIT.acquire(store, A, BOB);
-          IntStream.range(0, 8).forEach(i -> PERMIT.enqueue(waiting, A, i));
-          receivePushes(waiting);
-          receivePushes(waiting);
+          IntStream.range(0, 8).forEach(i -> PERMIT.enqueue(waiting.get(i % waiting.size()), A, i));
+          waiting.forEach(LongQueueTest::receivePushes);
+          waiting.forEach(LongQueueTest::receivePushes);
           woken.clear();
 
           time.advanceTimeBy(Duration.ofMillis(100));
           assertThat(woken).isEmpty();
           PERMIT.release(store, A, ALICE);
-          receivePushes(waiting);
+          waiting.forEach(LongQueueTest::receivePushes);
           assertThat(woken).containsExactlyInAnyOrder(0, 1, 2, 3);
           time.advanceTimeBy(Duration.ofMillis(100));
           assertThat(woken).containsExactlyInAnyOrder(0, 1, 2, 3, 4, 5);
@@ -386,11 +393,17 @@ class LongQueueTest extends StoreOnRedis {
     return subscription;
   }
 
-  private static Disposable subscribe(RedisLockStore store, int waiters, Set<Integer> woken) {
+  private static Disposable subscribe(
+      List<RedisLockStore> stores, int waiters, Set<Integer> woken) {
     Disposable subscriptions =
         Flux.range(0, waiters)
             .flatMap(
-                i -> store.wakeUps(A).contextWrite(WaiterToken.context(token(i))).map(keys -> i))
+                i ->
+                    stores
+                        .get(i % stores.size())
+                        .wakeUps(A)
+                        .contextWrite(WaiterToken.context(token(i)))
+                        .map(keys -> i))
             .subscribe(woken::add);
     await().until(() -> woken.size() == waiters);
     return subscriptions;

@@ -39,6 +39,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
 /** Attempts that wait in Redis for the next release. */
@@ -149,23 +150,20 @@ class ParkedAttemptsTest {
     assertThat(commandStatistics()).doesNotContain("blpop", "lpush");
   }
 
-  @Test
-  void permitWaitersParkOnlyOnceTheirLockerHasNoBacklog() {
-    LockOptions options = PLAIN.permits(2);
-    List<Lock> held = get(lockers.on(server.uri()).acquire(KEY, options).repeat(1).collectList());
-    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
-    ReactiveLocker locker = lockers.over(counting(store(proxy.uri()).build()), LIMIT);
-    proxy.refuse();
-    var waiters = Stream.generate(() -> locker.acquire(KEY, options).toFuture()).limit(4).toList();
-    proxy.accept();
-    await().atMost(LIMIT).until(() -> server.commandAsLong("HLEN", KEY + ":queue") == 2);
+  @ParameterizedTest
+  @ValueSource(strings = {"-ERR unknown subcommand", "+OK"})
+  void nothingIsParkedBehindAProxyThatDoesNotPassOnTracking(String replyToTracking) {
+    CommandProxy.Rule rule =
+        command -> Optional.of(replyToTracking).filter(any -> command.contains("TRACKING"));
+    CommandProxy proxy = lockers.closing(CommandProxy.before(server, () -> rule));
 
-    get(held.get(0).release());
-    assertThat(waiters.get(0)).succeedsWithin(LIMIT);
-    assertThat(parkings).hasValue(0);
+    contend(
+        () -> store(proxy.uri()).build(),
+        FAIR.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(5))),
+        () -> served.get() >= 100);
 
-    get(held.get(1).release());
-    await().atMost(LIMIT).until(() -> parkings.get() > 0);
+    assertThat(parkings).hasPositiveValue();
+    assertThat(commandStatistics()).doesNotContain("blpop", "lpush");
   }
 
   @Test
@@ -229,7 +227,7 @@ class ParkedAttemptsTest {
   @Test
   void parkedAttemptTakesEffectOnlyWhileItsTokenIsQueued() {
     LockType type = LockType.FAIR;
-    LockStore store = lockers.store(store(server.uri()).build());
+    LockStore store = notifiedStore(server.uri());
 
     assertThat(get(park(type.of(store), 1))).isInstanceOf(Grant.Busy.class);
     assertThat(server.commandAsLong("DBSIZE")).isZero();
@@ -244,7 +242,7 @@ class ParkedAttemptsTest {
 
   @Test
   void releaseSignalsThePermitWaiterThatIsNextRatherThanTheFirstToPark() {
-    LockStore store = lockers.store(store(server.uri()).build());
+    LockStore store = notifiedStore(server.uri());
     LockStore permits = LockType.PERMIT.of(store);
     List<String> waiters = List.of("b".repeat(22), "a".repeat(22));
     // Makes the store signal this key.
@@ -282,6 +280,24 @@ class ParkedAttemptsTest {
     return signal;
   }
 
+  /** A store parks only once Redis has notified it of a change. */
+  private LockStore notifiedStore(String uri) {
+    LockStore store = lockers.store(store(uri).build());
+    LockKeys other = LockKeys.of("lock:other");
+    server.command("SET", "lock:other", "another client");
+    Mono<Grant> trackedAttempt =
+        Mono.defer(() -> store.acquire(other, LockType.token(0), "", TTL, false));
+    get(
+        store
+            .wakeUps(other)
+            .concatMap(any -> trackedAttempt)
+            .publishOn(Schedulers.boundedElastic())
+            .doOnNext(any -> server.command("DEL", "lock:other"))
+            .filter(Grant.Granted.class::isInstance)
+            .next());
+    return store;
+  }
+
   /** The store declines until it has opened a connection. */
   private static Mono<Grant> park(LockStore view, int waiter) {
     return view.park(KEYS, LockType.token(waiter), "", TTL, false)
@@ -301,7 +317,7 @@ class ParkedAttemptsTest {
   void attemptOfADisconnectedProcessDoesNotRun() {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     server.command("SET", KEY, "another client", "PX", "60000");
-    keepParked(lockers.store(store(proxy.uri()).build()), server);
+    keepParked(notifiedStore(proxy.uri()), server);
 
     proxy.refuse();
     proxy.cut();
@@ -346,7 +362,7 @@ class ParkedAttemptsTest {
   @Tag("thorough")
   void silentConnectionIsClosed() {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
-    LockStore fair = LockType.FAIR.of(lockers.store(store(proxy.uri()).build()));
+    LockStore fair = LockType.FAIR.of(notifiedStore(proxy.uri()));
     assertThat(get(park(fair, 1))).isInstanceOf(Grant.Busy.class);
 
     proxy.blackHole(true);

@@ -27,7 +27,8 @@ class QueueGateTest {
   }
 
   private boolean admit(int waiter) {
-    return gate.admit(keys(waiter), token(waiter), turn(waiter), () -> woken.add(waiter));
+    return gate.admit(keys(waiter), token(waiter), turn(waiter), 1, () -> woken.add(waiter))
+        == QueueGate.Admission.SEND;
   }
 
   @BeforeEach

@@ -42,6 +42,8 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param closeTimeout Maximum time that shutdown waits for running bodies and releases.
  * @param turn Maximum time for which this instance hands a lock between its own callers before
  *     yielding to other instances. Zero releases the lock after every caller.
+ * @param approximatePermitOrder Whether busy semaphores trade FIFO order across instances for
+ *     throughput.
  * @param maxWaiters Maximum number of waiting acquisitions per locker.
  * @param maxAwaitedKeySets Maximum number of distinct key sets that a locker waits for.
  * @param maxRequestBytes Maximum total size of the keys and metadata of one lock request.
@@ -71,6 +73,7 @@ record MonolockProperties(
     @DefaultValue("true") boolean parkAttempts,
     @DefaultValue("5s") Duration closeTimeout,
     @DefaultValue("100ms") Duration turn,
+    @DefaultValue("false") boolean approximatePermitOrder,
     @DefaultValue("250000") int maxWaiters,
     @DefaultValue("25000") int maxAwaitedKeySets,
     @DefaultValue("4MB") DataSize maxRequestBytes,
@@ -153,6 +156,7 @@ record MonolockProperties(
     set("command-timeout", commandTimeout, builder::commandTimeout);
     set("close-timeout", closeTimeout, builder::closeTimeout);
     set("turn", turn, builder::turn);
+    set("approximate-permit-order", approximatePermitOrder, builder::approximatePermitOrder);
     set("max-waiters", maxWaiters, builder::maxWaiters);
     set("max-awaited-key-sets", maxAwaitedKeySets, builder::maxAwaitedKeySets);
     set(

@@ -32,6 +32,7 @@ final class PropertyNames {
           "monolock.command-timeout",
           "monolock.close-timeout",
           "monolock.turn",
+          "monolock.approximate-permit-order",
           "monolock.max-waiters",
           "monolock.max-awaited-key-sets",
           "monolock.max-request-bytes",

@@ -300,6 +300,7 @@ class MonolockAutoConfigurationTest {
             "monolock.turn=1503ms",
             "monolock.max-waiters=7",
             "monolock.max-awaited-key-sets=8",
+            "monolock.approximate-permit-order=true",
             "monolock.max-request-bytes=1KB")
         .run(
             context -> {
@@ -311,6 +312,7 @@ class MonolockAutoConfigurationTest {
               verify(builder).turn(Duration.ofMillis(1503));
               verify(builder).maxWaiters(7);
               verify(builder).maxAwaitedKeySets(8);
+              verify(builder).approximatePermitOrder(true);
               verify(builder).maxRequestBytes(1024);
             });
   }

@@ -271,9 +271,15 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       // If a caller has had the token, a parked attempt reports that caller's grant, not a new one.
       if (!lease().onGranted(keys(), grant.fresh() && !isParked(), grantTimes(grant))) {
         queue.repeat(this, true); // A pending release of the same token is about to undo the grant.
-      } else if (!queue.onGranted(this, grant)) {
-        lease().onGrantUnused(queue, request.acquisition(), request.isDelivered());
+      } else {
+        offer(grant);
       }
+    }
+  }
+
+  void offer(Grant.Granted grant) {
+    if (!place.queue().onGranted(this, grant)) {
+      lease().onGrantUnused(place.queue(), request.acquisition(), request.isDelivered());
     }
   }
 
@@ -296,7 +302,9 @@ final class AcquireCommand extends LeaseCommand<Grant> {
         requestedAt,
         previous != null ? previous.sliceStartedAt() : Math.min(sliceStartedAt, engine.now()),
         othersQueued ? Nanos.PAST : requestedAt,
-        previous != null ? previous.wasQueued() : queueing.promoted() && queueing.joins());
+        previous != null
+            ? previous.wasQueued()
+            : queueing.promoted() && queueing.joins() && place.queue().isContended());
   }
 
   /** Not retried, because an entry in the store's queue expires after a few seconds anyway. */

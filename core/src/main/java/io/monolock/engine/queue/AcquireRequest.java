@@ -31,8 +31,7 @@ final class AcquireRequest {
   private final WaitQueues queues;
   private final AcquireSubscription caller;
   private final Acquisition acquisition;
-  private final long startedAt;
-  private final long arrival;
+  private final long requestedAt;
 
   /** How long the caller took for earlier parts, if it had to wait for any of them. */
   private final long earlierWait;
@@ -51,15 +50,14 @@ final class AcquireRequest {
   private @Nullable RetryDriver retryDriver;
   private TimerWheel.@Nullable Timeout timeout;
 
-  /** Creates a request that ranks behind all existing ones. It starts with {@link #enqueue}. */
+  /** Creates a request that has the rank of its caller. It starts with {@link #enqueue}. */
   AcquireRequest(WaitQueues queues, AcquireSubscription caller, Acquisition acquisition) {
     this.engine = queues.engine();
     this.queues = queues;
     this.caller = caller;
     this.acquisition = acquisition;
     this.earlierWait = caller.hasWaited() ? caller.waited().toNanos() : Nanos.PAST;
-    this.startedAt = engine.now();
-    this.arrival = queues.nextSequence();
+    this.requestedAt = engine.now();
     if (caller.isSingleAttempt()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
@@ -111,17 +109,22 @@ final class AcquireRequest {
   }
 
   long startedAt() {
-    return startedAt;
+    return caller.startedAt();
   }
 
   /** Returns the sequence number that orders all requests of the locker by age. */
   long arrival() {
-    return arrival;
+    return caller.arrival();
   }
 
   /** Returns whether the request was in its queue when the sequence number was drawn. */
   boolean wasQueuedBefore(long sequence) {
     return enqueuedAs < sequence;
+  }
+
+  /** Returns when the request last came closer to its turn, or its queue was created. */
+  long queueMovedAt() {
+    return queue == null ? requestedAt : queue.movedAt();
   }
 
   boolean isDelivered() {
@@ -202,7 +205,7 @@ final class AcquireRequest {
   private void repeatAfterEarlierReleases(@Nullable Duration retryAfter) {
     long mark = earlierReleases;
     earlierReleases = PendingReleases.NONE;
-    long since = admitted ? engine.now() : startedAt; // The wait for the store does not count.
+    long since = admitted ? engine.now() : requestedAt; // The wait for the store does not count.
     leaveQueue();
     long limit = Nanos.after(since, engine.commandTimeout().multipliedBy(2));
     timeout = engine.timers().at(limit, () -> giveUp(notAcquired(retryAfter)));
@@ -307,6 +310,17 @@ final class AcquireRequest {
     leaveQueue();
   }
 
+  /** Withdraws in favor of another request of the caller, so that the queue keeps its position. */
+  void replaceWith(AcquireRequest next) {
+    queued = false;
+    WaitQueue left = queue;
+    stopWaiting();
+    next.enqueue();
+    if (left != null) {
+      left.remove(this);
+    }
+  }
+
   void onAttemptAbandoned() {
     caller.onAttemptAbandoned(this);
   }
@@ -329,11 +343,12 @@ final class AcquireRequest {
     if (failure != null) {
       return storeError(failure);
     }
-    if (earlierWait > engine.now() - startedAt) {
+    if (earlierWait > engine.now() - requestedAt) {
       return notAcquired(Duration.ZERO); // Most of the time went to busy keys.
     }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
-    return neverAttempted
+    boolean earlierWaitersWereServed = response.receivedAt() >= requestedAt;
+    return neverAttempted || earlierWaitersWereServed
         ? notAcquired(null)
         : storeError(Failures.timeout(engine.commandTimeout()));
   }

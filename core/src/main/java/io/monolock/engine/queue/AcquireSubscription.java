@@ -57,9 +57,10 @@ public final class AcquireSubscription implements Subscription {
   private boolean hasWaited;
 
   private long startedAt;
+  private long arrival;
 
-  /** The request for the first or only part. Null before the start and after the delivery. */
-  private @Nullable AcquireRequest first;
+  // While the subscription is pending, one of these two acquires the keys.
+  private @Nullable AcquireRequest request;
 
   private @Nullable PartSequence parts;
   private @Nullable Hold hold;
@@ -132,6 +133,15 @@ public final class AcquireSubscription implements Subscription {
     return hasWaited;
   }
 
+  long startedAt() {
+    return startedAt;
+  }
+
+  /** Returns the sequence number that orders all callers of the locker by age. */
+  long arrival() {
+    return arrival;
+  }
+
   Duration waited() {
     return Duration.ofNanos(engine.now() - startedAt);
   }
@@ -158,10 +168,6 @@ public final class AcquireSubscription implements Subscription {
         : Optional.empty();
   }
 
-  private AcquireRequest first() {
-    return requireNonNull(first);
-  }
-
   // Waiting
 
   private void start() {
@@ -169,16 +175,24 @@ public final class AcquireSubscription implements Subscription {
       return;
     }
     state = State.PENDING;
+    startedAt = engine.now();
+    arrival = queues.nextSequence();
     if (acquisition.hasSeveralParts()) {
       parts = new PartSequence(queues, this, acquisition);
-      first = new AcquireRequest(queues, this, acquisition.part(0, acquisition.options()));
     } else {
-      first = new AcquireRequest(queues, this, acquisition);
+      request = new AcquireRequest(queues, this, acquisition);
     }
-    startedAt = first().startedAt();
     queues.register(this);
     engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
-    first().enqueue();
+    enqueue();
+  }
+
+  private void enqueue() {
+    if (parts != null) {
+      parts.start();
+    } else {
+      requireNonNull(request).enqueue();
+    }
   }
 
   void countAttempt() {
@@ -227,7 +241,7 @@ public final class AcquireSubscription implements Subscription {
       return Optional.empty();
     }
     hold = null;
-    first = null;
+    request = null;
     parts = null;
     state = State.DELIVERED;
     queues.unregister(this);
@@ -253,7 +267,7 @@ public final class AcquireSubscription implements Subscription {
     boolean mayRetry = isSingleAttempt() ? granted.hasEnded() : engine.now() < waitDeadline();
     if (mayRetry) {
       hold = null;
-      first().enqueue(); // Before the keys are given back, so that no younger waiter gets them.
+      enqueue(); // Before the keys are given back, so that no younger waiter gets them.
       granted.abandon();
     } else {
       fail(Failures.forCaller("deliver the lock on", keys(), Failures.expiredBeforeDelivery()));
@@ -263,15 +277,15 @@ public final class AcquireSubscription implements Subscription {
   /** Starts over if there is time, because the acquired parts had to be given back. */
   void startOver() {
     if (!isSingleAttempt() && engine.now() < waitDeadline()) {
-      first().enqueue();
+      enqueue();
     } else {
       fail(Failures.forCaller("lock", keys(), Failures.partLost()));
     }
   }
 
-  void onAttemptAbandoned(AcquireRequest request) {
+  void onAttemptAbandoned(AcquireRequest displaced) {
     if (parts != null) {
-      parts.onAttemptAbandoned(request);
+      parts.onAttemptAbandoned(displaced);
     }
   }
 
@@ -315,9 +329,10 @@ public final class AcquireSubscription implements Subscription {
     state = end;
     queues.unregister(this);
     engine.observer().notAcquired(id(), keys(), waited(), attempts, error);
-    first().withdraw();
     if (parts != null) {
       parts.giveBack();
+    } else {
+      requireNonNull(request).withdraw();
     }
     if (hold != null) {
       engine.observer().abandoned(id(), keys());

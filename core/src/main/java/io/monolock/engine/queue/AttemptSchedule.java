@@ -47,6 +47,7 @@ final class AttemptSchedule {
   private static final long MAX_OVERTAKEN = MILLISECONDS.toNanos(150);
 
   private static final long MAX_FUTILE_GAP = MILLISECONDS.toNanos(64);
+  private static final long MAX_GAP_PER_POSITION = MILLISECONDS.toNanos(20);
   private static final long MAX_POSITION_GAP = MILLISECONDS.toNanos(100);
   private static final long MIN_RETRY_GAP = MILLISECONDS.toNanos(1);
 
@@ -197,7 +198,7 @@ final class AttemptSchedule {
    */
   void onRefused(long now, long maxDelay, int ahead) {
     inFlight = false;
-    boolean movedUp = ahead != NOT_QUEUED && ahead < waitersAhead;
+    boolean movedUp = isMoveUp(ahead);
     futileWakeUps = movedUp ? 0 : countFutileWakeUps(now);
     refusedAt = now;
     long limit = futileWakeUps > MAX_FUTILE_WAKE_UPS ? MAX_FUTILE_GAP : MAX_WAKE_UP_GAP;
@@ -213,6 +214,10 @@ final class AttemptSchedule {
     attemptBy(
         Math.min(Nanos.sum(now, maxDelay), woken ? afterWakeUp(now) : Nanos.NEVER),
         woken && uncounted);
+  }
+
+  boolean isMoveUp(int ahead) {
+    return ahead != NOT_QUEUED && ahead < waitersAhead;
   }
 
   private int countFutileWakeUps(long now) {
@@ -249,7 +254,7 @@ final class AttemptSchedule {
       waitersAhead = ahead;
       positionChangedAt = now;
     }
-    long gap = (ahead - 1) * Math.min(MAX_WAKE_UP_GAP, timePerPosition / 2);
+    long gap = (ahead - 1) * Math.min(MAX_GAP_PER_POSITION, timePerPosition / 2);
     return Math.max(MIN_WAKE_UP_GAP, Math.min(gap, MAX_POSITION_GAP));
   }
 

@@ -2,6 +2,7 @@
 package io.monolock.engine.queue;
 
 import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -19,10 +20,15 @@ import org.jspecify.annotations.Nullable;
 record LastResponse(
     boolean isBusy, @Nullable Duration holderTtl, long receivedAt, @Nullable StoreFailure failure) {
 
-  static final LastResponse NONE = new LastResponse(false, null, 0, null);
+  static final LastResponse NONE = new LastResponse(false, null, Nanos.PAST, null);
 
   static LastResponse busy(long now, @Nullable Duration holderTtl) {
     return new LastResponse(true, holderTtl, now, null);
+  }
+
+  /** A grant ends an outage. It does not show that the keys have room for another holder. */
+  LastResponse withGrant(long now) {
+    return isBusy ? this : new LastResponse(false, null, now, null);
   }
 
   boolean isNone() {

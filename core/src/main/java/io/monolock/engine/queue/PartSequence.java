@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.LockOptions;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.ExtendCommand;
@@ -16,8 +18,14 @@ import org.jspecify.annotations.Nullable;
  * Acquires a lock whose keys are in several partitions of the store, such as hash slots.
  *
  * <p>The parts are acquired one after the other in the store's order, and each is kept while the
- * next is awaited. A caller therefore waits only for partitions above those it holds, which rules
- * out a deadlock, and it never has to win the same part twice.
+ * next is awaited. Callers that wait only for partitions above those they hold cannot deadlock each
+ * other.
+ *
+ * <p>The next part may still not come, because its holder waits for an earlier part in a nested
+ * call, keeps it for long, or its node is down. Once the caller's {@link Patience} ends, it gives
+ * its parts back and <em>leads</em> with the missing part: it waits for that one while it holds
+ * nothing, and then takes the others. If one of those is missing in turn, it leads with that one.
+ * Its patience grows each time, until one of these orders succeeds.
  *
  * <p>Each part waits in the ordinary queue for its keys, and the later ones use the lease of the
  * first. In the end, their holds are merged into one, so everything after the grant works as for
@@ -25,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The sequence keeps the lease open from the first grant until it merges or gives back, so that
  * the lease cleans up every part. A generated token is never used again once a part was given back,
- * because a delayed release could hit it. To free one part, the caller therefore starts over.
+ * because a delayed release could hit it. To free one part, the caller therefore starts over. A
+ * caller-supplied token cannot be replaced, so its caller keeps its parts for the whole wait.
  */
 final class PartSequence {
 
@@ -40,8 +49,27 @@ final class PartSequence {
   /** Whether a part was held during a wait, and so may have used up much of its TTL. */
   private boolean heldWhileWaiting;
 
+  private final Patience inOrder = Patience.inOrder();
+  private final Patience againstOrder = Patience.againstOrder();
+
+  /** The index of the part that is acquired first. */
+  private int lead;
+
   private @Nullable AcquireRequest request;
-  private TimerWheel.@Nullable Timeout renewalLimit;
+
+  /** The patience that has run out for the lead, and when. Null if no part was missing. */
+  private @Nullable Patience exhausted;
+
+  private long exhaustedAt;
+
+  /** Whether the lead was missing only because its queue is long. */
+  private boolean leadIsInDemand;
+
+  /** Whether the current request could not be served at once. */
+  private boolean waiting;
+
+  /** Limits the wait for the next part, or for the final renewal. */
+  private TimerWheel.@Nullable Timeout timer;
 
   PartSequence(WaitQueues queues, AcquireSubscription caller, Acquisition acquisition) {
     this.engine = queues.engine();
@@ -50,12 +78,43 @@ final class PartSequence {
     this.acquisition = acquisition;
   }
 
+  /** Requests the first part. The caller must hold none. */
+  void start() {
+    lead = 0;
+    exhausted = null;
+    heldWhileWaiting = false;
+    newRequest(lead, acquisition.options()).enqueue();
+  }
+
+  private AcquireRequest newRequest(int index, LockOptions options) {
+    waiting = false;
+    request = new AcquireRequest(queues, caller, acquisition.part(index, options));
+    return request;
+  }
+
+  /** Returns the index of the part that follows those held: the lead, then the rest in order. */
+  private int nextIndex() {
+    return holds.size() <= lead ? holds.size() - 1 : holds.size();
+  }
+
+  private Patience patience() {
+    return nextIndex() < lead ? againstOrder : inOrder;
+  }
+
   void onWaiting() {
-    heldWhileWaiting = !holds.isEmpty();
+    waiting = true;
+    if (!holds.isEmpty()) {
+      heldWhileWaiting = true;
+      checkPatienceAt(patienceEnd());
+    }
   }
 
   void onGranted(Hold part) {
     request = null;
+    engine.timers().cancel(timer);
+    if (holds.isEmpty() && exhausted != null) {
+      exhausted.onGrantedAfter(engine.now() - exhaustedAt);
+    }
     holds.add(part);
     part.lease().spanPartitions();
     part.lease().addRequester(this);
@@ -68,15 +127,59 @@ final class PartSequence {
     if (holds.isEmpty()) {
       return; // The caller has left.
     }
-    if (!holds.stream().allMatch(Hold::isValid)) {
+    boolean complete = holds.size() == acquisition.parts().size();
+    // Checking after every grant would take quadratic time.
+    if ((waiting || complete) && !holds.stream().allMatch(Hold::isValid)) {
       startOver();
-    } else if (holds.size() < acquisition.parts().size()) {
-      LockOptions options = acquisition.options().token(holds.get(0).lease().token());
-      request = new AcquireRequest(queues, caller, acquisition.part(holds.size(), options));
-      request.enqueue();
-    } else {
+    } else if (complete) {
       merge();
+    } else {
+      patience().start(engine.now(), engine.random());
+      checkPatienceAt(patience().endWithoutReply());
+      String token = holds.get(0).lease().token();
+      newRequest(nextIndex(), acquisition.options().token(token)).enqueue();
     }
+  }
+
+  private long patienceEnd() {
+    if (!waiting) {
+      return patience().endWithoutReply();
+    }
+    // A busy earlier part is then probably held by a caller in that queue, which this one stalls.
+    return leadIsInDemand && nextIndex() < lead
+        ? engine.now()
+        : patience().end(requireNonNull(request).queueMovedAt());
+  }
+
+  private void checkPatienceAt(long time) {
+    if (caller.suppliedToken() == null) {
+      engine.timers().cancel(timer);
+      timer = engine.timers().at(time, this::checkPatience);
+    }
+  }
+
+  private void checkPatience() {
+    long end = patienceEnd();
+    if (end > engine.now()) {
+      checkPatienceAt(end);
+    } else {
+      leadWithMissingPart();
+    }
+  }
+
+  private void leadWithMissingPart() {
+    AcquireRequest replaced = requireNonNull(request);
+    exhausted = patience();
+    exhaustedAt = engine.now();
+    leadIsInDemand = !patience().isStalled(replaced.queueMovedAt(), exhaustedAt);
+    lead = nextIndex();
+    heldWhileWaiting = false;
+    List<Hold> acquired = takeHolds();
+    if (caller.isSingleAttempt()) {
+      replaced.withdraw(); // The new request must know that this attempt is being cleaned up.
+    }
+    replaced.replaceWith(newRequest(lead, acquisition.options()));
+    release(acquired);
   }
 
   /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
@@ -103,7 +206,7 @@ final class PartSequence {
     holds.clear();
     holds.add(whole);
     if (heldWhileWaiting) {
-      renewalLimit = engine.timers().at(caller.waitDeadline(), () -> finish(whole));
+      timer = engine.timers().at(caller.waitDeadline(), () -> finish(whole));
       RenewCommand renewal = new RenewCommand(whole);
       renewal.startTimeout();
       whole.extend(renewal);
@@ -114,20 +217,28 @@ final class PartSequence {
 
   private void finish(Hold whole) {
     if (holds.remove(whole)) {
-      engine.timers().cancel(renewalLimit);
+      engine.timers().cancel(timer);
       caller.deliver(whole);
     }
   }
 
   /** Stops waiting, and gives up all that was acquired. */
   void giveBack() {
-    engine.timers().cancel(renewalLimit);
+    engine.timers().cancel(timer);
     if (request != null) {
       request.withdraw();
       request = null;
     }
+    release(takeHolds());
+  }
+
+  private List<Hold> takeHolds() {
     List<Hold> acquired = List.copyOf(holds);
     holds.clear();
+    return acquired;
+  }
+
+  private void release(List<Hold> acquired) {
     acquired.forEach(hold -> hold.lease().removeRequester(this));
     acquired.forEach(Hold::abandon);
   }

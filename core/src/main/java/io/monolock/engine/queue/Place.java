@@ -2,6 +2,7 @@
 package io.monolock.engine.queue;
 
 import static io.monolock.engine.queue.AttemptSchedule.POLL_INTERVAL;
+import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.engine.lease.Lease;
@@ -36,6 +37,11 @@ final class Place {
 
   private @Nullable AcquireCommand parked;
   private @Nullable WakeUpSubscription wakeUps;
+
+  /** The offer of a grant that has overtaken the response to the head's attempt. */
+  private @Nullable Runnable earlyGrant;
+
+  private long earlyGrantDueAt = Nanos.NEVER;
   private boolean wasRefused;
   private boolean entryConfirmed;
 
@@ -74,12 +80,41 @@ final class Place {
     return latest != null;
   }
 
+  boolean wasRefused() {
+    return wasRefused;
+  }
+
   boolean isInFlight() {
     return schedule.isInFlight();
   }
 
   boolean isTransferring() {
     return isInFlight() && latest != null && latest.isTransfer();
+  }
+
+  /** A grant is kept only once. */
+  boolean mayKeepEarlyGrant(AcquireCommand attempt) {
+    return awaits(attempt) && earlyGrantDueAt == Nanos.NEVER;
+  }
+
+  /** Keeps the grant of the attempt in flight, which goes on counting as unanswered. */
+  void keepEarlyGrant(AcquireCommand attempt, Grant.Granted grant, long until) {
+    earlyGrant = () -> attempt.offer(grant);
+    earlyGrantDueAt = until;
+  }
+
+  boolean hasEarlyGrant() {
+    return earlyGrant != null;
+  }
+
+  long earlyGrantDueAt() {
+    return earlyGrantDueAt;
+  }
+
+  void offerEarlyGrant() {
+    Runnable offer = requireNonNull(earlyGrant);
+    earlyGrant = null;
+    offer.run();
   }
 
   boolean awaits(AcquireCommand attempt) {
@@ -142,6 +177,7 @@ final class Place {
       schedule.stopParking();
     }
     latest = attempt;
+    earlyGrant = null; // The new attempt finds the keys, or they are released with the old lease.
     entry = attempt.queueing().joins() ? attempt : entry;
     schedule.onAttemptStarted();
     if (wakeUps != null) {
@@ -192,7 +228,8 @@ final class Place {
     }
   }
 
-  void onRefused(AcquireCommand attempt, Grant.Busy busy, long now) {
+  /** Returns whether the place has moved up in the store's queue. */
+  boolean onRefused(AcquireCommand attempt, Grant.Busy busy, long now) {
     long untilExpiry =
         busy.remaining()
             .map(remaining -> Nanos.sum(Math.max(0, Nanos.of(remaining)), EXPIRY_MARGIN))
@@ -201,7 +238,9 @@ final class Place {
     entryConfirmed |= latest == entry;
     int ahead = latest == entry ? busy.ahead() : AttemptSchedule.NOT_QUEUED;
     schedule.allowParking(mayPark(attempt, busy));
+    boolean movedUp = schedule.isMoveUp(ahead);
     schedule.onRefused(now, Math.min(untilExpiry, maxDelay(now)), ahead);
+    return movedUp;
   }
 
   void onFailed(long now) {
@@ -257,6 +296,7 @@ final class Place {
   void close(boolean withLease) {
     AcquireCommand last = latest;
     latest = null;
+    earlyGrant = null;
     parked = null;
     stopWatching();
     leaveStoreQueue();

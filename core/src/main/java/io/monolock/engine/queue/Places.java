@@ -15,9 +15,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The {@link Place}s of a wait queue, in the order of their entries in the store's queue.
  *
- * <p>An exclusive head has one place. Consecutive permit waiters of equal weight have as many as
- * could be admitted at once. Readers have one until it is granted, as they all enter or none does,
- * and so do waiters for several keys, as their entries reserve keys that are free.
+ * <p>An exclusive head has one place. Consecutive waiters for one semaphore have as many as could
+ * hold it together, but once it is contended, no more than the {@link PermitWindow} allows. Readers
+ * have one until it is granted, as they all enter or none does, and so do waiters for several keys,
+ * as their entries reserve keys that are free.
  */
 final class Places {
 
@@ -26,6 +27,7 @@ final class Places {
 
   private final WaitQueues queues;
   private final WaitQueue queue;
+  private final PermitWindow window;
   private final List<Place> places = new ArrayList<>(1);
 
   /** Whether a free permit or a read lock was granted since the last unsuccessful attempt. */
@@ -34,6 +36,7 @@ final class Places {
   Places(WaitQueues queues, WaitQueue queue) {
     this.queues = queues;
     this.queue = queue;
+    this.window = queues.newPermitWindow();
   }
 
   boolean isEmpty() {
@@ -58,7 +61,8 @@ final class Places {
    * @return the places that were removed, which the caller must close
    */
   List<Place> assign(Collection<AcquireRequest> waiters) {
-    List<AcquireRequest> unplaced = front(waiters);
+    List<AcquireRequest> unplaced =
+        front(waiters, waiters.isEmpty() ? 0 : width(waiters.iterator().next()));
     Deque<Place> spare = null;
     for (Place place : places) {
       if (!unplaced.remove(place.waiter()) && !continues(place, waiters)) {
@@ -86,14 +90,18 @@ final class Places {
     return place.isInFlight()
         && waiter.permits() > 1
         && queue.contains(waiter)
-        && waiter.needsSameRoomAs(waiters.iterator().next());
+        && waiter.permits() == waiters.iterator().next().permits();
   }
 
-  private List<AcquireRequest> front(Collection<AcquireRequest> waiters) {
-    List<AcquireRequest> front = new ArrayList<>(Math.min(waiters.size(), MAX_PLACES));
+  private List<AcquireRequest> front(Collection<AcquireRequest> waiters, int width) {
+    List<AcquireRequest> front = new ArrayList<>(Math.min(waiters.size(), width));
+    int weight = 0;
     for (AcquireRequest waiter : waiters) {
+      weight += waiter.options().weight();
       if (!front.isEmpty()
-          && (front.size() >= width(waiter) || !waiter.needsSameRoomAs(front.get(0)))) {
+          && (front.size() >= width
+              || waiter.permits() != front.get(0).permits()
+              || weight > waiter.permits())) {
         break;
       }
       front.add(waiter);
@@ -103,8 +111,10 @@ final class Places {
 
   private int width(AcquireRequest waiter) {
     boolean queuesAhead = !waiter.isReader() && waiter.keys().size() == 1;
-    int maxHolders = waiter.permits() / waiter.options().weight();
-    return !queuesAhead && !mayHaveRoom() ? 1 : Math.min(maxHolders, MAX_PLACES);
+    if (!queuesAhead && !mayHaveRoom) {
+      return 1;
+    }
+    return queue.isContended() && !waiter.isReader() ? window.size() : MAX_PLACES;
   }
 
   @Nullable Place firstDue(long now) {
@@ -114,6 +124,25 @@ final class Places {
       }
     }
     return null;
+  }
+
+  /** Returns whether a waiter's own attempt is yet to be answered. */
+  boolean isAwaitingResponse(AcquireRequest waiter) {
+    Place place = placeOf(waiter);
+    return place != null && place.isInFlight() && !place.hasEarlyGrant();
+  }
+
+  /** Returns a place whose early grant need not wait any longer, preferably that of the head. */
+  @Nullable Place withDueGrant(AcquireRequest head, long now) {
+    Place due = null;
+    for (Place place : places) {
+      due = place.hasEarlyGrant() && (due == null || place.waiter() == head) ? place : due;
+    }
+    return due == null || (due.earlyGrantDueAt() > now && isAwaitingResponse(head)) ? null : due;
+  }
+
+  private @Nullable Place placeOf(AcquireRequest waiter) {
+    return places.stream().filter(place -> place.waiter() == waiter).findFirst().orElse(null);
   }
 
   long nextAttemptAt() {
@@ -132,11 +161,26 @@ final class Places {
   /**
    * Returns the place to which a lease should transfer its keys. A grant that the head could not
    * use goes to the front, because a later place would get another such grant.
+   *
+   * <p>A transfer replaces a release and adds no command, so it may go beyond the window.
    */
-  Place transferRecipient(Lease from) {
-    return from.wasHeld()
-        ? places.stream().filter(place -> !place.isTransferring()).findFirst().orElse(first())
-        : first();
+  Place transferRecipient(Lease from, Collection<AcquireRequest> waiters) {
+    if (!from.wasHeld()) {
+      return first();
+    }
+    for (Place place : places) {
+      if (!place.isTransferring() && !place.hasEarlyGrant()) {
+        return place;
+      }
+    }
+    for (AcquireRequest waiter : front(waiters, MAX_PLACES)) {
+      if (placeOf(waiter) == null && places.size() < MAX_PLACES) {
+        Place added = new Place(queues, queue, waiter);
+        places.add(added);
+        return added;
+      }
+    }
+    return first();
   }
 
   /** Removes a place, which the caller must close. */
@@ -146,6 +190,9 @@ final class Places {
 
   /** Removes the place of a granted attempt, which the caller must close. */
   void onGranted(AcquireCommand attempt) {
+    if (!attempt.place().wasRefused()) {
+      window.onGrantedAtOnce();
+    }
     attempt.place().onGranted(attempt);
     remove(attempt.place());
     mayHaveRoom = !attempt.lease().isExclusive() && (mayHaveRoom || !attempt.isTransfer());
@@ -153,5 +200,6 @@ final class Places {
 
   void onUnsuccessful() {
     mayHaveRoom = false;
+    window.onUnsuccessful();
   }
 }

@@ -88,6 +88,9 @@ final class WaitQueue {
   /** The waiters that could not be served at once, and so count toward the {@link WaitLimits}. */
   private int admittedWaiters;
 
+  /** When a waiter was last served, or moved up in the store's queue. */
+  private long movedAt;
+
   private boolean retired;
   private TimerWheel.@Nullable Timeout attemptTimer;
 
@@ -101,6 +104,7 @@ final class WaitQueue {
     this.places = new Places(queues, this);
     this.queueing = new QueueingPolicy(queues.fairView(), keys.size(), singleAttempt);
     this.timeSlice = new TimeSlice(queues.turn());
+    this.movedAt = engine.now();
   }
 
   LockKeys keys() {
@@ -128,9 +132,7 @@ final class WaitQueue {
 
   /** Returns whether the next grant is likely to come from a holder in this locker. */
   boolean expectsTransfer() {
-    AcquireRequest head = head();
-    return localHolder != null
-        || (head != null && head.permits() > 1 && waiters.size() > head.permits());
+    return localHolder != null;
   }
 
   boolean isInStoreQueue() {
@@ -148,6 +150,10 @@ final class WaitQueue {
     return !head.isReader() || other.isReader() || other.permits() == 1;
   }
 
+  long movedAt() {
+    return movedAt;
+  }
+
   LastResponse lastResponse() {
     return lastResponse;
   }
@@ -158,7 +164,7 @@ final class WaitQueue {
   }
 
   boolean contains(AcquireRequest request) {
-    return waiters.containsKey(request.arrival());
+    return waiters.get(request.arrival()) == request;
   }
 
   private @Nullable AcquireRequest head() {
@@ -198,6 +204,11 @@ final class WaitQueue {
         retired = true;
         queues.remove(this);
       }
+      return;
+    }
+    Place granted = places.withDueGrant(head, engine.now());
+    if (granted != null) {
+      granted.offerEarlyGrant(); // Advances the queue again.
     } else if (!engine.isClosed()) {
       long now = engine.now();
       scheduleAttempts(head, now);
@@ -281,6 +292,13 @@ final class WaitQueue {
             ? RecentSlices.NEW
             : queues.recentSlices().resume(keys, timeSlice, now);
     boolean sliceIsOver = resumed == RecentSlices.OVER;
+    // A default lock that continues its time slice must make a plain attempt.
+    if (!isPrivate()
+        && !queueing.isNotified()
+        && (sliceIsOver || QueueingPolicy.isOrdered(waiter.options()))
+        && queues.recentContention().take(keys, now)) {
+      queueing.onNotified(true);
+    }
     WaitQueue rival = rival();
     boolean isOutOfTurn = sliceIsOver || (rival != null && rival.isInStoreQueue());
     // A key can have any number of other queues, which the store limits once they have subscribed.
@@ -403,7 +421,7 @@ final class WaitQueue {
   /** Removes a waiter that has failed or was cancelled. */
   void remove(AcquireRequest request) {
     boolean wasHead = request == head();
-    waiters.remove(request.arrival());
+    waiters.remove(request.arrival(), request); // Its caller may have replaced it.
     if (wasHead) {
       attendedHead = null;
       arbiter.onHeadChanged(this);
@@ -533,7 +551,7 @@ final class WaitQueue {
       advance();
       return false;
     }
-    startAttempt(places.transferRecipient(from), release);
+    startAttempt(places.transferRecipient(from, waiters.values()), release);
     advance();
     return true;
   }
@@ -552,14 +570,28 @@ final class WaitQueue {
     }
     AcquireRequest head = requireNonNull(head());
     AcquireRequest recipient = recipientOf(attempt, head);
+    boolean served = attempt.canServe(recipient, grant);
+    if (!served
+        && place.mayKeepEarlyGrant(attempt)
+        && place.waiter() != head
+        && places.isAwaitingResponse(head)) {
+      // Giving it up would put this waiter's response behind those of all that follow it.
+      long until = engine.now() + SHORT_DELAY;
+      place.keepEarlyGrant(attempt, grant, until);
+      engine.timers().at(until, this::advance);
+      return true;
+    }
     places.onGranted(attempt);
     queueing.onGranted(attempt.queueing());
+    lastResponse = lastResponse.withGrant(engine.now());
+    if (place.wasRefused() && queueing.isNotified()) {
+      queues.recentContention().onGrantedAfterRefusal(keys, engine.now());
+    }
     refusal = null;
     attendedHead = null;
     if (!attempt.isTransfer()) {
       timeSlice.onGranted();
     }
-    boolean served = attempt.canServe(recipient, grant);
     if (served) {
       dequeue(recipient, attempt.lease(), attempt.isTransfer() && !grant.awaited());
       serve(recipient, attempt, grant.fencingToken());
@@ -586,6 +618,7 @@ final class WaitQueue {
   /** Removes a waiter that gets the keys. A contended queue remembers it as the local holder. */
   private void dequeue(AcquireRequest waiter, Lease lease, boolean passedOn) {
     waiters.remove(waiter.arrival());
+    movedAt = engine.now();
     AcquireRequest next = head();
     refusal = null;
     expectsPermit =
@@ -619,7 +652,7 @@ final class WaitQueue {
     Duration holderTtl = busy.remaining().orElse(null);
     lastResponse = LastResponse.busy(now, holderTtl);
     if (place.awaits(attempt)) {
-      place.onRefused(attempt, busy, now);
+      movedAt = place.onRefused(attempt, busy, now) ? now : movedAt;
       place
           .schedule()
           .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));

@@ -25,9 +25,11 @@ public final class WaitQueues implements LeaseListener {
 
   private final EngineContext engine;
   private final Duration turn;
+  private final boolean approximatePermitOrder;
   private final WaitLimits limits;
   private final FairView fairView;
   private final RecentSlices recentSlices = new RecentSlices();
+  private final RecentContention recentContention = new RecentContention();
   private final LeaseRegistry leases;
   private final OverlapArbiter arbiter;
 
@@ -44,9 +46,11 @@ public final class WaitQueues implements LeaseListener {
   private long sequence;
 
   /** Creates the queues and the lease registry that reports to them, without the engine lock. */
-  public WaitQueues(EngineContext engine, Duration turn, WaitLimits limits) {
+  public WaitQueues(
+      EngineContext engine, Duration turn, boolean approximatePermitOrder, WaitLimits limits) {
     this.engine = engine;
     this.turn = turn;
+    this.approximatePermitOrder = approximatePermitOrder;
     this.limits = limits;
     this.fairView = new FairView(engine.store());
     this.leases = new LeaseRegistry(engine, this);
@@ -71,6 +75,11 @@ public final class WaitQueues implements LeaseListener {
     return turn;
   }
 
+  PermitWindow newPermitWindow() {
+    return new PermitWindow(
+        approximatePermitOrder ? PermitWindow.FOR_APPROXIMATE_ORDER : PermitWindow.FOR_FIFO_ORDER);
+  }
+
   WaitLimits limits() {
     return limits;
   }
@@ -85,6 +94,10 @@ public final class WaitQueues implements LeaseListener {
 
   FairView fairView() {
     return fairView;
+  }
+
+  RecentContention recentContention() {
+    return recentContention;
   }
 
   RecentSlices recentSlices() {

@@ -76,7 +76,7 @@ public final class ExtensionBatches {
         || sender.beforeNextWrite(keys) == null) {
       return sendOne(extension);
     }
-    return batcher.call(hasSlots ? HashSlots.of(name) : 0, extension, this::linger);
+    return batcher.call(sender.keyNames().slotOf(keys), extension, this::linger);
   }
 
   private void linger(Runnable flush) {
@@ -114,8 +114,15 @@ public final class ExtensionBatches {
         .map(
             replies ->
                 IntStream.range(0, batch.size())
-                    .mapToObj(i -> replies.get(i) == 1 ? Mono.just(true) : confirm(batch.get(i)))
+                    .mapToObj(i -> outcome(batch.get(i), replies.get(i)))
                     .toList());
+  }
+
+  private Mono<Boolean> outcome(Extension extension, long reply) {
+    if (reply == ScriptReplies.SKIPPED) {
+      return sendOne(extension);
+    }
+    return reply == 1 ? Mono.just(true) : confirm(extension);
   }
 
   /** After a connection failure the batch may still arrive, so the caller must see that failure. */

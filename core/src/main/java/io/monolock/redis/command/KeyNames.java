@@ -41,6 +41,11 @@ public final class KeyNames {
     return hashTagged;
   }
 
+  /** Returns the hash slot of a call's keys, or 0 if the server has none. */
+  public int slotOf(LockKeys keys) {
+    return hashTagged ? HashSlots.of(first(keys)) : 0;
+  }
+
   public List<LockKeys> partition(LockKeys keys) {
     return hashTagged && keys.size() > 1 ? HashSlots.partition(keys, this::name) : List.of(keys);
   }

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 /** Decodes script replies as reply.lua describes, and encodes common arguments. */
 public final class ScriptReplies {
 
+  /** A batch has reached its bound on work before this call, which must be sent again. */
+  public static final long SKIPPED = 2;
+
   private static final int AHEAD_SHIFT = 36;
   private static final long FOREVER = (1L << AHEAD_SHIFT) - 1;
   private static final int MAX_AHEAD = 1_023;

@@ -15,6 +15,7 @@ import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
+import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -105,15 +106,22 @@ class FairLocks extends DelegatingLockStore {
   }
 
   Mono<Grant> acquire(Request request) {
+    return attempt(request);
+  }
+
+  private Mono<Grant> attempt(Request request) {
     return Mono.defer(
         () -> {
           WakeUps.Attempt attempt = register(request);
-          if (!admit(request, attempt == null ? null : attempt::wake)) {
-            return Mono.just(QueueGate.REFUSAL);
-          }
-          return scripts
-              .acquire(watch(request, attempt), grants, names(request), args(request))
-              .map(reply -> onReply(request, reply));
+          return switch (admit(request, attempt == null ? null : attempt::wake)) {
+            case SEND ->
+                scripts
+                    .acquire(watch(request, attempt), grants, names(request), args(request))
+                    .map(reply -> onReply(request, reply));
+            case REFUSE -> Mono.just(QueueGate.REFUSAL);
+            case LEAVE_AND_REFUSE ->
+                removeEntry(request.keys, request.token).thenReturn(QueueGate.REFUSAL);
+          };
         });
   }
 
@@ -163,10 +171,10 @@ class FairLocks extends DelegatingLockStore {
         : super.transfer(keys, from, to, metadata, ttl, fenced, next);
   }
 
-  private Mono<Transfer> transfer(String from, Request next) {
+  Mono<Transfer> transfer(String from, Request next) {
     return Mono.defer(
         () -> {
-          boolean unused = admit(next, null);
+          Admission unused = admit(next, null);
           Mono<Transfer> call =
               scripts
                   .transfer(
@@ -174,7 +182,7 @@ class FairLocks extends DelegatingLockStore {
                       grants,
                       names(next),
                       next.fenced,
-                      () -> acquire(next),
+                      () -> attempt(next),
                       args(next).with("from", from))
                   .doOnNext(transfer -> onAnswer(next, transfer.grant()));
           // If another waiter is first, the transfer is only a release.
@@ -201,15 +209,17 @@ class FairLocks extends DelegatingLockStore {
     return attempt;
   }
 
-  private boolean admit(Request request, @Nullable Runnable wake) {
-    return gate == null
-        || request.turn == null
-        || gate.admit(request.keys, request.token, request.turn, wake);
+  private Admission admit(Request request, @Nullable Runnable wake) {
+    return gate == null || request.turn == null
+        ? Admission.SEND
+        : gate.admit(request.keys, request.token, request.turn, permits, wake);
   }
 
   private Grant onReply(Request request, Reply reply) {
     if (gate != null && reply.holdsSomeKeys()) {
       gate.exempt(request.keys, request.token);
+    } else if (gate != null && isSemaphore() && !reply.isGranted()) {
+      gate.refused(request.keys, request.token, request.keys.asList().get(reply.blockedAt()));
     }
     Grant grant = reply.grant(request.fenced);
     onAnswer(request, grant);
@@ -253,16 +263,20 @@ class FairLocks extends DelegatingLockStore {
 
   @Override
   public final Mono<Void> leave(LockKeys keys, String token) {
+    return removeEntry(keys, token)
+        .doFirst(
+            () -> {
+              queues.fairGate.leave(keys, token);
+              queues.permitGate.leave(keys, token);
+            });
+  }
+
+  private Mono<Void> removeEntry(LockKeys keys, String token) {
     String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
         .isDone(LEAVE, names, ScriptStore.tokenArg(LEAVE, token))
         // Behind the removal of the entry, so that the attempt has no effect.
         .mergeWith(Mono.fromRunnable(() -> queues.parked.unpark(keys, token)))
-        .doFirst(
-            () -> {
-              queues.fairGate.leave(keys, token);
-              queues.permitGate.leave(keys, token);
-            })
         .then();
   }
 

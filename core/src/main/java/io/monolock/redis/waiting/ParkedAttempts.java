@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -44,6 +45,10 @@ import reactor.core.publisher.Mono;
  * <p>A signal is a call of its own, right behind the release, so it cannot make the release fail. A
  * store signals only the keys on which it has recently parked itself. Uncontended locks therefore
  * pay nothing, and neither do ACL users and proxies that cannot park.
+ *
+ * <p>A proxy may run the commands of many clients over one connection, where {@code BLPOP} would
+ * stall them all. Such a proxy cannot pass on tracking, so a store parks only once it has been
+ * notified of a change.
  */
 final class ParkedAttempts {
 
@@ -70,7 +75,7 @@ final class ParkedAttempts {
 
   private final ScriptSender scripts;
   private final LongSupplier nanoTime;
-  private final boolean enabled;
+  private final BooleanSupplier enabled;
   private final Set<String> parkedTokens = ConcurrentHashMap.newKeySet();
 
   /** When the store last parked on each key, oldest first. Guarded by this. */
@@ -80,7 +85,7 @@ final class ParkedAttempts {
   private volatile long suspendedUntil;
   private Duration nextSuspension = AFTER_TRANSIENT_FAILURE; // guarded by this
 
-  ParkedAttempts(ScriptSender scripts, LongSupplier nanoTime, boolean enabled) {
+  ParkedAttempts(ScriptSender scripts, LongSupplier nanoTime, BooleanSupplier enabled) {
     this.scripts = scripts;
     this.nanoTime = nanoTime;
     this.enabled = enabled;
@@ -89,7 +94,7 @@ final class ParkedAttempts {
 
   /** A grant that waits for replicas, or is one vote of a quorum, needs more than one script. */
   boolean isAvailable() {
-    return enabled
+    return enabled.getAsBoolean()
         && !scripts.requiresReplicas()
         && !scripts.isMember()
         && nanoTime.getAsLong() - suspendedUntil >= 0;

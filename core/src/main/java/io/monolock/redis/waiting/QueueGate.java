@@ -5,13 +5,17 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -25,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * refuses it without a call and wakes it when it has moved up. It then enters the queue in Redis at
  * the position that its waiting time has earned. All waiters of one gate must be of a kind that
  * waits for each other.
+ *
+ * <p>A semaphore admits many waiters while it has room. Once two stand refused at a key, all later
+ * ones would be refused too, so they wait here, even if they were admitted before.
  */
 public final class QueueGate {
 
@@ -34,20 +41,47 @@ public final class QueueGate {
   /** How many permit waiters are admitted: as many as a locker queues for one key set. */
   private static final int MAX_PERMIT_WAITERS = 32;
 
+  /** How many permit waiters are admitted to a full semaphore. */
+  private static final int MAX_REFUSED = 2;
+
   /** As in Redis, a waiter that makes no attempt for this long is forgotten. */
   private static final Duration ENTRY_TTL = Duration.ofSeconds(3);
 
   static final Grant REFUSAL = new Grant.Busy(Optional.of(ENTRY_TTL), MAX_AHEAD, false);
 
+  /** What becomes of an attempt. */
+  public enum Admission {
+    SEND,
+    REFUSE,
+    /** The waiter was admitted earlier, and its entry must not reserve permits meanwhile. */
+    LEAVE_AND_REFUSE
+  }
+
   private record Id(LockKeys keys, String token) {}
 
-  /**
-   * A waiter's last attempt.
-   *
-   * @param wake null once the waiter is admitted; it may then have an entry in Redis to keep alive
-   */
-  private record Entry(Id id, long arrival, long sequence, long seenAt, @Nullable Runnable wake)
-      implements Comparable<Entry> {
+  /** A waiter, as of its last attempt. */
+  private static final class Entry implements Comparable<Entry> {
+    private final Id id;
+    private final long arrival;
+    private final long sequence;
+    private final long seenAt;
+    private final int permits;
+
+    /** Null once the waiter is admitted; it may then have an entry in Redis to keep alive. */
+    private @Nullable Runnable wake;
+
+    /** The key of the semaphore that has refused the admitted waiter. */
+    private @Nullable String refusedAt;
+
+    private boolean exempt;
+
+    Entry(Id id, long arrival, long sequence, long seenAt, int permits) {
+      this.id = id;
+      this.arrival = arrival;
+      this.sequence = sequence;
+      this.seenAt = seenAt;
+      this.permits = permits;
+    }
 
     @Override
     public int compareTo(Entry other) {
@@ -63,6 +97,7 @@ public final class QueueGate {
   private final Map<Id, Entry> entries = new LinkedHashMap<>();
   private final Map<String, Long> grantedAt = new LinkedHashMap<>();
   private final Map<String, NavigableSet<Entry>> byKey = new HashMap<>();
+  private final Map<String, NavigableSet<Entry>> byRefusingKey = new HashMap<>();
   private long sequence;
 
   private QueueGate(LongSupplier nanoTime, int capacity) {
@@ -79,42 +114,68 @@ public final class QueueGate {
   }
 
   /**
-   * Records an attempt, and returns whether to send it.
+   * Records an attempt, and decides on it.
    *
+   * @param permits the limit of its lock
    * @param wake wakes the waiter; if null, the attempt is always sent
    */
-  public synchronized boolean admit(
-      LockKeys keys, String token, Turn turn, @Nullable Runnable wake) {
+  public synchronized Admission admit(
+      LockKeys keys, String token, Turn turn, int permits, @Nullable Runnable wake) {
     long now = nanoTime.getAsLong();
     forgetBefore(now - ENTRY_TTL.toNanos());
     Id id = new Id(keys, token);
     Entry previous = remove(id);
     Entry entry =
         previous != null && turn.hasPlace()
-            ? new Entry(id, previous.arrival, previous.sequence, now, wake)
-            : new Entry(id, now - turn.waited().toNanos(), sequence++, now, wake);
+            ? new Entry(id, previous.arrival, previous.sequence, now, permits)
+            : new Entry(id, now - turn.waited().toNanos(), sequence++, now, permits);
     // If another caller with the same token was served meanwhile, this one reenters ahead of the
     // queue.
     boolean mayReenter = grantedAt.getOrDefault(token, entry.arrival) - entry.arrival > 0;
+    entry.exempt = mayReenter || (previous != null && previous.exempt);
+    boolean wasAdmitted = previous != null && previous.wake == null;
     boolean admitted =
         wake == null
-            || mayReenter
-            || (previous != null && previous.wake == null)
-            || isNearHead(entry);
-    add(admitted ? new Entry(id, entry.arrival, entry.sequence, now, null) : entry);
-    return admitted;
+            || entry.exempt
+            || ((wasAdmitted || isNearHead(entry)) && !isBehindRefusals(entry));
+    entry.wake = admitted ? null : wake;
+    entries.put(id, entry);
+    keys.asList().forEach(key -> add(byKey, key, entry));
+    setRefusedAt(entry, admitted && previous != null ? previous.refusedAt : null);
+    if (admitted) {
+      return Admission.SEND;
+    }
+    return wasAdmitted ? Admission.LEAVE_AND_REFUSE : Admission.REFUSE;
   }
 
   /** Admits the next attempts of a token that holds some of the keys, as others may wait for it. */
   synchronized void exempt(LockKeys keys, String token) {
     long now = nanoTime.getAsLong();
     forgetBefore(now - ENTRY_TTL.toNanos());
-    entries.computeIfAbsent(new Id(keys, token), id -> new Entry(id, now, sequence++, now, null));
+    Entry entry =
+        entries.computeIfAbsent(new Id(keys, token), id -> new Entry(id, now, sequence++, now, 0));
+    entry.exempt = true;
+    setRefusedAt(entry, null);
+  }
+
+  /** Records the key for which Redis has refused a permit waiter. */
+  void refused(LockKeys keys, String token, String key) {
+    List<Runnable> next;
+    synchronized (this) {
+      Entry entry = entries.get(new Id(keys, token));
+      if (entry == null || entry.wake != null || key.equals(entry.refusedAt)) {
+        return;
+      }
+      String earlier = entry.refusedAt;
+      setRefusedAt(entry, key);
+      next = earlier == null ? List.of() : admitNext(List.of(earlier));
+    }
+    next.forEach(Runnable::run);
   }
 
   public void granted(LockKeys keys, String token) {
     synchronized (this) {
-      if (entries.size() > capacity) {
+      if (entries.size() > MAX_REFUSED) {
         grantedAt.remove(token);
         grantedAt.put(token, nanoTime.getAsLong());
       }
@@ -129,20 +190,51 @@ public final class QueueGate {
       if (remove(new Id(keys, token)) == null) {
         return;
       }
-      next =
-          keys.asList().stream()
-              .flatMap(key -> Stream.ofNullable(lastAdmissible(key)))
-              .flatMap(entry -> Stream.ofNullable(entry.wake))
-              .distinct()
-              .toList();
+      next = admitNext(keys.asList());
     }
     next.forEach(Runnable::run);
+  }
+
+  /**
+   * Admits waiters for keys that another has stopped waiting for, and returns their wake-ups. Two
+   * follow unless a waiter stands refused, so that their number doubles while there is room.
+   */
+  private List<Runnable> admitNext(List<String> keys) {
+    List<Runnable> admitted = new ArrayList<>();
+    Set<Entry> examined = new HashSet<>();
+    for (String key : keys) {
+      byKey.getOrDefault(key, Collections.emptyNavigableSet()).stream()
+          .limit(capacity)
+          .filter(entry -> entry.wake != null && examined.add(entry))
+          .filter(entry -> !isBehindRefusals(entry) && isNearHead(entry))
+          .limit(byRefusingKey.containsKey(key) ? 1 : 2)
+          .forEach(
+              entry -> {
+                admitted.add(entry.wake);
+                entry.wake = null;
+              });
+    }
+    return admitted;
+  }
+
+  /** A waiter with a higher limit may fit where those before it do not. */
+  private boolean isBehindRefusals(Entry entry) {
+    return !byRefusingKey.isEmpty()
+        && entry.id.keys.asList().stream()
+            .flatMap(key -> Stream.ofNullable(byRefusingKey.get(key)))
+            .anyMatch(
+                refused ->
+                    refused.headSet(entry, false).stream()
+                            .filter(earlier -> earlier.permits >= entry.permits)
+                            .limit(MAX_REFUSED)
+                            .count()
+                        == MAX_REFUSED);
   }
 
   private boolean isNearHead(Entry entry) {
     return entry.id.keys.asList().stream()
         .map(this::lastAdmissible)
-        .allMatch(last -> last == null || entry.compareTo(last) < 0);
+        .allMatch(last -> last == null || entry.compareTo(last) <= 0);
   }
 
   private @Nullable Entry lastAdmissible(String key) {
@@ -152,24 +244,33 @@ public final class QueueGate {
         : queue.stream().skip(capacity - 1).findFirst().orElse(null);
   }
 
-  private void add(Entry entry) {
-    entries.put(entry.id, entry);
-    entry
-        .id
-        .keys
-        .asList()
-        .forEach(key -> byKey.computeIfAbsent(key, any -> new TreeSet<>()).add(entry));
+  private void setRefusedAt(Entry entry, @Nullable String key) {
+    if (entry.refusedAt != null) {
+      remove(byRefusingKey, entry.refusedAt, entry);
+    }
+    entry.refusedAt = key;
+    if (key != null) {
+      add(byRefusingKey, key, entry);
+    }
   }
 
   private @Nullable Entry remove(Id id) {
     Entry entry = entries.remove(id);
     if (entry != null) {
-      for (String key : id.keys.asList()) {
-        byKey.computeIfPresent(
-            key, (any, queue) -> queue.remove(entry) && queue.isEmpty() ? null : queue);
+      id.keys.asList().forEach(key -> remove(byKey, key, entry));
+      if (entry.refusedAt != null) {
+        remove(byRefusingKey, entry.refusedAt, entry);
       }
     }
     return entry;
+  }
+
+  private static void add(Map<String, NavigableSet<Entry>> index, String key, Entry entry) {
+    index.computeIfAbsent(key, first -> new TreeSet<>()).add(entry);
+  }
+
+  private static void remove(Map<String, NavigableSet<Entry>> index, String key, Entry entry) {
+    index.computeIfPresent(key, (same, all) -> all.remove(entry) && all.isEmpty() ? null : all);
   }
 
   /** Wakes nobody: the waiters that move up find out with their next periodic attempt. */

@@ -70,7 +70,8 @@ public final class ScriptStore implements LockStore {
     this.keyNames = keyNames;
     this.scripts = new ScriptSender(transport, keyNames);
     this.wakeUps = wakeUps;
-    ParkedAttempts parked = new ParkedAttempts(scripts, nanoTime, parks);
+    ParkedAttempts parked =
+        new ParkedAttempts(scripts, nanoTime, () -> parks && wakeUps.receivesPushes());
     this.queues =
         new FairLocks.Queues(
             wakeUps,

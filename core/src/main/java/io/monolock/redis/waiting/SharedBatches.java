@@ -9,6 +9,7 @@ import static io.monolock.redis.command.ScriptReplies.waited;
 
 import io.monolock.redis.command.Batcher;
 import io.monolock.redis.command.ExtensionBatches;
+import io.monolock.redis.command.ScriptReplies;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.support.LuaScript;
@@ -43,6 +44,7 @@ final class SharedBatches {
   private final ScriptSender scripts;
   private final ParkedAttempts parked;
   private final ExtensionBatches extensions;
+  private final WeightThrottle throttle = new WeightThrottle();
   private final Batcher<Reader, Grant> readers =
       new Batcher<>(reader -> reader.alone.get(), this::admitAll);
   private final Batcher<Release, Boolean> releases =
@@ -52,6 +54,14 @@ final class SharedBatches {
     this.scripts = scripts;
     this.parked = parked;
     this.extensions = new ExtensionBatches(scripts, scheduler, EXTEND, HOLDERS, ABOUT);
+  }
+
+  /** Delays a call of a weighted holder while others keep its server busy. */
+  <T> Mono<T> throttled(LockKeys keys, int weight, Supplier<Mono<T>> call) {
+    return weight == 1
+        ? call.get()
+        : throttle.limit(
+            scripts.keyNames().slotOf(keys), (long) weight * keys.size(), Mono.defer(call));
   }
 
   /**
@@ -125,6 +135,16 @@ final class SharedBatches {
     return parked
         .signalAfter(
             call, first.keys, first.permits, batch.stream().mapToInt(Release::weight).sum())
-        .map(replies -> replies.stream().map(reply -> Mono.just(reply == 1)).toList());
+        .map(
+            replies ->
+                IntStream.range(0, batch.size())
+                    .mapToObj(i -> outcome(batch.get(i), replies.get(i)))
+                    .toList());
+  }
+
+  private Mono<Boolean> outcome(Release release, long reply) {
+    return reply == ScriptReplies.SKIPPED
+        ? Mono.defer(() -> releaseOne(release))
+        : Mono.just(reply == 1);
   }
 }

@@ -11,7 +11,9 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.Transfer;
 import java.time.Duration;
+import java.util.function.Supplier;
 import reactor.core.publisher.Mono;
 
 /**
@@ -50,17 +52,26 @@ final class SharedLocks extends FairLocks {
   Mono<Grant> acquire(Request request) {
     return permits == Mode.UNLIMITED
         ? calls.acquireReader(request, () -> super.acquire(request))
-        : super.acquire(request);
+        : throttled(request.keys(), () -> super.acquire(request));
+  }
+
+  @Override
+  Mono<Transfer> transfer(String from, Request next) {
+    return throttled(next.keys(), () -> super.transfer(from, next));
+  }
+
+  private <T> Mono<T> throttled(LockKeys keys, Supplier<Mono<T>> call) {
+    return calls.throttled(keys, weight, call);
   }
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return calls.extend(keys, token, ttl);
+    return throttled(keys, () -> calls.extend(keys, token, ttl));
   }
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return calls.release(keys, token, permits, weight, keepFor);
+    return throttled(keys, () -> calls.release(keys, token, permits, weight, keepFor));
   }
 
   @Override

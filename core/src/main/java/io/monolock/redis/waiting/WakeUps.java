@@ -56,6 +56,8 @@ public final class WakeUps implements InvalidationListener {
 
   private long pushes;
 
+  private volatile boolean receivesPushes;
+
   /** Lets a store without waiters skip the monitor. */
   private volatile boolean hasWaiters;
 
@@ -102,6 +104,11 @@ public final class WakeUps implements InvalidationListener {
     }
   }
 
+  /** Returns whether Redis has reported a change since tracking was last found not to work. */
+  boolean receivesPushes() {
+    return receivesPushes;
+  }
+
   /** Tests one key per waiter, since all keys of a lock are on one server. */
   @Override
   public synchronized boolean hasWaiter(Predicate<String> isOnServer) {
@@ -111,6 +118,7 @@ public final class WakeUps implements InvalidationListener {
 
   @Override
   public void onInvalidated(String name) {
+    receivesPushes = true;
     List<Waiter> waiters;
     synchronized (this) {
       lastPush[bucket(name)] = ++pushes;
@@ -134,6 +142,7 @@ public final class WakeUps implements InvalidationListener {
   /** Warns once per store, whose servers are usually configured alike. */
   @Override
   public void onTrackingUnavailable(String reason) {
+    receivesPushes = false;
     if (!lacksTracking.getAndSet(true)) {
       LOG.warn(
           "Redis cannot wake waiters, so they fall back to polling: {}. Notifications require RESP3 and permission to run CLIENT TRACKING",

@@ -24,7 +24,8 @@ class ParkingSuspensionTest {
 
   private long now;
   private final ParkedAttempts attempts =
-      new ParkedAttempts(new ScriptSender(unreachable(), new KeyNames("", false)), () -> now, true);
+      new ParkedAttempts(
+          new ScriptSender(unreachable(), new KeyNames("", false)), () -> now, () -> true);
 
   private static ScriptTransport unreachable() {
     StoreFailure failure = new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "test", null);

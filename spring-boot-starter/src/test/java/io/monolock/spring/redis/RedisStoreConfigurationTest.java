@@ -9,7 +9,9 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
@@ -36,6 +38,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import reactor.core.scheduler.Schedulers;
 
 /** Which Redis server the locks are kept in. */
 @ExtendWith(RedisExtension.class)
@@ -95,12 +98,28 @@ class RedisStoreConfigurationTest {
         parking ->
             turnedOff.run(
                 notParking -> {
+                  awaitNotification(parking, server);
+                  awaitNotification(notParking, server);
                   // A store also declines while it is opening a connection.
                   for (int round = 0; round < 3; round++) {
                     assertThat(parks(notParking)).isFalse();
                     await().atMost(LIMIT).until(() -> parks(parking));
                   }
                 }));
+  }
+
+  /** A store parks only once Redis has notified it of a change. */
+  private static void awaitNotification(AssertableApplicationContext context, RedisServer server) {
+    server.command("SET", "other", "another client");
+    LockStore store = context.getBean(LockRedisClient.class).store();
+    LockKeys keys = LockKeys.of("other");
+    store
+        .wakeUps(keys)
+        .concatMap(any -> store.acquire(keys, "t".repeat(22), "", LIMIT, false))
+        .publishOn(Schedulers.boundedElastic())
+        .doOnNext(any -> server.command("DEL", "other"))
+        .filter(Grant.Granted.class::isInstance)
+        .blockFirst(LIMIT);
   }
 
   private static boolean parks(AssertableApplicationContext context) {

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.Turn;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import reactor.core.publisher.Mono;
+
+/** A store that can take only the keys with the same first letter in one call. */
+final class ByFirstLetter extends DelegatingLockStore {
+
+  ByFirstLetter(LockStore store) {
+    super(store);
+  }
+
+  /** Other lockers go on using the delegate. */
+  @Override
+  public Mono<Void> close() {
+    return Mono.empty();
+  }
+
+  @Override
+  public List<LockKeys> partition(LockKeys keys) {
+    return keys.asList().stream()
+        .collect(Collectors.groupingBy(key -> key.charAt(0), TreeMap::new, Collectors.toList()))
+        .values()
+        .stream()
+        .map(LockKeys::of)
+        .toList();
+  }
+
+  @Override
+  public LockStore in(Mode mode) {
+    return new ByFirstLetter(store.in(mode));
+  }
+
+  @Override
+  public LockStore weighted(int weight) {
+    return new ByFirstLetter(store.weighted(weight));
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
+    return store.acquire(onePart(keys), token, metadata, ttl, fenced, turn);
+  }
+
+  private LockKeys onePart(LockKeys keys) {
+    assertThat(partition(keys)).hasSize(1);
+    return keys;
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return store.acquire(onePart(keys), token, metadata, ttl, fenced);
+  }
+
+  @Override
+  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+    return store.extend(onePart(keys), token, ttl);
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    return store.release(onePart(keys), token, keepFor);
+  }
+
+  @Override
+  public Mono<Duration> remaining(LockKeys keys, String token) {
+    return store.remaining(onePart(keys), token);
+  }
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.InVirtualTime;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+/** A caller that cannot get the next part of its lock gives the others back. */
+class PartPatienceTest extends InVirtualTime {
+
+  private static final LockOptions OPTIONS =
+      LockOptions.of(ofMinutes(60)).waitAtMost(ofMinutes(10));
+  private static final List<String> BOTH = List.of("a", "b");
+
+  private final ScriptedStore store = new ScriptedStore(new ByFirstLetter(memory));
+  private final ReactiveLocker locker = builder(store).build();
+
+  private ReactiveLocker distantLocker() {
+    return builder(new ByFirstLetter(new DistantStore(memory, ofMillis(1), time))).build();
+  }
+
+  private Mono<Long> work(Duration length) {
+    return Mono.delay(length, time);
+  }
+
+  private Lock block(String key) {
+    return run(another().acquire(key, OPTIONS)).value();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "1, false, false",
+    "1, true, false",
+    "1, false, true",
+    "20, true, false",
+    "20, false, true"
+  })
+  void nestedCallerGetsTheEarlierPart(int callers, boolean fair, boolean sameLocker) {
+    LockOptions options = OPTIONS.fair(fair);
+    ReactiveLocker together = distantLocker();
+    ReactiveLocker nesting = sameLocker ? together : distantLocker();
+    Mono<Integer> inner = nesting.withLock("a", options.waitAtMost(ofSeconds(2)), Mono.just(1));
+    var nested = run(nesting.withLock("b", options, work(ofMillis(300)).then(inner)));
+    pass(ofMillis(10));
+
+    List<SignalProbe<Integer>> both = new ArrayList<>();
+    for (int i = 0; i < callers; i++) {
+      both.add(run(together.withLock(BOTH, options, Mono.just(2))));
+    }
+    pass(ofSeconds(5));
+
+    assertThat(nested.value()).isOne();
+    assertThat(both).allMatch(call -> call.value() == 2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void earlierPartStaysFreeWhileTheNextIsBusyOrSilent(boolean silent) {
+    if (silent) {
+      store.next(ACQUIRE, ScriptedStore.works()).always(ACQUIRE, ScriptedStore.swallowed());
+    } else {
+      block("b");
+    }
+    var waiter = run(locker.acquire(BOTH, OPTIONS));
+    assertThat(isFree("a")).isFalse();
+
+    pass(ofMillis(1_500));
+
+    for (int second = 0; second < 120; second++) {
+      assertThat(isFree("a")).isTrue();
+      pass(ofSeconds(1));
+    }
+    assertThat(waiter.isPending()).isTrue();
+  }
+
+  @Test
+  void singleAttemptOnASilentPartFreesTheEarlierOneAndStillEnds() {
+    store.next(ACQUIRE, ScriptedStore.works()).always(ACQUIRE, ScriptedStore.swallowed());
+    var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
+
+    pass(ofMillis(1_500));
+    assertThat(isFree("a")).isTrue();
+    pass(locker.commandTimeout().multipliedBy(2));
+
+    attempt.error(LockStoreException.class);
+  }
+
+  @Test
+  void lockIsGrantedWithANewTokenOnceTheMissingPartIsFree() {
+    Lock blocker = block("b");
+    var waiter = run(locker.acquire(BOTH, OPTIONS));
+    String firstToken = store.tokens().get(0);
+    pass(ofSeconds(5));
+
+    run(blocker.release());
+    store.wakeUp("b");
+    pass(ofMillis(100));
+
+    assertThat(waiter.value().token()).isNotEqualTo(firstToken);
+    assertThat(run(waiter.value().ttl()).value()).isPositive();
+  }
+
+  @Test
+  void callerWithItsOwnTokenKeepsItsParts() {
+    block("b");
+    run(locker.acquire(BOTH, OPTIONS.token("t".repeat(22))));
+
+    pass(ofMinutes(1));
+
+    assertThat(isFree("a")).isFalse();
+    assertThat(store.count(RELEASE)).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void callerKeepsItsRankForTheMissingPart(boolean fair) {
+    LockOptions options = OPTIONS.fair(fair);
+    ReactiveLocker first = distantLocker();
+    Lock blocker = block("b");
+    List<String> served = new ArrayList<>();
+    run(first.withLock(BOTH, options, Mono.fromRunnable(() -> served.add("both"))));
+    pass(ofMillis(100));
+    run(first.withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
+    if (fair) {
+      run(distantLocker().withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
+    }
+    pass(ofSeconds(2));
+    assertThat(isFree("a")).isTrue();
+
+    run(blocker.release());
+    pass(ofSeconds(1));
+
+    assertThat(served).startsWith("both").endsWith("later");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"10, false", "10, true", "2000, false", "2000, true", "20000, false", "20000, true"})
+  void callerGetsItsTurnWhileOthersKeepEachPartBusy(int holdMillis, boolean fair) {
+    LockOptions options = OPTIONS.fair(fair);
+    for (String key : List.of("a", "a", "b", "b")) {
+      run(distantLocker().withLock(key, options, work(ofMillis(holdMillis))).repeat().then());
+      pass(ofMillis(holdMillis / 3));
+    }
+
+    var both = run(distantLocker().withLock(BOTH, options, Mono.just(1)));
+    pass(ofMillis(1_000 + 20L * holdMillis));
+
+    assertThat(both.value()).isOne();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 10", "1, 30", "1, 100", "5, 100"})
+  void longQueueForALaterPartKeepsItsThroughput(int lockers, int firstKeys) {
+    List<ReactiveLocker> fleet = Stream.generate(this::distantLocker).limit(lockers).toList();
+    AtomicInteger served = new AtomicInteger();
+    for (int i = 0; i < 3 * firstKeys; i++) {
+      List<String> keys = List.of("a" + i / 3, "hot");
+      Mono<Long> call = fleet.get(i % lockers).withLock(keys, OPTIONS, work(ofMillis(50)));
+      run(call.doOnNext(any -> served.incrementAndGet()).repeat().then());
+    }
+
+    pass(ofSeconds(30));
+
+    assertThat(served).as("of 600 without any latency").hasValueGreaterThan(480);
+  }
+
+  @Test
+  void queueThatKeepsMovingHoldsTheEarlierPartForThreeSecondsAtMost() {
+    ReactiveLocker busy = distantLocker();
+    for (int i = 0; i < 100; i++) {
+      run(busy.withLock("b", OPTIONS, work(ofMillis(100))));
+    }
+    run(busy.acquire(BOTH, OPTIONS));
+
+    pass(ofMillis(1_400));
+    assertThat(isFree("a")).isFalse();
+    pass(ofMillis(1_700));
+    assertThat(isFree("a")).isTrue();
+  }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.InVirtualTime;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+
+/** How many waiters for a semaphore talk to the store. */
+class PermitWindowTest extends InVirtualTime {
+
+  private static final LockOptions OPTIONS =
+      LockOptions.of(ofSeconds(600)).waitAtMost(ofSeconds(600));
+
+  private final AtomicInteger attempts = new AtomicInteger();
+
+  private ReactiveLocker.Builder distant() {
+    return builder(new DistantStore(memory, ofMillis(5), time, attempts));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 1, 2", "false, 3, 2", "true, 1, 1", "true, 3, 1"})
+  void fullSemaphoreHasAFixedNumberOfEntries(boolean approximate, int maxWeight, int entries) {
+    run(another().acquire("a", OPTIONS.permits(100).weight(100)));
+    ReactiveLocker locker = distant().approximatePermitOrder(approximate).build();
+
+    for (int i = 0; i < 200; i++) {
+      run(locker.acquire("a", OPTIONS.permits(100).weight(1 + i % maxWeight)));
+    }
+    pass(ofSeconds(1));
+
+    assertThat(run(memory.list("a")).value().queued()).hasValue(entries);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void attemptsPerGrantDoNotGrowWithThePermits(int keyCount) {
+    List<String> keys = List.of("a", "b").subList(0, keyCount);
+    LockOptions permit = OPTIONS.permits(32);
+    List<Lock> held =
+        IntStream.range(0, 32).mapToObj(i -> run(another().acquire(keys, permit)).value()).toList();
+    ReactiveLocker locker = distant().build();
+    var waiters = IntStream.range(0, 100).mapToObj(i -> run(locker.acquire(keys, permit))).toList();
+    pass(ofSeconds(5));
+    attempts.set(0);
+
+    for (Lock lock : held) {
+      run(lock.release());
+      pass(ofMillis(200));
+    }
+
+    assertThat(waiters.subList(0, 32)).noneMatch(SignalProbe::isPending);
+    assertThat(attempts).hasValueLessThan(32 * 8);
+  }
+
+  @Test
+  void backlogIsAdmittedInAFewRoundTripsOnceThereIsRoom() {
+    Lock drain = run(another().acquire("a", OPTIONS)).value();
+    ReactiveLocker locker = distant().build();
+    var waiters =
+        IntStream.range(0, 100)
+            .mapToObj(i -> run(locker.acquire("a", OPTIONS.permits(100))))
+            .toList();
+    pass(ofMillis(500));
+
+    run(drain.release());
+    pass(ofMillis(120));
+
+    assertThat(waiters).noneMatch(SignalProbe::isPending);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void mixedWeightsEnterAFreeSemaphoreTogetherAndInOrder(boolean repliesAreReordered) {
+    Random random = new Random(1);
+    ScriptedStore store = new ScriptedStore(memory);
+    for (int i = 0; i < 1_000; i++) {
+      int jitter = repliesAreReordered ? random.nextInt(3) : 0;
+      store.next(ACQUIRE, ScriptedStore.answersAfter(ofMillis(10 + jitter), time));
+    }
+    ReactiveLocker locker = builder(store).build();
+    List<Integer> served = new ArrayList<>();
+
+    for (int i = 0; i < 320; i++) {
+      int caller = i;
+      LockOptions options = OPTIONS.permits(10_000).weight(1 + random.nextInt(5));
+      run(locker.acquire("a", options).doOnNext(lock -> served.add(caller)));
+    }
+    pass(ofMillis(130));
+
+    assertThat(served).hasSize(320).isSorted();
+    assertThat(store.calls()).hasSize(320);
+  }
+
+  @Test
+  void waiterThatTimesOutBehindServedOnesIsNotToldOfAStoreTimeout() {
+    ReactiveLocker locker = distant().build();
+    LockOptions options = OPTIONS.permits(10_000).waitAtMost(ofMillis(25));
+
+    var waiters = IntStream.range(0, 200).mapToObj(i -> run(locker.acquire("a", options))).toList();
+    pass(ofMillis(50));
+
+    assertThat(waiters.get(0).value().isValid()).isTrue();
+    waiters.subList(64, 200).forEach(waiter -> waiter.error(LockNotAcquiredException.class));
+  }
+
+  @Test
+  void approximateOrderStarvesNoProcess() {
+    List<AtomicInteger> served = new ArrayList<>();
+    for (int callers : new int[] {4, 8, 16, 64}) {
+      ReactiveLocker locker = distant().approximatePermitOrder(true).build();
+      AtomicInteger count = new AtomicInteger();
+      served.add(count);
+      Mono<Long> call =
+          locker.withLock(
+              "a", OPTIONS.permits(8).waitAtMost(ofSeconds(2)), Mono.delay(ofMillis(20), time));
+      for (int i = 0; i < callers; i++) {
+        run(
+            call.doOnNext(any -> count.incrementAndGet())
+                .doOnError(e -> count.set(-10_000))
+                .repeat()
+                .then());
+      }
+    }
+
+    pass(ofSeconds(10));
+
+    assertThat(served).allMatch(count -> count.get() > 40);
+  }
+}
