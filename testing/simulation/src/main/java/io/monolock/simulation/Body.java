@@ -6,6 +6,7 @@ import io.monolock.simulation.check.BodyRun;
 import io.monolock.simulation.check.Call;
 import io.monolock.simulation.check.Handle;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -82,20 +83,22 @@ enum Body {
 
   /** The body of a scope that ends with the first element. */
   Mono<Object> single(OperationContext context, Call call, Lock lock) {
-    return run(context, call, lock, true).singleOrEmpty();
+    return run(context, call, lock, () -> work.apply(context, lock), true).singleOrEmpty();
   }
 
   /** The body of one scope, of which is written down what it does. */
   Flux<Object> run(OperationContext context, Call call, Lock lock) {
-    return run(context, call, lock, false);
+    return run(context, call, lock, () -> work.apply(context, lock), false);
   }
 
-  private Flux<Object> run(OperationContext context, Call call, Lock lock, boolean single) {
+  /** Runs any work as a body, and records what it does. */
+  static Flux<Object> run(
+      OperationContext context, Call call, Lock lock, Supplier<Publisher<?>> work, boolean single) {
     Handle handle = context.remember(context.checker().delivered(lock, call));
     BodyRun run = context.checker().begins(call, handle);
     Flux<Object> publisher;
     try {
-      publisher = Flux.from(work.apply(context, lock)).cast(Object.class);
+      publisher = Flux.from(work.get()).cast(Object.class);
     } catch (RuntimeException e) {
       context.checker().bodyEnded(run, e);
       throw e;

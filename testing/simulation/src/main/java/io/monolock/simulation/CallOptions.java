@@ -54,7 +54,7 @@ record CallOptions(LockOptions options, long longestPause) {
   /** In another mode, and without a fencing number if there is none for that. */
   static LockOptions in(Mode mode, LockOptions options, Swarm swarm) {
     boolean mayBeFenced =
-        mode.permits() == 1
+        (mode.permits() == 1 && (swarm.keys() == 1 || !swarm.abilities().partitions()))
             || (mode.permits() == Mode.UNLIMITED && swarm.keys() == 1 && swarm.servers() == 1);
     return options
         .permits(mode.permits())

@@ -16,6 +16,11 @@ final class Caller {
   /** What a caller does in one step. It tells the context when it is done. */
   interface Action {
     void run(OperationContext context);
+
+    /** Returns whether the caller waits for the end of this step, however long it takes. */
+    default boolean isAwaited() {
+      return false;
+    }
   }
 
   /**
@@ -73,7 +78,9 @@ final class Caller {
         };
     OperationContext context =
         new OperationContext(run, this, instance, new Chance(step.seed()), whenDone);
-    context.later(LONG, whenDone);
+    if (!step.operation().isAwaited()) {
+      context.later(LONG, whenDone);
+    }
     step.operation().run(context);
   }
 

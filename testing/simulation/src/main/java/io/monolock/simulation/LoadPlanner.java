@@ -4,11 +4,13 @@ package io.monolock.simulation;
 import io.monolock.LockOptions;
 import io.monolock.simulation.check.Load;
 import io.monolock.simulation.world.Link;
+import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import reactor.util.retry.Retry;
 
@@ -18,10 +20,23 @@ final class LoadPlanner {
   private static final long SECOND = 1_000 * MILLI;
   private static final int MAX_CALLS = 1_600;
 
-  /** A call whose body takes a fixed time. */
+  /**
+   * A call whose body takes a fixed time.
+   *
+   * @param nested the keys of each lock, outermost first
+   */
   private record Hold(
-      Mode mode, boolean fenced, Duration waitAtMost, Duration firstPause, Duration time)
+      List<LockKeys> nested,
+      Mode mode,
+      int weight,
+      boolean fenced,
+      boolean suppliesToken,
+      Duration waitAtMost,
+      Duration firstPause,
+      Duration time,
+      boolean isAwaited)
       implements Caller.Action {
+
     @Override
     public void run(OperationContext context) {
       Retry retry =
@@ -31,16 +46,17 @@ final class LoadPlanner {
               .waitAtMost(waitAtMost)
               .retry(retry)
               .permits(mode.permits())
+              .weight(weight)
               .fair(mode.fair())
-              .fenced(fenced && mode.permits() == 1);
-      context.hold(new CallOptions(options, SECOND), time);
+              .fenced(fenced && mode.permits() == 1 && nested.get(0).size() == 1);
+      options = suppliesToken ? options.token(context.random().token()) : options;
+      context.hold(nested, new CallOptions(options, SECOND), time);
     }
   }
 
   private final long seed;
   private final Catalog catalog;
   private final Chance random;
-  private final List<Long> latencies;
   private final boolean fenced;
 
   /** With a long pause, retries cannot make up for a lost notification. */
@@ -48,7 +64,12 @@ final class LoadPlanner {
 
   private final List<Plan.Work> work = new ArrayList<>();
   private final List<Plan.Trouble> troubles = new ArrayList<>();
+  private List<Long> latencies;
+  private int keys = 1;
+  private boolean nests;
   private Mode mode = Mode.EXCLUSIVE;
+  private int maxWeight = 1;
+  private boolean suppliesTokens;
   private Duration waitAtMost = Duration.ofSeconds(20);
   private long hold;
   private long duration = 4 * SECOND;
@@ -81,6 +102,30 @@ final class LoadPlanner {
 
   LoadPlanner mode(Mode chosen) {
     mode = chosen;
+    return this;
+  }
+
+  /** Gives each call a weight from 1 to the given one. */
+  LoadPlanner weights(int most) {
+    maxWeight = most;
+    isUniform &= most == 1;
+    return this;
+  }
+
+  /** Gives each call a token of its own in a third of the scenarios. */
+  LoadPlanner sometimesWithTokens() {
+    suppliesTokens = random.oneIn(3);
+    return this;
+  }
+
+  LoadPlanner holdFor(int leastMillis, int mostMillis) {
+    hold = random.time(leastMillis, mostMillis);
+    duration = 8 * SECOND;
+    return this;
+  }
+
+  LoadPlanner atMostProcesses(int most) {
+    latencies = latencies.subList(0, Math.min(most, latencies.size()));
     return this;
   }
 
@@ -163,13 +208,59 @@ final class LoadPlanner {
     return this;
   }
 
+  /**
+   * Adds one looping caller per process. The first locks all keys at once; each other one does the
+   * same, locks one key, or nests two locks against the order of the slots.
+   */
+  LoadPlanner acrossSlots() {
+    keys = random.between(2, 3);
+    hold = random.time(30, 1_000);
+    long nearest = Collections.min(latencies);
+    latencies =
+        LongStream.range(0, random.between(2, 5))
+            .mapToObj(i -> random.duration(nearest, 2 * nearest))
+            .toList();
+    List<String> all = IntStream.range(0, keys).mapToObj(i -> "key" + i).toList();
+    boolean sharesLocker = random.oneIn(4);
+    duration = 45 * SECOND;
+    waitAtMost = Duration.ofMinutes(1);
+    for (int caller = 0; caller < latencies.size(); caller++) {
+      List<LockKeys> nested =
+          switch (caller == 0 ? 0 : random.below(5)) {
+            case 0 -> List.of(LockKeys.of(all));
+            case 1 -> List.of(LockKeys.of(all.get(keys - 1)), LockKeys.of(all.get(0)));
+            default -> List.of(LockKeys.of(random.pick(all)));
+          };
+      nests |= nested.size() > 1;
+      Caller.Step step = step(nested, mode, hold);
+      add(sharesLocker ? 0 : caller, 0, Collections.nCopies((int) (duration / hold), step));
+    }
+    return this;
+  }
+
   private int anyProcess() {
     return random.below(latencies.size());
   }
 
   private Caller.Step step(Mode in, long time) {
+    return step(List.of(LockKeys.of("key0")), in, time);
+  }
+
+  private Caller.Step step(List<LockKeys> nested, Mode in, long time) {
+    int weight = maxWeight == 1 ? 1 : random.between(1, maxWeight);
     return new Caller.Step(
-        new Hold(in, fenced, waitAtMost, firstPause, Duration.ofNanos(time)), random.seed(), 0);
+        new Hold(
+            nested,
+            in,
+            weight,
+            fenced,
+            suppliesTokens,
+            waitAtMost,
+            firstPause,
+            Duration.ofNanos(time),
+            keys > 1),
+        random.seed(),
+        0);
   }
 
   private void add(int process, long start, List<Caller.Step> steps) {
@@ -183,11 +274,20 @@ final class LoadPlanner {
         Swarm.forLoad(
             catalog,
             latencies.size(),
+            keys,
             new Link.Speed(farthest, farthest, 0, 1, false),
             turn,
             catalog.pick(Parking.OFF, random));
     Load load =
-        new Load(latencies, isUniform ? mode : null, hold, turn.toNanos(), duration, clearsBy);
+        new Load(
+            latencies,
+            isUniform ? mode : null,
+            hold,
+            turn.toNanos(),
+            duration,
+            clearsBy,
+            keys,
+            nests);
     return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles), load);
   }
 }

@@ -11,7 +11,9 @@ import io.monolock.simulation.check.Sometimes.State;
 import io.monolock.simulation.check.Watch;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -95,21 +97,32 @@ final class OperationContext {
     return random.pick(swarm().holds()).toNanos() / 100 * (50 + random.below(100));
   }
 
-  /** Runs a body of exactly this length under a lock. */
-  void hold(CallOptions callOptions, Duration time) {
+  /** Runs a body of exactly this length under locks on each of the key sets, outermost first. */
+  void hold(List<LockKeys> nested, CallOptions callOptions, Duration time) {
     fixedHold = time;
-    LockKeys keys = keys();
-    subscribe(
-        watchedScope(
-            keys,
-            callOptions,
-            call ->
-                locker()
-                    .withLock(
-                        keys.asSet(),
-                        callOptions.options(),
-                        lock -> Body.VALUE.single(this, call, lock))),
-        value -> {});
+    subscribe(heldScope(nested, callOptions), value -> {});
+  }
+
+  private Flux<Object> heldScope(List<LockKeys> nested, CallOptions callOptions) {
+    List<LockKeys> inner = nested.subList(1, nested.size());
+    BiFunction<Call, Lock, Mono<Object>> body =
+        (call, lock) ->
+            inner.isEmpty()
+                ? Body.VALUE.single(this, call, lock)
+                : Body.run(
+                        this,
+                        call,
+                        lock,
+                        () -> delay().thenMany(heldScope(inner, callOptions)),
+                        true)
+                    .singleOrEmpty();
+    return watchedScope(
+        nested.get(0),
+        callOptions,
+        call ->
+            locker()
+                .withLock(
+                    nested.get(0).asSet(), callOptions.options(), lock -> body.apply(call, lock)));
   }
 
   Mono<Long> delay() {

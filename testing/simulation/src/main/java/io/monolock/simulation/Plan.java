@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * and what is to go wrong. Each part draws from a seed of its own, so that it stays the same when
  * others are left out.
  *
- * @param load null for random calls and faults, otherwise what a {@link Workload} puts on one key
+ * @param load null for random calls and faults, otherwise what the invariants know of its {@link
+ *     Workload}
  */
 record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles, @Nullable Load load) {
 
@@ -35,7 +36,8 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> troubles, @Nu
       return ofLoad.pick(workloads).plan(new LoadPlanner(seed, catalog, ofLoad));
     }
     Chance random = new Chance(seed);
-    Swarm swarm = Swarm.draw(catalog, random, new Chance(-seed));
+    Swarm swarm =
+        Swarm.draw(catalog, random, new Chance(-seed), new Chance(Long.reverseBytes(seed)));
     List<Work> work = new ArrayList<>();
     int most = swarm.servers() > 1 ? 20 : random.oneIn(8) ? 50 : 24;
     int callers = random.between(5, most);

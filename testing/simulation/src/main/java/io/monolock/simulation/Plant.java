@@ -72,6 +72,10 @@ enum Plant {
   /** Waiters ignore the queue, so that the nearest process keeps winning. */
   NEAREST_WINS("InstanceStarvation: a process is overtaken for a fair lock"),
 
+  /** The store keeps waking its waiters, although nothing changes. */
+  WAKE_UPS_NEVER_STOP("SemaphoreLoad: too many commands"),
+  /** One of the slots is never granted. */
+  SLOT_STAYS_BUSY("EveryCallIsServed: "),
   OVERDUE_THROWS("Thrown: IllegalStateException");
 
   static final Duration SHORT = Duration.ofMillis(50);

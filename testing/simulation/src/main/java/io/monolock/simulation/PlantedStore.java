@@ -67,7 +67,12 @@ final class PlantedStore extends DelegatingLockStore {
 
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return plant == Plant.WAKE_UPS_ARE_LOST ? Flux.never() : store.wakeUps(keys);
+    return switch (plant) {
+      case WAKE_UPS_ARE_LOST -> Flux.never();
+      case WAKE_UPS_NEVER_STOP ->
+          store.wakeUps(keys).mergeWith(Flux.interval(Plant.SHORT, timer).map(tick -> keys));
+      default -> store.wakeUps(keys);
+    };
   }
 
   @Override
@@ -89,6 +94,7 @@ final class PlantedStore extends DelegatingLockStore {
       case NUMBERS_FALL -> grant.map(one -> chance.oneIn(5) ? numbered(one, -10_000_000) : one);
       case ATTEMPTS_ARE_MULTIPLIED -> Flux.range(0, 5).concatMap(i -> grant).last();
       case ATTEMPTS_ARE_SLOW, RECOVERY_IS_SLOW -> grant.delaySubscription(SLOW, timer);
+      case SLOT_STAYS_BUSY -> keys.asSet().contains("key1") ? Mono.just(BUSY) : grant;
       default -> grant;
     };
   }

@@ -66,7 +66,7 @@ public final class Simulation implements Callable<Integer> {
   @Option(names = "--quorums", description = "Only seeds whose run has a quorum: every third.")
   private boolean quorums;
 
-  @Option(names = "--load", description = "Only seeds that put a load on one key: every eighth.")
+  @Option(names = "--load", description = "Only seeds with a load scenario: every eighth.")
   private boolean load;
 
   @Option(names = "--threads", description = "How many seeds run at a time; default: one per core.")

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
@@ -145,8 +146,12 @@ final class SimulationRun {
 
   /** The names of all rules that are looked at. */
   static List<String> ruleNames() {
-    Plan load = Workload.BURST.plan(new LoadPlanner(1, Catalog.of(1), new Chance(1)));
-    return new SimulationRun(load, false, any -> false, Plant.NONE).checker.ruleNames();
+    return Stream.of(Workload.BURST, Workload.ACROSS_SLOTS)
+        .map(workload -> workload.plan(new LoadPlanner(1, Catalog.of(1), new Chance(1))))
+        .map(plan -> new SimulationRun(plan, false, any -> false, Plant.NONE))
+        .flatMap(run -> run.checker.ruleNames().stream())
+        .distinct()
+        .toList();
   }
 
   private long commands() {

@@ -69,8 +69,9 @@ record Swarm(
    *
    * @param ofModes decides the modes of locks, the access to tokens, parking and weights, and
    *     nothing else
+   * @param ofSlots decides only whether the keys are in different slots
    */
-  static Swarm draw(Catalog catalog, Chance random, Chance ofModes) {
+  static Swarm draw(Catalog catalog, Chance random, Chance ofModes, Chance ofSlots) {
     boolean mayBeQuorum = random.oneIn(3);
     List<Mode> modes = modes(mayBeQuorum, ofModes);
     TokenAccess tokenAccess = catalog.pick(TokenAccess.READ, ofModes);
@@ -80,6 +81,8 @@ record Swarm(
     boolean quorum = mayBeQuorum && !parksOften;
     boolean tight = random.oneIn(4) && !parksOften;
     Link.Speed speed = speed(random, parksOften);
+    boolean partitions =
+        !quorum && catalog.pick(Slots.ONE, ofSlots) == Slots.SEVERAL && ofSlots.oneIn(2);
     return new Swarm(
         catalog,
         !quorum ? 1 : random.oneIn(8) ? 5 : 3,
@@ -89,7 +92,8 @@ record Swarm(
             !random.oneIn(3),
             !random.oneIn(4),
             !quorum && !parksOften && random.oneIn(6),
-            random.oneIn(4)),
+            random.oneIn(4),
+            partitions),
         random.oneIn(2),
         random.oneIn(10),
         random.oneIn(2),
@@ -116,17 +120,15 @@ record Swarm(
         random.some(Duration.ZERO, millis(2), millis(30), millis(300), millis(3_000)));
   }
 
-  /**
-   * Returns one server with notifications and one key, for callers that bring their own options.
-   */
+  /** Returns one server with notifications, for callers that bring their own options. */
   static Swarm forLoad(
-      Catalog catalog, int processes, Link.Speed speed, Duration turn, Parking parking) {
+      Catalog catalog, int processes, int keys, Link.Speed speed, Duration turn, Parking parking) {
     return new Swarm(
         catalog,
         1,
         processes,
-        1,
-        new SimulatedStore.Abilities(true, true, false, false),
+        keys,
+        new SimulatedStore.Abilities(true, true, false, false, keys > 1),
         false,
         false,
         false,

@@ -5,7 +5,7 @@ import io.monolock.store.Mode;
 import java.util.List;
 import java.util.function.Function;
 
-/** Patterns of load on one key, for the invariants of progress. */
+/** Patterns of load, for the invariants of progress. */
 enum Workload {
   /** Callers arrive faster than they can be served, and the surplus times out. */
   OVERLOAD(plan -> plan.mode(plan.anyLimited()).timeOutAfter(300, 1_000).arrivals(2, 10).build()),
@@ -38,7 +38,30 @@ enum Workload {
                       new Mode(1, true),
                       new Mode(plan.between(2, 4), false),
                       new Mode(Mode.UNLIMITED, false)))
-              .build());
+              .build()),
+
+  /** Each process has many more callers than a semaphore has permits, for slow jobs. */
+  BACKLOG(
+      plan ->
+          plan.mode(new Mode(plan.between(4, 32), false))
+              .atMostProcesses(16)
+              .weights(plan.between(1, 3))
+              .sometimesWithTokens()
+              .holdFor(300, 10_000)
+              .burst(plan.between(5, 40))
+              .build()),
+
+  /** Callers of different weights arrive at once at a semaphore that has room for all. */
+  WEIGHTS(
+      plan ->
+          plan.mode(new Mode(1_000, false))
+              .atMostProcesses(4)
+              .weights(5)
+              .burst(plan.between(20, 50))
+              .build()),
+
+  /** Locks across slots compete with nested locks, and with locks on their single keys. */
+  ACROSS_SLOTS(plan -> plan.mode(plan.anyLimited()).acrossSlots().build());
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
   private final Function<LoadPlanner, Plan> recipe;

@@ -96,11 +96,11 @@ public final class Call {
 
   /** Whether it stands in a line of its locker. */
   boolean isInLine() {
-    return wantsLock()
-        && !isOver()
-        && !hasLock()
-        && options.token().isEmpty()
-        && !options.waitAtMost().isZero();
+    return isWaiting() && options.token().isEmpty();
+  }
+
+  boolean isWaiting() {
+    return wantsLock() && !isOver() && !hasLock() && !options.waitAtMost().isZero();
   }
 
   /** Whether its ttl may be over before it hears of a grant. */

@@ -116,13 +116,17 @@ public final class Checker implements Witness {
   }
 
   private static Stream<Rule> progressRules(Checker checker, @Nullable Load load) {
-    return load == null
-        ? Stream.empty()
+    if (load == null) {
+      return Stream.empty();
+    }
+    return load.keys() > 1
+        ? Stream.of(new EveryCallIsServed(checker, load))
         : Stream.of(
             new IdleCapacity(checker, load),
             new Throughput(checker, load),
             new BacklogClears(checker, load),
-            new InstanceStarvation(checker, load));
+            new InstanceStarvation(checker, load),
+            new SemaphoreLoad(checker, load));
   }
 
   /** The names of all rules, in the order in which they look. */
@@ -161,6 +165,11 @@ public final class Checker implements Witness {
   /** The first promise that was not kept, null if there is none. */
   public @Nullable Violation violation() {
     return violation;
+  }
+
+  /** Whether a call takes its keys slot by slot, and so may give way to later callers. */
+  boolean spansSlots(Call call) {
+    return settings.abilities.partitions() && call.keys.size() > 1;
   }
 
   TokenFacts facts(String token) {

@@ -82,9 +82,11 @@ final class IdleCapacity extends ProgressRule {
     Map<Instance, Integer> localRanks = new HashMap<>();
     List<Call> writers = waiting.stream().filter(call -> call.options.permits() == 1).toList();
     int rank = held == null ? 0 : held.shares().size();
+    // Of callers that arrive together, the store may rank the heaviest first.
+    int heaviest = waiting.stream().mapToInt(call -> call.options.weight()).max().orElse(1);
     for (Call call : waiting) {
       int limit = call.options.permits();
-      boolean fits = limit == 1 ? rank == 0 && held == null : rank < limit;
+      boolean fits = limit == 1 ? rank == 0 && held == null : rank <= limit - heaviest;
       if (fits
           && (limit == 1 || !isTiedWithWriter(call, writers))
           && !blocked.contains(call.instance)
@@ -96,7 +98,7 @@ final class IdleCapacity extends ProgressRule {
       if (limit == 1) {
         break;
       }
-      rank++;
+      rank += call.options.weight();
     }
     return eligible;
   }
@@ -137,10 +139,6 @@ final class IdleCapacity extends ProgressRule {
 
   private boolean wasGrantedSince(long time) {
     return permitGrantedAt.values().stream().filter(at -> at > time).count() > 1;
-  }
-
-  private static boolean needsPermit(Call call) {
-    return call.options.permits() > 1 && call.options.permits() != Mode.UNLIMITED;
   }
 
   private static String keyOf(Call call) {

@@ -7,16 +7,25 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the invariants of progress know about a load on one key. Times are in nanoseconds.
+ * What the invariants of progress know about a load. Times are in nanoseconds.
  *
  * @param latencies the one-way latency of each process
  * @param mode that of all calls; null if they differ
  * @param hold how long a body takes, if all have one mode
  * @param turn the time slice of the lockers
  * @param clearsBy when the backlog of an interruption must be gone
+ * @param keys the number of keys, each in a slot of its own
+ * @param nests whether a caller nests locks against the order of the slots
  */
 public record Load(
-    List<Long> latencies, @Nullable Mode mode, long hold, long turn, long duration, long clearsBy) {
+    List<Long> latencies,
+    @Nullable Mode mode,
+    long hold,
+    long turn,
+    long duration,
+    long clearsBy,
+    int keys,
+    boolean nests) {
 
   /** Returns how long a key takes to change processes: two round trips, and the wake-up gap. */
   public static long switchTime(List<Long> latencies) {
@@ -33,6 +42,11 @@ public record Load(
 
   static long idleBound(long latency) {
     return 12 * latency + 150_000_000;
+  }
+
+  /** Returns how long it takes to give every process one turn on each key. */
+  long roundTime() {
+    return keys * (turn + hold + switchTime(latencies)) * latencies.size();
   }
 
   /** Returns how long it takes to give every process two time slices. */

@@ -49,7 +49,7 @@ final class OrderInLine extends Rule {
    * is over before it hears of a grant.
    */
   private void suspect(String how, Call call, Call other) {
-    if (other.isTooShort()) {
+    if (other.isTooShort() || checker.spansSlots(other)) {
       return;
     }
     String detail = call + " before " + other;

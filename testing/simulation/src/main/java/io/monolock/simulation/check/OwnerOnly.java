@@ -21,9 +21,34 @@ final class OwnerOnly extends Rule {
     if (!facts.hasValidHandle()
         && facts.attaching == 0
         && !facts.isUsers
-        && !mayWaitForItsTurn(facts)) {
+        && !mayWaitForItsTurn(facts)
+        && !mayAwaitAnotherSlot(command)
+        && !hasJustLostAnotherSlot(facts)) {
       broken("an ended handle is prolonged", command.token(), command.toString());
     }
+  }
+
+  /** The slots that a caller has are extended before it gets its handle. */
+  private boolean mayAwaitAnotherSlot(Command command) {
+    return checker.settings.abilities().partitions()
+        && checker.calls.stream()
+            .anyMatch(
+                call ->
+                    call.instance.process().equals(command.process())
+                        && checker.spansSlots(call)
+                        && call.keys.overlaps(command.keys())
+                        && !call.isOver()
+                        && !call.hasLock());
+  }
+
+  /** One extension goes to all slots, and the first reply can come before the last is sent. */
+  private boolean hasJustLostAnotherSlot(TokenFacts facts) {
+    return facts.handles.stream()
+        .anyMatch(
+            handle ->
+                checker.spansSlots(handle.call)
+                    && handle.invalidSince == 0
+                    && facts.releaseSentAt < handle.deliveredAt);
   }
 
   /** A member that has not answered an earlier call yet is asked a little later. */

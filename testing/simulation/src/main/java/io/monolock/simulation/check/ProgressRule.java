@@ -8,7 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/** An invariant of progress under a {@link Load}, on one key and one server with notifications. */
+/** An invariant of progress under a {@link Load}, on one server with notifications. */
 abstract class ProgressRule extends Rule {
   /** After a fault, a queue entry can last for 3 s and a retry can take another second. */
   private static final long RECOVERY = 4_000_000_000L;
@@ -25,11 +25,15 @@ abstract class ProgressRule extends Rule {
 
   @Override
   final void asked(Call call) {
-    if (call.isInLine()) {
+    if (call.isWaiting()) {
       waiting.add(call);
       instances.add(call.instance);
+      onWaiter(call);
     }
   }
+
+  /** A caller that is prepared to wait subscribes. */
+  void onWaiter(Call call) {}
 
   @Override
   final void ended(Call call) {
@@ -40,13 +44,17 @@ abstract class ProgressRule extends Rule {
 
   /** Returns the callers that wait, in the order of their arrival. */
   final List<Call> waiting() {
-    waiting.removeIf(call -> !call.isInLine());
+    waiting.removeIf(call -> !call.isWaiting());
     return waiting;
   }
 
   final boolean hasRecoveredBy(long time) {
     return instances.stream()
         .allMatch(one -> checker.isUntroubled(one, Math.max(0, time - RECOVERY)));
+  }
+
+  static boolean needsPermit(Call call) {
+    return call.options.permits() > 1 && call.options.permits() != Mode.UNLIMITED;
   }
 
   static String modeOf(Call call) {

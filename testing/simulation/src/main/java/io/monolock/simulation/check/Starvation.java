@@ -44,7 +44,7 @@ final class Starvation extends Rule {
 
   @Override
   void asked(Call call) {
-    if (call.isInLine()) {
+    if (call.isInLine() && !checker.spansSlots(call)) {
       waiting.add(new Waiter(call));
     }
   }

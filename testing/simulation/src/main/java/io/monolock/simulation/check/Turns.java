@@ -57,6 +57,7 @@ final class Turns extends Rule {
     if (isOrdered(call.options)
         && !call.isTooShort()
         && call.isInLine()
+        && !checker.spansSlots(call)
         && checker.servers.size() == 1
         && !checker.settings.tightTimeouts()) {
       waiting.add(new Waiter(call));
@@ -207,13 +208,13 @@ final class Turns extends Rule {
   }
 
   /**
-   * Whether it stands behind one in its own locker that does not wait in the order of arrival, or
-   * that cannot make use of its turns.
+   * Whether it stands behind one in its own locker that does not wait in the order of arrival, that
+   * cannot make use of its turns, or that is in the queue for only one of its slots.
    */
-  private static boolean isUnfairBefore(Call other, Call call) {
+  private boolean isUnfairBefore(Call other, Call call) {
     return other.askedOrder < call.askedOrder
         && other.wantsLock()
-        && (!isOrdered(other.options) || other.isTooShort())
+        && (!isOrdered(other.options) || other.isTooShort() || checker.spansSlots(other))
         && other.instance.equals(call.instance)
         && !Collections.disjoint(other.keys.asSet(), call.keys.asSet());
   }

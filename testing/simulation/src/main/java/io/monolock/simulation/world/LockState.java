@@ -8,6 +8,7 @@ import io.monolock.simulation.redis.Value;
 import io.monolock.store.LockStore;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,12 +23,14 @@ import org.jspecify.annotations.Nullable;
 public final class LockState {
   private static final String SHARED = "monolock:shared:";
   private static final double BAND_WIDTH = 0x1p52;
+  private static final int DIGEST_LENGTH = 17;
   private static final Map<String, Integer> BANDS = Map.of("x", -2, "p", -1, "s", 0, "e", 1);
 
   /** A queue entry, with its arrival in microseconds and its expiry in milliseconds. */
   private record Waiter(String token, long arrival, long expiry) {}
 
   private final Keyspace keyspace;
+  private final Map<String, String> digests = new HashMap<>();
 
   LockState(Keyspace keyspace) {
     this.keyspace = keyspace;
@@ -53,10 +56,11 @@ public final class LockState {
     List<Entry.Share> shares = new ArrayList<>();
     long now = keyspace.millis();
     Map<String, Double> members = scores(key + KeyNames.HOLDERS);
+    Map<String, String> owners = ownersByDigest(members.keySet());
     members.forEach(
         (member, expiry) -> {
           if (expiry > now) {
-            shares.add(new Entry.Share(ownerOf(member, members.keySet()), expiry.longValue()));
+            shares.add(new Entry.Share(ownerOf(member, owners), expiry.longValue()));
           }
         });
     shares.sort(Comparator.comparing(Entry.Share::token));
@@ -120,15 +124,29 @@ public final class LockState {
   }
 
   /** The extra members of a weighted holder start with part of its token's SHA-1. */
-  private static String ownerOf(String member, Set<String> members) {
-    if (!member.startsWith("#")) {
-      return member;
+  private Map<String, String> ownersByDigest(Set<String> members) {
+    if (members.stream().noneMatch(LockState::isExtra)) {
+      return Map.of();
     }
-    String digest = member.substring(1, 18);
     return members.stream()
-        .filter(token -> LuaScript.sha1(token).startsWith(digest))
-        .findFirst()
-        .orElse(member);
+        .filter(member -> !isExtra(member))
+        .collect(
+            Collectors.toMap(
+                token -> digests.computeIfAbsent(token, LockState::digestOf), token -> token));
+  }
+
+  private static String digestOf(String token) {
+    return LuaScript.sha1(token).substring(0, DIGEST_LENGTH);
+  }
+
+  private static String ownerOf(String member, Map<String, String> owners) {
+    return isExtra(member)
+        ? owners.getOrDefault(member.substring(1, 1 + DIGEST_LENGTH), member)
+        : member;
+  }
+
+  private static boolean isExtra(String member) {
+    return member.startsWith("#");
   }
 
   private static long time(Map<String, Double> overflow, String member) {

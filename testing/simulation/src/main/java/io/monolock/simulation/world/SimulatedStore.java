@@ -12,6 +12,7 @@ import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.List;
 import reactor.core.publisher.Mono;
 
 /** The production script and waiting classes of the Redis store, on a simulated link. */
@@ -24,19 +25,24 @@ public final class SimulatedStore extends DelegatingLockStore {
    * @param transfers whether keys are handed over in one step
    * @param isReplicated whether a grant counts only once a replica has it
    * @param closesSilently whether calls under way are never answered once it is closed
+   * @param partitions whether each key is in a hash slot of its own
    */
   public record Abilities(
-      boolean pushes, boolean transfers, boolean isReplicated, boolean closesSilently) {}
+      boolean pushes,
+      boolean transfers,
+      boolean isReplicated,
+      boolean closesSilently,
+      boolean partitions) {}
 
   private final SimulatedTransport transport;
-  private final boolean transfers;
+  private final Abilities abilities;
   private final Mode mode;
 
   private SimulatedStore(
-      LockStore store, SimulatedTransport transport, boolean transfers, Mode mode) {
+      LockStore store, SimulatedTransport transport, Abilities abilities, Mode mode) {
     super(store);
     this.transport = transport;
-    this.transfers = transfers;
+    this.abilities = abilities;
     this.mode = mode;
   }
 
@@ -46,17 +52,22 @@ public final class SimulatedStore extends DelegatingLockStore {
     SimulatedTransport transport = new SimulatedTransport(link, abilities, wakeUps);
     LockStore store =
         new ScriptStore(transport, wakeUps, new KeyNames("", false), link.process.timer(), parks);
-    return new SimulatedStore(store, transport, abilities.transfers, Mode.EXCLUSIVE);
+    return new SimulatedStore(store, transport, abilities, Mode.EXCLUSIVE);
+  }
+
+  @Override
+  public List<LockKeys> partition(LockKeys keys) {
+    return abilities.partitions ? keys.asList().stream().map(LockKeys::of).toList() : List.of(keys);
   }
 
   @Override
   public LockStore in(Mode other) {
-    return new SimulatedStore(store.in(other), transport, transfers, other);
+    return new SimulatedStore(store.in(other), transport, abilities, other);
   }
 
   @Override
   public LockStore weighted(int weight) {
-    return new SimulatedStore(store.weighted(weight), transport, transfers, mode);
+    return new SimulatedStore(store.weighted(weight), transport, abilities, mode);
   }
 
   @Override
@@ -75,7 +86,7 @@ public final class SimulatedStore extends DelegatingLockStore {
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return transfers
+    return abilities.transfers
         ? store.transfer(keys, from, to, metadata, ttl, fenced)
         : super.transfer(keys, from, to, metadata, ttl, fenced);
   }
@@ -89,7 +100,7 @@ public final class SimulatedStore extends DelegatingLockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return transfers
+    return abilities.transfers
         ? store.transfer(keys, from, to, metadata, ttl, fenced, next)
         : super.transfer(keys, from, to, metadata, ttl, fenced, next);
   }

@@ -46,7 +46,8 @@ class SimulatedStoreTest
     Witness witness = new Witness() {};
     Server server = new Server(world, witness, "server1", 1, random.split());
     Link link = new Link(world, process, server, witness, SPEED, random.split());
-    return SimulatedStore.on(link, new SimulatedStore.Abilities(true, true, false, false), true);
+    return SimulatedStore.on(
+        link, new SimulatedStore.Abilities(true, true, false, false, false), true);
   }
 
   @Override

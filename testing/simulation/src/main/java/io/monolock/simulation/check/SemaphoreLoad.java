@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.simulation.check;
+
+import io.monolock.simulation.world.Command;
+import io.monolock.simulation.world.SimulatedProcess;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/**
+ * The load that a semaphore puts on the server grows with processes, calls and grants, and not with
+ * the number of waiters or permits. A process that only waits has two entries in its queue.
+ */
+final class SemaphoreLoad extends ProgressRule {
+
+  private static final long SECOND = 1_000_000_000;
+
+  /** Entries are renewed in waves, about once in this many seconds. */
+  private static final int WINDOW_SECONDS = 2;
+
+  private static final int MAX_ENTRIES = 2;
+
+  // The commands that each process may send per second, and those that each event may add.
+  private static final int PER_PROCESS = 10;
+  private static final int PER_GRANT = 25;
+  private static final int PER_CALL = 5;
+
+  /** A waiter with a token of its own leaves the queue with its next periodic attempt. */
+  private static final long UNTIL_NEXT_ATTEMPT = SECOND;
+
+  private final Map<SimulatedProcess, Long> activeAt = new HashMap<>();
+  private long windowStart;
+  private int commands;
+
+  // An event's commands can fall into the window after its own.
+  private int allowance;
+  private int earlierAllowance;
+
+  private boolean hasSuppliedTokens;
+  private boolean hasOtherModes;
+
+  SemaphoreLoad(Checker checker, Load load) {
+    super(checker, load);
+  }
+
+  @Override
+  void onWaiter(Call call) {
+    hasOtherModes |= !needsPermit(call);
+    hasSuppliedTokens |= call.options.token().isPresent();
+    allowance += PER_CALL;
+    activeAt.put(call.instance.process(), checker.world.now());
+  }
+
+  @Override
+  void delivered(Handle handle) {
+    commands -= PER_GRANT;
+    activeAt.put(handle.instance().process(), checker.world.now());
+  }
+
+  @Override
+  void sent(Command command) {
+    commands++;
+  }
+
+  @Override
+  void tick() {
+    long now = checker.world.now();
+    if (now - windowStart < WINDOW_SECONDS * SECOND) {
+      return;
+    }
+    if (!hasOtherModes && !waiting().isEmpty() && hasRecoveredBy(windowStart)) {
+      int forWaiting = WINDOW_SECONDS * PER_PROCESS * load.latencies().size();
+      int surplus = commands - forWaiting - allowance - earlierAllowance;
+      if (surplus > 0) {
+        broken("too many commands", "", surplus + " more than allowed");
+      }
+      checkEntries(now);
+    }
+    windowStart = now;
+    earlierAllowance = allowance;
+    allowance = 0;
+    commands = 0;
+  }
+
+  private void checkEntries(long now) {
+    long settledIn = load.idleBound() + (hasSuppliedTokens ? UNTIL_NEXT_ATTEMPT : 0);
+    String key = waiting().get(0).keys.asList().get(0);
+    checker.servers.get(0).data().waitersFor(key).stream()
+        .map(token -> checker.facts(token).process)
+        .filter(Objects::nonNull)
+        .collect(Collectors.groupingBy(process -> process, Collectors.counting()))
+        .entrySet()
+        .stream()
+        .filter(entries -> entries.getValue() > MAX_ENTRIES)
+        .filter(entries -> now - activeAt.getOrDefault(entries.getKey(), now) > settledIn)
+        .map(entries -> entries.getKey() + " has " + entries.getValue())
+        .sorted()
+        .findFirst()
+        .ifPresent(detail -> broken("too many entries", key, detail));
+  }
+}
