@@ -1293,9 +1293,9 @@ public interface ReactiveLocker {
 
     /**
      * Sets whether this locker gives up FIFO order across processes for the throughput of busy
-     * semaphores. Only its oldest waiter for a full semaphore is then queued in the store, instead
-     * of two. Its callers are still served in order and none starves, but later callers in other
-     * processes overtake them more often.
+     * semaphores. Of its waiters for the same keys, only the oldest is then queued in the store,
+     * instead of two. Its callers are still served in order and none starves, but later callers in
+     * other processes overtake them more often.
      *
      * @param on whether the order is approximate; the default is {@code false}
      * @return this builder

@@ -105,6 +105,41 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @Test
+  void singleAttemptIsNotRefusedByItsOwnSlowAttempt() {
+    store.next(ACQUIRE, ScriptedStore.works(), ScriptedStore.answersAfter(ofMillis(1_700), time));
+
+    var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
+    pass(ofSeconds(3));
+
+    assertThat(attempt.value().isValid()).isTrue();
+  }
+
+  @Test
+  void slowStoreCausesNoRestart() {
+    store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1_600), time));
+
+    var waiter = run(locker.acquire(List.of("a", "b", "c"), OPTIONS));
+    pass(ofMillis(3 * 1_600));
+
+    assertThat(waiter.value().isValid()).isTrue();
+  }
+
+  @Test
+  void backlogBehindALongHoldOfTheLaterPartClears() {
+    List<ReactiveLocker> fleet = Stream.generate(this::distantLocker).limit(5).toList();
+    run(another().withLock("b", OPTIONS, work(ofSeconds(5))));
+    List<SignalProbe<Long>> calls = new ArrayList<>();
+
+    for (int i = 0; i < 1_000; i++) {
+      calls.add(run(fleet.get(i % 5).withLock(BOTH, OPTIONS, work(ofMillis(2)))));
+      pass(ofMillis(20));
+    }
+    pass(ofMillis(100));
+
+    assertThat(calls).noneMatch(SignalProbe::isPending);
+  }
+
+  @Test
   void lockIsGrantedWithANewTokenOnceTheMissingPartIsFree() {
     Lock blocker = block("b");
     var waiter = run(locker.acquire(BOTH, OPTIONS));

@@ -8,6 +8,7 @@ import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.ExtendCommand;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.StoreFailure;
 import java.util.ArrayList;
@@ -62,8 +63,8 @@ final class PartSequence {
 
   private long exhaustedAt;
 
-  /** Whether the lead was missing only because its queue is long. */
-  private boolean leadIsInDemand;
+  /** How long the store took to grant the lead. */
+  private long roundTrip;
 
   /** Whether the current request could not be served at once. */
   private boolean waiting;
@@ -112,8 +113,8 @@ final class PartSequence {
   void onGranted(Hold part) {
     request = null;
     engine.timers().cancel(timer);
-    if (holds.isEmpty() && exhausted != null) {
-      exhausted.onGrantedAfter(engine.now() - exhaustedAt);
+    if (holds.isEmpty()) {
+      onLeadGranted(part);
     }
     holds.add(part);
     part.lease().spanPartitions();
@@ -121,6 +122,14 @@ final class PartSequence {
     part.startRefreshing();
     // In a transition of its own, because the queue of this part is still at work.
     engine.lock().afterUnlock(() -> engine.lock().run(this::advance));
+  }
+
+  private void onLeadGranted(Hold part) {
+    long now = engine.now();
+    roundTrip = Math.min(now - part.lease().grantRequestedAt(), Nanos.of(engine.commandTimeout()));
+    if (exhausted != null) {
+      exhausted.onGrantedAfter(now - exhaustedAt);
+    }
   }
 
   private void advance() {
@@ -134,7 +143,7 @@ final class PartSequence {
     } else if (complete) {
       merge();
     } else {
-      patience().start(engine.now(), engine.random());
+      patience().start(engine.now(), roundTrip, engine.random());
       checkPatienceAt(patience().endWithoutReply());
       String token = holds.get(0).lease().token();
       newRequest(nextIndex(), acquisition.options().token(token)).enqueue();
@@ -142,13 +151,9 @@ final class PartSequence {
   }
 
   private long patienceEnd() {
-    if (!waiting) {
-      return patience().endWithoutReply();
-    }
-    // A busy earlier part is then probably held by a caller in that queue, which this one stalls.
-    return leadIsInDemand && nextIndex() < lead
-        ? engine.now()
-        : patience().end(requireNonNull(request).queueMovedAt());
+    return waiting
+        ? patience().end(requireNonNull(request).queueMovedAt())
+        : patience().endWithoutReply();
   }
 
   private void checkPatienceAt(long time) {
@@ -171,22 +176,25 @@ final class PartSequence {
     AcquireRequest replaced = requireNonNull(request);
     exhausted = patience();
     exhaustedAt = engine.now();
-    leadIsInDemand = !patience().isStalled(replaced.queueMovedAt(), exhaustedAt);
     lead = nextIndex();
     heldWhileWaiting = false;
-    List<Hold> acquired = takeHolds();
     if (caller.isSingleAttempt()) {
-      replaced.withdraw(); // The new request must know that this attempt is being cleaned up.
+      giveBack(); // The new request must know that these keys are being released.
+      newRequest(lead, acquisition.options()).enqueue();
+    } else {
+      List<Hold> acquired = takeHolds();
+      replaced.replaceWith(newRequest(lead, acquisition.options()));
+      release(acquired);
     }
-    replaced.replaceWith(newRequest(lead, acquisition.options()));
-    release(acquired);
   }
 
   /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
   void onAttemptAbandoned(AcquireRequest displaced) {
     Runnable startOverIfWaiting =
         () -> {
-          if (displaced == request && holds.get(0).lease().mayOwnUnheld(displaced.keys())) {
+          if (displaced == request
+              && !holds.isEmpty()
+              && holds.get(0).lease().mayOwnUnheld(displaced.keys())) {
             startOver();
           }
         };

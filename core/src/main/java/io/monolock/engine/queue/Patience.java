@@ -32,30 +32,33 @@ final class Patience {
   private static final long LONGEST = DAYS.toNanos(365);
 
   private long limit;
+  private boolean waitsAtAll;
   private long jitteredLimit;
   private long waitingSince;
 
-  private Patience(long limit) {
+  private Patience(long limit, boolean waitsAtAll) {
     this.limit = limit;
+    this.waitsAtAll = waitsAtAll;
   }
 
   /** Returns the patience for a part that comes after those held, in the store's order. */
   static Patience inOrder() {
-    return new Patience(SECONDS.toNanos(1));
+    return new Patience(SECONDS.toNanos(1), true);
   }
 
   /**
-   * Returns the patience for an earlier part. It is shorter, because that part's holder may be a
-   * caller that keeps the order and waits for this one.
+   * Returns the patience for an earlier part. The first time there is none, because that part's
+   * holder may be a caller that keeps the order and waits for this one. A backlog of callers would
+   * otherwise stall the later part one after the other.
    */
   static Patience againstOrder() {
-    return new Patience(MILLISECONDS.toNanos(200));
+    return new Patience(MILLISECONDS.toNanos(200), false);
   }
 
   /** Starts a wait. Jitter keeps two callers from giving way to each other. */
-  void start(long now, RandomGenerator random) {
+  void start(long now, long roundTrip, RandomGenerator random) {
     waitingSince = now;
-    jitteredLimit = random.nextLong(limit / 2, limit);
+    jitteredLimit = roundTrip + random.nextLong(limit / 2, limit);
   }
 
   /** Returns when the wait ends if the store does not respond. */
@@ -63,18 +66,15 @@ final class Patience {
     return waitingSince + FOR_FIRST_REPLY + jitteredLimit;
   }
 
-  /** Returns when the wait ends unless the queue moves again. */
+  /** Returns when the wait for a busy part ends unless its queue moves again. */
   long end(long queueMovedAt) {
-    return Math.min(
-        queueMovedAt + jitteredLimit, waitingSince + MAX_LIMITS_PER_WAIT * jitteredLimit);
-  }
-
-  boolean isStalled(long queueMovedAt, long now) {
-    return queueMovedAt + jitteredLimit <= now;
+    long latest = waitingSince + (waitsAtAll ? MAX_LIMITS_PER_WAIT * jitteredLimit : 0);
+    return Math.min(queueMovedAt + jitteredLimit, latest);
   }
 
   /** Records how much longer the missing part took after the others had been given back. */
   void onGrantedAfter(long waited) {
+    waitsAtAll = true;
     limit = Math.min(2 * limit + GROWTH_PER_WAIT * waited, Math.min(MAX_GROWTH * limit, LONGEST));
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.runtime.Nanos;
 import java.time.Duration;
@@ -160,13 +162,13 @@ final class Places {
 
   /**
    * Returns the place to which a lease should transfer its keys. A grant that the head could not
-   * use goes to the front, because a later place would get another such grant.
+   * use goes to its own place, because any other would get another such grant.
    *
    * <p>A transfer replaces a release and adds no command, so it may go beyond the window.
    */
   Place transferRecipient(Lease from, Collection<AcquireRequest> waiters) {
     if (!from.wasHeld()) {
-      return first();
+      return requireNonNullElse(placeOf(waiters.iterator().next()), first());
     }
     for (Place place : places) {
       if (!place.isTransferring() && !place.hasEarlyGrant()) {

@@ -24,12 +24,24 @@ public final class Batcher<R, T> {
   /** Bounds the time for which one script blocks Redis, and the size of Lua's stack. */
   private static final int MAX_BATCH = 128;
 
+  /** Bounds the permits that one script writes, as {@code MAX_WRITTEN} in holders.lua does. */
+  public static final int MAX_WEIGHT = 16_384;
+
+  private static final class Batch<R, T> {
+    private final List<Call<R, T>> calls = new ArrayList<>();
+    private int weight;
+
+    boolean hasRoomFor(int more) {
+      return calls.size() < MAX_BATCH && weight + more <= MAX_WEIGHT;
+    }
+  }
+
   private record Call<R, T>(R request, MonoSink<Mono<T>> sink) {}
 
   private final Function<R, Mono<T>> sendOne;
   private final Function<List<R>, Mono<List<Mono<T>>>> sendAll;
   private final AtomicInteger unanswered = new AtomicInteger();
-  private final Map<Object, List<Call<R, T>>> collected = new HashMap<>(); // guarded by this
+  private final Map<Object, Batch<R, T>> collected = new HashMap<>(); // guarded by this
 
   /**
    * @param sendAll emits the outcome of each request, which may be another call
@@ -43,39 +55,43 @@ public final class Batcher<R, T> {
    * Makes a call. As with any store call, it may take effect even if it is cancelled.
    *
    * @param group equal for calls that may be combined
+   * @param weight the permits of its holder
    * @param flusher runs the flush if this call starts a batch
    */
-  public Mono<T> call(Object group, R request, Executor flusher) {
+  public Mono<T> call(Object group, R request, int weight, Executor flusher) {
     return Mono.using(
         unanswered::getAndIncrement,
         others ->
             others == 0
                 ? sendOne.apply(request)
-                : Mono.<Mono<T>>create(sink -> collect(group, new Call<>(request, sink), flusher))
+                : Mono.<Mono<T>>create(
+                        sink -> collect(group, new Call<>(request, sink), weight, flusher))
                     .flatMap(Function.identity()),
         others -> unanswered.decrementAndGet());
   }
 
-  private void collect(Object group, Call<R, T> call, Executor flusher) {
-    List<Call<R, T>> batch;
+  private void collect(Object group, Call<R, T> call, int weight, Executor flusher) {
+    Batch<R, T> batch;
     boolean isFirst;
     synchronized (this) {
-      batch = collected.computeIfAbsent(group, any -> new ArrayList<>());
-      isFirst = batch.isEmpty();
-      batch.add(call);
-      if (batch.size() == MAX_BATCH) {
-        collected.remove(group);
-      }
+      batch =
+          collected.compute(
+              group,
+              (same, open) -> open != null && open.hasRoomFor(weight) ? open : new Batch<>());
+      isFirst = batch.calls.isEmpty();
+      batch.calls.add(call);
+      batch.weight += weight;
     }
     if (isFirst) {
       flusher.execute(() -> flush(group, batch));
     }
   }
 
-  private void flush(Object group, List<Call<R, T>> batch) {
+  private void flush(Object group, Batch<R, T> full) {
     synchronized (this) {
-      collected.remove(group, batch);
+      collected.remove(group, full);
     }
+    List<Call<R, T>> batch = full.calls;
     Call<R, T> first = batch.get(0);
     if (batch.size() == 1) {
       first.sink.success(Mono.defer(() -> sendOne.apply(first.request)));

@@ -64,7 +64,7 @@ public final class ExtensionBatches {
     this.pausedUntil = now();
   }
 
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+  public Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {
     Extension extension = new Extension(keys, token, millis(ttl));
     String name = sender.keyNames().first(keys);
     boolean hasSlots = sender.keyNames().hasSlots();
@@ -76,7 +76,7 @@ public final class ExtensionBatches {
         || sender.beforeNextWrite(keys) == null) {
       return sendOne(extension);
     }
-    return batcher.call(sender.keyNames().slotOf(keys), extension, this::linger);
+    return batcher.call(sender.keyNames().slotOf(keys), extension, weight, this::linger);
   }
 
   private void linger(Runnable flush) {

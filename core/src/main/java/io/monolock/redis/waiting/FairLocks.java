@@ -106,10 +106,6 @@ class FairLocks extends DelegatingLockStore {
   }
 
   Mono<Grant> acquire(Request request) {
-    return attempt(request);
-  }
-
-  private Mono<Grant> attempt(Request request) {
     return Mono.defer(
         () -> {
           WakeUps.Attempt attempt = register(request);
@@ -182,7 +178,7 @@ class FairLocks extends DelegatingLockStore {
                       grants,
                       names(next),
                       next.fenced,
-                      () -> attempt(next),
+                      () -> acquire(next),
                       args(next).with("from", from))
                   .doOnNext(transfer -> onAnswer(next, transfer.grant()));
           // If another waiter is first, the transfer is only a release.

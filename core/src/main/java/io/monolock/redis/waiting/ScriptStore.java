@@ -180,7 +180,7 @@ public final class ScriptStore implements LockStore {
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return extensions.extend(keys, token, ttl);
+    return extensions.extend(keys, token, 1, ttl);
   }
 
   @Override

@@ -80,7 +80,7 @@ final class SharedBatches {
     Executor flusher = isSimple ? scripts.beforeNextWrite(request.keys()) : null;
     return flusher == null
         ? alone.get()
-        : readers.call(request.keys(), new Reader(request, alone), flusher);
+        : readers.call(request.keys(), new Reader(request, alone), 1, flusher);
   }
 
   private Mono<List<Mono<Grant>>> admitAll(List<Reader> batch) {
@@ -109,14 +109,14 @@ final class SharedBatches {
     return reply.isGranted() ? Mono.just(reply.grant(false)) : Mono.defer(reader.alone);
   }
 
-  Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return extensions.extend(keys, token, ttl);
+  Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {
+    return extensions.extend(keys, token, weight, ttl);
   }
 
   Mono<Boolean> release(LockKeys keys, String token, int permits, int weight, Duration keepFor) {
     Release release = new Release(keys, token, permits, weight, Long.toString(keepFor.toMillis()));
     Executor flusher = keys.size() == 1 && keepFor.isZero() ? scripts.beforeNextWrite(keys) : null;
-    return flusher == null ? releaseOne(release) : releases.call(keys, release, flusher);
+    return flusher == null ? releaseOne(release) : releases.call(keys, release, weight, flusher);
   }
 
   private Mono<Boolean> releaseOne(Release release) {

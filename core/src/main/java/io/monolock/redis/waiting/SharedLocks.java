@@ -52,7 +52,7 @@ final class SharedLocks extends FairLocks {
   Mono<Grant> acquire(Request request) {
     return permits == Mode.UNLIMITED
         ? calls.acquireReader(request, () -> super.acquire(request))
-        : throttled(request.keys(), () -> super.acquire(request));
+        : super.acquire(request);
   }
 
   @Override
@@ -66,7 +66,7 @@ final class SharedLocks extends FairLocks {
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return throttled(keys, () -> calls.extend(keys, token, ttl));
+    return throttled(keys, () -> calls.extend(keys, token, weight, ttl));
   }
 
   @Override

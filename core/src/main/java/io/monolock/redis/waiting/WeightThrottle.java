@@ -3,6 +3,7 @@ package io.monolock.redis.waiting;
 
 import static java.util.Objects.requireNonNull;
 
+import io.monolock.redis.command.Batcher;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.ArrayDeque;
@@ -16,7 +17,8 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.MonoSink;
 
 /**
- * Bounds the total weight of the calls in flight, and so that of any batch among them.
+ * Bounds the total weight of the extensions, transfers and releases in flight. Attempts are not
+ * counted, because a refused one writes nothing and must not delay a refresh.
  *
  * <p>A script's time grows with the weights that it writes. Small scripts alone would not protect
  * other clients, because Redis runs all that it has read from one connection before it turns to the
@@ -25,8 +27,8 @@ import reactor.core.publisher.MonoSink;
  */
 final class WeightThrottle {
 
-  /** As {@code Holders.MAX_WRITTEN} in holders.lua. A heavier call is sent alone. */
-  static final long MAX_WEIGHT = 16_384;
+  /** Four full batches, so that a distant server is not idle. A heavier call is sent alone. */
+  static final long MAX_WEIGHT = 4L * Batcher.MAX_WEIGHT;
 
   private record Waiter(long weight, MonoSink<Boolean> admission) {}
 

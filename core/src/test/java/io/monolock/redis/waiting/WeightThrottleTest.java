@@ -31,9 +31,9 @@ class WeightThrottleTest {
   @Test
   void callsBeyondTheBoundWaitInOrderAndOnlyForTheirOwnSlot() {
     var first = call(1, 1_000_000);
-    var waiting = List.of(call(1, 10_000), call(1, 6_000), call(1, 6_000), call(1, 2));
+    var waiting = List.of(call(1, 40_000), call(1, 24_000), call(1, 24_000), call(1, 2));
     assertThat(sent).hasSize(1);
-    assertThat(call(2, 10_000)).isNotDone();
+    assertThat(call(2, 40_000)).isNotDone();
     assertThat(sent).hasSize(2);
 
     sent.get(0).tryEmitValue(true);
@@ -47,8 +47,8 @@ class WeightThrottleTest {
 
   @Test
   void cancelledCallCountsUntilItIsAnswered() {
-    call(1, 10_000).cancel(false);
-    var next = call(1, 10_000);
+    call(1, 40_000).cancel(false);
+    var next = call(1, 40_000);
     assertThat(sent).hasSize(1);
 
     sent.get(0).tryEmitValue(true);
@@ -59,7 +59,7 @@ class WeightThrottleTest {
 
   @Test
   void waitingCallsFailUnsentInAnOutageButNotAfterARejection() {
-    var calls = List.of(call(1, 10_000), call(1, 10_000), call(1, 10_000));
+    var calls = List.of(call(1, 40_000), call(1, 40_000), call(1, 40_000));
 
     sent.get(0).tryEmitError(new StoreFailure(Reason.MISUSE, false, "rejected", null));
     sent.get(1).tryEmitError(new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "disconnected", null));

@@ -22,7 +22,8 @@ final class SemaphoreLoad extends ProgressRule {
   private static final int MAX_ENTRIES = 2;
 
   // The commands that each process may send per second, and those that each event may add.
-  private static final int PER_PROCESS = 10;
+  // Waiting takes about 6, and up to 11 while drifting clocks reorder the entries.
+  private static final int PER_PROCESS = 15;
   private static final int PER_GRANT = 25;
   private static final int PER_CALL = 5;
 
