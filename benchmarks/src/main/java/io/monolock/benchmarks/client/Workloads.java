@@ -16,6 +16,8 @@ public enum Workloads {
   HOT_KEY,
   /** Arguments: the number of waiters and the key. */
   WAIT,
+  /** Arguments: the number of instances and of callers in each. */
+  BACKLOG,
   /** Arguments: the number of locks, the key prefix and the number of keys. */
   KEEP;
 
@@ -29,6 +31,7 @@ public enum Workloads {
       case FREE_KEYS -> new FreeKeys(client, number(words, 0), 1);
       case HOT_KEY -> new HotKey(client, number(words, 0));
       case WAIT -> new WaitingCallers(client, number(words, 0), words.get(1));
+      case BACKLOG -> new SemaphoreBacklog(clients, number(words, 0), number(words, 1));
       case KEEP -> new KeptLocks(client, number(words, 0), words.get(1), number(words, 2));
     };
   }

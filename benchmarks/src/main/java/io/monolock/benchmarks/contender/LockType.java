@@ -3,13 +3,27 @@ package io.monolock.benchmarks.contender;
 
 /** The lock types that both Monolock and Redisson offer. */
 public enum LockType {
-  EXCLUSIVE,
-  FAIR,
-  /** One of the {@link #PERMITS} permits of a semaphore. */
-  PERMIT,
-  READ,
-  WRITE;
+  EXCLUSIVE(1),
+  FAIR(1),
+  PERMIT(8),
+  /** With {@code approximatePermitOrder}. Redisson's semaphore has no order in any case. */
+  APPROXIMATE_PERMIT(8),
+  JOB_PERMIT(32),
+  READ(1),
+  WRITE(1);
 
-  /** The number of permits of every semaphore. */
-  public static final int PERMITS = 8;
+  private final int permits;
+
+  LockType(int permits) {
+    this.permits = permits;
+  }
+
+  /** Returns the number of permits of a semaphore, or 1 for the other types. */
+  public int permits() {
+    return permits;
+  }
+
+  public boolean isPermit() {
+    return permits > 1;
+  }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.contender;
 
+import static java.util.Objects.requireNonNull;
+
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -14,6 +16,7 @@ import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
@@ -37,6 +40,9 @@ final class MonolockContender implements Contender {
   private final ReactiveLocker locker;
   private final Style style;
 
+  /** A second locker for {@link LockType#APPROXIMATE_PERMIT}, on one server only. */
+  private @Nullable ReactiveLocker approximate;
+
   MonolockContender(AbstractRedisClient client, LockStore store, Style style) {
     this(client, ReactiveLocker.create(store), style);
   }
@@ -50,8 +56,14 @@ final class MonolockContender implements Contender {
   /** On one server. */
   static Contender of(String uri, Style style) {
     RedisClient client = RedisClient.create();
-    return new MonolockContender(
-        client, RedisLockStore.create(client, RedisURI.create(uri)), style);
+    RedisURI server = RedisURI.create(uri);
+    MonolockContender contender =
+        new MonolockContender(client, RedisLockStore.create(client, server), style);
+    contender.approximate =
+        ReactiveLocker.builder(RedisLockStore.create(client, server))
+            .approximatePermitOrder(true)
+            .build();
+    return contender;
   }
 
   /** On one server, with signals on the threads of the connection. */
@@ -115,15 +127,19 @@ final class MonolockContender implements Contender {
         switch (type) {
           case EXCLUSIVE, WRITE -> OPTIONS;
           case FAIR -> OPTIONS.fair(true);
-          case PERMIT -> OPTIONS.permits(LockType.PERMITS);
+          case PERMIT, APPROXIMATE_PERMIT, JOB_PERMIT -> OPTIONS.permits(type.permits());
           case READ -> OPTIONS.shared(true);
         };
-    return locker.withLock(keys, options, body);
+    return (type == LockType.APPROXIMATE_PERMIT ? requireNonNull(approximate) : locker)
+        .withLock(keys, options, body);
   }
 
   @Override
   public void close() {
     locker.close().block();
+    if (approximate != null) {
+      approximate.close().block();
+    }
     client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
   }
 

@@ -49,8 +49,8 @@ final class RedissonContender implements Contender {
     }
     String key = keys.get(0);
     Mono<?> inner = withLock(type, keys.subList(1, keys.size()), owner, body);
-    if (type == LockType.PERMIT) {
-      return withPermit(key, inner);
+    if (type.isPermit()) {
+      return withPermit(key, type.permits(), inner);
     }
     RLockReactive lock = cachedLocks.computeIfAbsent(type + key, name -> lock(type, key));
     return Mono.usingWhen(lock.lock(owner).thenReturn(owner), held -> inner, lock::unlock);
@@ -65,9 +65,9 @@ final class RedissonContender implements Contender {
     };
   }
 
-  private Mono<?> withPermit(String key, Mono<?> body) {
+  private Mono<?> withPermit(String key, int permits, Mono<?> body) {
     return semaphores
-        .computeIfAbsent(key, this::createSemaphore)
+        .computeIfAbsent(key, name -> createSemaphore(name, permits))
         .flatMap(
             semaphore ->
                 Mono.usingWhen(
@@ -76,9 +76,9 @@ final class RedissonContender implements Contender {
                     semaphore::release));
   }
 
-  private Mono<RPermitExpirableSemaphoreReactive> createSemaphore(String key) {
+  private Mono<RPermitExpirableSemaphoreReactive> createSemaphore(String key, int permits) {
     RPermitExpirableSemaphoreReactive semaphore = reactive.getPermitExpirableSemaphore(key);
-    return semaphore.trySetPermits(LockType.PERMITS).thenReturn(semaphore).cache();
+    return semaphore.trySetPermits(permits).thenReturn(semaphore).cache();
   }
 
   @Override
