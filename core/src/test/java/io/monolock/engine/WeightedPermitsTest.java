@@ -8,7 +8,10 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -59,11 +62,21 @@ class WeightedPermitsTest extends InVirtualTime {
 
   @Test
   void storeWithoutWeightsSaysSo() {
-    ReactiveLocker decorated = builder(new ScriptedStore(memory)).build();
+    class WithoutWeights extends DelegatingLockStore {
+      WithoutWeights(LockStore store) {
+        super(store);
+      }
+
+      @Override
+      public LockStore in(Mode mode) {
+        return new WithoutWeights(store.in(mode));
+      }
+    }
+    ReactiveLocker decorated = builder(new WithoutWeights(memory)).build();
 
     assertThatIllegalArgumentException()
         .isThrownBy(() -> decorated.acquire("a", TEN.weight(2)))
-        .withMessageContaining("ScriptedStore does not support weight(2)");
+        .withMessageContaining("WithoutWeights does not support weight(2)");
     assertThat(run(decorated.acquire("a", TEN)).value().weight()).isOne();
   }
 
