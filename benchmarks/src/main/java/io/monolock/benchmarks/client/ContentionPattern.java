@@ -13,7 +13,7 @@ public enum ContentionPattern {
   FAIR_4X16("fair", LockType.FAIR, 4, 16),
   FAIR_16X1("fair", LockType.FAIR, 16, 1),
   PERMITS_4X16("8 permits", LockType.PERMIT, 4, 16),
-  APPROXIMATE_PERMITS_4X16("8 permits in approximate order", LockType.APPROXIMATE_PERMIT, 4, 16),
+  APPROXIMATE_PERMITS_4X16("8 approx. FIFO", LockType.APPROXIMATE_PERMIT, 4, 16),
   PERMITS_16X1("8 permits", LockType.PERMIT, 16, 1),
   READERS_4X16("readers only", LockType.READ, 4, 16),
   MOSTLY_READERS_4X16("95% readers", LockType.READ, 4, 16) {
