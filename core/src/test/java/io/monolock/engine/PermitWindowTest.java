@@ -3,6 +3,7 @@ package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -26,7 +27,7 @@ import reactor.core.publisher.Mono;
 class PermitWindowTest extends InVirtualTime {
 
   private static final LockOptions OPTIONS =
-      LockOptions.of(ofSeconds(600)).waitAtMost(ofSeconds(600));
+      LockOptions.of(ofMinutes(10)).waitAtMost(ofMinutes(10));
 
   private final AtomicInteger attempts = new AtomicInteger();
 
