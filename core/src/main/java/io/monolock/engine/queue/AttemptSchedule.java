@@ -248,7 +248,10 @@ final class AttemptSchedule {
   /** Records a position, and returns half the expected time until the waiter is next. */
   private long gapAt(int ahead, long now) {
     if (ahead < waitersAhead) {
-      timePerPosition = (timePerPosition + (now - positionChangedAt) / (waitersAhead - ahead)) / 2;
+      long sample = (now - positionChangedAt) / (waitersAhead - ahead);
+      // One slow move may only be the end of a long wait, after which the queue moves fast.
+      long limit = Math.max(2 * MAX_WAKE_UP_GAP, 4 * timePerPosition);
+      timePerPosition = Math.min((timePerPosition + sample) / 2, limit);
     }
     if (ahead != waitersAhead) {
       waitersAhead = ahead;

@@ -61,8 +61,8 @@ class AttemptScheduleTest {
   @Test
   void waiterFurtherBackDefersWakeUpsForLonger() {
     assertThat(gapAfterRefusalAt(11, 0)).isEqualTo(1_250_000);
-    assertThat(gapAfterRefusalAt(10, 1_000 * MS)).isEqualTo(100 * MS);
-    assertThat(gapAfterRefusalAt(3, 1_500 * MS)).isEqualTo(40 * MS);
+    assertThat(gapAfterRefusalAt(10, 1_000 * MS)).as("after one slow move").isEqualTo(45 * MS);
+    assertThat(gapAfterRefusalAt(3, 1_500 * MS)).as("after two").isEqualTo(40 * MS);
     assertThat(gapAfterRefusalAt(1, 2_000 * MS)).isEqualTo(250_000);
   }
 
