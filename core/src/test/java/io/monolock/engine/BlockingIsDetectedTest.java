@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.cluster.models.partitions.Partitions;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.DefaultEndpoint;
+import io.lettuce.core.resource.ClientResources;
 import java.lang.reflect.Field;
 import java.time.Duration;
 import java.util.Queue;
@@ -80,6 +83,27 @@ class BlockingIsDetectedTest {
     assertReported(callback);
   }
 
+  @Test
+  void lettuceMayWaitForTheMutexOfItsBoundedRequestQueue() throws Exception {
+    ClientResources resources = ClientResources.create();
+    try {
+      DefaultEndpoint endpoint =
+          new DefaultEndpoint(ClientOptions.builder().requestQueueSize(10).build(), resources);
+      Runnable write = () -> endpoint.write(new Command<>(CommandType.PING, null));
+      write.run();
+      Field field = DefaultEndpoint.class.getDeclaredField("disconnectedBuffer");
+      field.setAccessible(true);
+      FutureTask<?> task = new FutureTask<>(write, null);
+
+      // The queue holds its mutex while it visits its one element.
+      ((Queue<?>) field.get(endpoint)).forEach(command -> runUntilWaiting(task));
+
+      assertThat(task).succeedsWithin(Duration.ofSeconds(10));
+    } finally {
+      resources.shutdown().get();
+    }
+  }
+
   private static void assertReported(Future<?> task) {
     assertThatThrownBy(() -> task.get(10, TimeUnit.SECONDS))
         .hasRootCauseInstanceOf(BlockingOperationError.class);
@@ -94,15 +118,19 @@ class BlockingIsDetectedTest {
   /** Holds the mutex until the action, on a non-blocking thread, waits for it or ends. */
   private static Future<?> runWhileHeld(Lock mutex, Runnable action) {
     FutureTask<?> task = new FutureTask<>(action, null);
-    Thread thread = new NonBlockingThread(task);
     mutex.lock();
     try {
-      thread.start();
-      await().until(() -> task.isDone() || thread.getState() == Thread.State.WAITING);
+      runUntilWaiting(task);
     } finally {
       mutex.unlock();
     }
     return task;
+  }
+
+  private static void runUntilWaiting(FutureTask<?> task) {
+    Thread thread = new NonBlockingThread(task);
+    thread.start();
+    await().until(() -> task.isDone() || thread.getState() == Thread.State.WAITING);
   }
 
   private static final class NonBlockingThread extends Thread implements NonBlocking {

@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.locks.ReentrantLock;
 import reactor.blockhound.BlockHound;
 import reactor.blockhound.BlockingOperationError;
@@ -48,6 +49,9 @@ public final class LettuceBlocks implements BlockHoundIntegration {
    * Whether Lettuce waits for one of its own mutexes, outside any call from Monolock. Its event
    * loops contend for them briefly, and an error there makes topology discovery drop a healthy
    * server.
+   *
+   * <p>With {@code requestQueueSize}, every write also takes the mutex of a bounded queue. An error
+   * thrown while waiting for a mutex leaves a dead waiter behind, which blocks all later ones.
    */
   private static boolean isLettuceInternalContention(StackTraceElement[] stack) {
     String mutex = ReentrantLock.class.getName();
@@ -57,6 +61,13 @@ public final class LettuceBlocks implements BlockHoundIntegration {
             .dropWhile(name -> !name.equals(mutex))
             .skip(1)
             .toList();
+    boolean isRequestQueue =
+        callers.size() > 1
+            && callers.get(0).equals(ArrayBlockingQueue.class.getName())
+            && callers.get(1).equals("io.lettuce.core.protocol.DefaultEndpoint");
+    if (isRequestQueue) {
+      return true;
+    }
     return !callers.isEmpty()
         && callers.get(0).startsWith("io.lettuce.")
         && callers.stream().noneMatch(name -> name.startsWith("io.monolock."));
