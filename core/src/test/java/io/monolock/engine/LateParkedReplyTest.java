@@ -80,6 +80,18 @@ class LateParkedReplyTest {
   }
 
   @Test
+  void entryFromAnAttemptAfterTheGrantIsRemovedWhenTheReleaseFindsTheLockLost() {
+    granted(other.acquire("a", FAIR).toFuture());
+    CompletableFuture<Lock> waiter = locker.acquire("a", FAIR).toFuture();
+    // The store has granted the key, lost it to another holder and queued the waiter again.
+    parked.get(0).tryEmitValue(new Grant.Granted(true, OptionalLong.empty())).orThrow();
+
+    assertThat(granted(waiter).release().toFuture()).isCompletedWithValue(false);
+
+    assertThat(departedTokens).containsExactly(parkedTokens.get(0));
+  }
+
+  @Test
   void refusalDoesNotParkASuccessorWithAShortTtl() {
     granted(other.acquire("a", FAIR).toFuture());
     CompletableFuture<Lock> leaving = locker.acquire("a", FAIR).toFuture();

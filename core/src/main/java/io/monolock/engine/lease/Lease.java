@@ -60,6 +60,7 @@ public final class Lease {
   /** Null unless a hold has {@code holdAtLeast}. */
   private @Nullable MinimumHolds minimumHolds;
 
+  private @Nullable Runnable lossCleanup;
   private GrantTimes grantTimes = GrantTimes.NONE;
 
   private boolean everHeld;
@@ -466,9 +467,19 @@ public final class Lease {
         }
       }
       release.keptTooLong().forEach(keys -> acquiredKeys.add(LockKeys.of(keys)));
-    } else if (engine.now() < latestExpiry) {
+      return;
+    }
+    if (engine.now() < latestExpiry) {
       acquiredKeys.addHalves(release.keys());
     }
+    if (lossCleanup != null) {
+      lossCleanup.run();
+    }
+  }
+
+  /** Sets an idempotent action for the case that a release finds the keys no longer owned. */
+  public void whenReleaseFindsLoss(Runnable cleanup) {
+    lossCleanup = cleanup;
   }
 
   /** Records that the store rejected a release, which is then repeated later. */

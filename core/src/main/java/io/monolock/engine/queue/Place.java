@@ -223,6 +223,10 @@ final class Place {
   }
 
   void onGranted(AcquireCommand attempt) {
+    if (attempt.isParked() && entry != null) {
+      // If the key is lost at once, an attempt that follows the grant creates the entry again.
+      attempt.lease().whenReleaseFindsLoss(entry::leaveStoreQueue);
+    }
     if (attempt == entry || attempt.isParked()) {
       entry = null;
     }
