@@ -75,6 +75,7 @@ final class AttemptSchedule {
   private boolean spunLong;
   private int waitersAhead = NOT_QUEUED;
   private long positionChangedAt;
+  private boolean hasMovedUp;
 
   /** The smoothed time that it takes to move up by one position in the store's queue. */
   private long timePerPosition = MIN_WAKE_UP_GAP;
@@ -247,15 +248,17 @@ final class AttemptSchedule {
 
   /** Records a position, and returns half the expected time until the waiter is next. */
   private long gapAt(int ahead, long now) {
-    if (ahead < waitersAhead) {
+    boolean movesUp = ahead < waitersAhead;
+    // The pace shows between two moves: an initial position may be only a lower bound. The first
+    // waiter has no gap to get wrong, and must know the pace to decide whether to spin.
+    if (movesUp && (hasMovedUp || ahead == 0)) {
       long sample = (now - positionChangedAt) / (waitersAhead - ahead);
-      // One slow move may only be the end of a long wait, after which the queue moves fast.
-      long limit = Math.max(2 * MAX_WAKE_UP_GAP, 4 * timePerPosition);
-      timePerPosition = Math.min((timePerPosition + sample) / 2, limit);
+      timePerPosition = (timePerPosition + sample) / 2;
     }
     if (ahead != waitersAhead) {
       waitersAhead = ahead;
       positionChangedAt = now;
+      hasMovedUp = movesUp;
     }
     long gap = (ahead - 1) * Math.min(MAX_GAP_PER_POSITION, timePerPosition / 2);
     return Math.max(MIN_WAKE_UP_GAP, Math.min(gap, MAX_POSITION_GAP));

@@ -61,9 +61,16 @@ class AttemptScheduleTest {
   @Test
   void waiterFurtherBackDefersWakeUpsForLonger() {
     assertThat(gapAfterRefusalAt(11, 0)).isEqualTo(1_250_000);
-    assertThat(gapAfterRefusalAt(10, 1_000 * MS)).as("after one slow move").isEqualTo(45 * MS);
-    assertThat(gapAfterRefusalAt(3, 1_500 * MS)).as("after two").isEqualTo(40 * MS);
+    gapAfterRefusalAt(10, 1_000 * MS);
+    assertThat(gapAfterRefusalAt(3, 1_500 * MS)).isEqualTo(35_839_284);
     assertThat(gapAfterRefusalAt(1, 2_000 * MS)).isEqualTo(250_000);
+  }
+
+  @Test
+  void waitBeforeTheFirstMoveDoesNotWidenTheGap() {
+    gapAfterRefusalAt(8, 0);
+
+    assertThat(gapAfterRefusalAt(7, 10_000 * MS)).isEqualTo(750_000);
   }
 
   @Test
