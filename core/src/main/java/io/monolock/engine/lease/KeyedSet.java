@@ -81,11 +81,8 @@ final class KeyedSet<T extends KeyedSet.Element> extends SmallSet<T> {
 
   /** Returns a copy of the elements that have one of the keys. */
   List<T> withAny(LockKeys keys) {
-    if (byKey == null && size() <= 1) {
-      return hasAny(keys) ? toList() : List.of();
-    }
     if (byKey == null) {
-      return toList().stream().filter(each -> each.keys().overlaps(keys)).toList();
+      return matching(each -> each.keys().overlaps(keys));
     }
     Set<T> found = new LinkedHashSet<>();
     for (String key : keys.asList()) {

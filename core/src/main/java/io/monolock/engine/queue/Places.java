@@ -144,7 +144,12 @@ final class Places {
   }
 
   private @Nullable Place placeOf(AcquireRequest waiter) {
-    return places.stream().filter(place -> place.waiter() == waiter).findFirst().orElse(null);
+    for (Place place : places) {
+      if (place.waiter() == waiter) {
+        return place;
+      }
+    }
+    return null;
   }
 
   long nextAttemptAt() {

@@ -73,6 +73,16 @@ public class SmallSet<T> {
     return find(condition) != null;
   }
 
+  /** Returns a copy of the matching elements. */
+  public List<T> matching(Predicate<? super T> condition) {
+    if (!anyMatch(condition)) {
+      return List.of();
+    }
+    List<T> found = new ArrayList<>(toList());
+    found.removeIf(condition.negate());
+    return found;
+  }
+
   /** Returns a copy, which can be iterated while the set changes. */
   public List<T> toList() {
     if (first == null) {

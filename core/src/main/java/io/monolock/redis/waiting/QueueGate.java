@@ -49,11 +49,11 @@ public final class QueueGate {
 
   static final Grant REFUSAL = new Grant.Busy(Optional.of(ENTRY_TTL), MAX_AHEAD, false);
 
-  /** What becomes of an attempt. */
+  /** Whether an attempt is sent to Redis or refused locally. */
   public enum Admission {
     SEND,
     REFUSE,
-    /** The waiter was admitted earlier, and its entry must not reserve permits meanwhile. */
+    /** Refuses a waiter that has an entry in Redis, and removes that so it reserves no permits. */
     LEAVE_AND_REFUSE
   }
 
@@ -203,16 +203,16 @@ public final class QueueGate {
     List<Runnable> admitted = new ArrayList<>();
     Set<Entry> examined = new HashSet<>();
     for (String key : keys) {
-      byKey.getOrDefault(key, Collections.emptyNavigableSet()).stream()
-          .limit(capacity)
-          .filter(entry -> entry.wake != null && examined.add(entry))
-          .filter(entry -> !isBehindRefusals(entry) && isNearHead(entry))
-          .limit(byRefusingKey.containsKey(key) ? 1 : 2)
-          .forEach(
-              entry -> {
-                admitted.add(entry.wake);
-                entry.wake = null;
-              });
+      int limit = admitted.size() + (byRefusingKey.containsKey(key) ? 1 : 2);
+      Iterator<Entry> queue = byKey.getOrDefault(key, Collections.emptyNavigableSet()).iterator();
+      for (int i = 0; i < capacity && admitted.size() < limit && queue.hasNext(); i++) {
+        Entry entry = queue.next();
+        Runnable wake = entry.wake;
+        if (wake != null && examined.add(entry) && !isBehindRefusals(entry) && isNearHead(entry)) {
+          admitted.add(wake);
+          entry.wake = null;
+        }
+      }
     }
     return admitted;
   }
