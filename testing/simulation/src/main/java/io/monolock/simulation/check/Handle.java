@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.simulation.Instance;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
+import java.util.Map;
 
 /** A lock in a caller's hand. */
 public final class Handle {
@@ -32,6 +33,8 @@ public final class Handle {
   /** Before which others it was granted. */
   final long grantedOrder;
 
+  private final Map<String, Long> grantedOrderByKey;
+
   boolean released;
   long releaseAskedAt;
 
@@ -49,6 +52,7 @@ public final class Handle {
     this.grantedAt = facts.grantedAt;
     this.takenAt = facts.freshlyGrantedAt;
     this.grantedOrder = facts.grantedOrder;
+    this.grantedOrderByKey = Map.copyOf(facts.grantedOrderByKey);
     this.permits = call.options.permits();
     this.weight = call.options.weight();
     this.isUsers = call.options.token().isPresent() || call.kind == Call.Kind.ATTACH;
@@ -72,6 +76,16 @@ public final class Handle {
   /** From when on a server that forgets its keys forgets this lock. */
   long since() {
     return Math.min(call.askedAt, grantedAt);
+  }
+
+  /** Returns whether it got a key before another handle did. */
+  boolean gotBefore(Handle other, String key) {
+    return grantedOrder(key) < other.grantedOrder(key);
+  }
+
+  /** A supplied token may have got the key in any grant, so its last one counts. */
+  private long grantedOrder(String key) {
+    return isUsers ? grantedOrder : grantedOrderByKey.getOrDefault(key, grantedOrder);
   }
 
   boolean sharesWith(Handle other) {

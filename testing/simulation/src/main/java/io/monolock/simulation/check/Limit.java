@@ -23,7 +23,7 @@ final class Limit extends Rule {
     for (String key : newcomer.keys.asList()) {
       count(newcomer, newcomer, key);
       for (Handle other : checker.open) {
-        if (other.grantedOrder > newcomer.grantedOrder && other.hasValid(key)) {
+        if (newcomer.gotBefore(other, key) && other.hasValid(key)) {
           count(other, newcomer, key); // what was granted first may come last
         }
       }
@@ -54,7 +54,7 @@ final class Limit extends Rule {
     boolean isOrderKnown = !other.isUsers || other.grantedAt == other.takenAt;
     if (other != handle
         && isOrderKnown
-        && other.grantedOrder < handle.grantedOrder
+        && other.gotBefore(handle, key)
         && other.hasValid(key)
         && !checker.isExcused(other, handle, key)) {
       tokens.merge(other.token, other.weight, Math::max);

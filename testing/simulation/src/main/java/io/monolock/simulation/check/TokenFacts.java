@@ -59,6 +59,9 @@ final class TokenFacts {
   /** The number of the last grant, among all, but for those of what it had already. */
   long grantedOrder;
 
+  /** The same for each key, as a lock across slots gets its keys in several grants. */
+  final Map<String, Long> grantedOrderByKey = new LinkedHashMap<>();
+
   long freshlyGrantedAt;
 
   /** The number of holders of each key, right after the last fresh grant. */
@@ -78,6 +81,7 @@ final class TokenFacts {
   void freshlyGranted(Server server, Command command, long now) {
     freshlyGrantedAt = now;
     for (String key : command.keys().asList()) {
+      grantedOrderByKey.put(key, grantedOrder);
       Entry entry = server.data().get(key);
       holdersAtGrant.put(key, entry == null ? 0 : entry.shares().size());
     }

@@ -208,8 +208,8 @@ final class Turns extends Rule {
   }
 
   /**
-   * Whether it stands behind one in its own locker that does not wait in the order of arrival, that
-   * cannot make use of its turns, or that is in the queue for only one of its slots.
+   * Returns whether {@code other} is an earlier call of the same locker that can delay {@code call}
+   * out of FIFO order: it is unordered, its TTL is too short to use a grant, or it spans slots.
    */
   private boolean isUnfairBefore(Call other, Call call) {
     return other.askedOrder < call.askedOrder
