@@ -10,6 +10,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Finds callers that were served after one that came later, on keys for which all wait in the order
@@ -19,15 +21,22 @@ import java.util.Map;
  * way of a command. So a caller counts from when it had to wait and all before it in its client
  * were served or had given up. It may be overtaken if a command of its client was slow meanwhile:
  * on a busy machine one may be given up, and with it the place.
+ *
+ * <p>A caller across slots waits for each of its keys in the same local queue as the callers of
+ * that key alone, and so counts as one of them.
  */
 final class TurnCheck {
 
   /** The way of a command, and what the threads of a busy machine take. */
   static final long UNDER_WAY = 100_000_000;
 
+  private static final Pattern KEY_LIST = Pattern.compile("\\[([^\\]]+)]");
+
   private final Map<String, Long> began = new HashMap<>();
-  private final Map<String, String> plans = new HashMap<>();
+  private final Map<String, List<String>> keysByCall = new HashMap<>();
   private final Map<String, Long> waits = new HashMap<>();
+  private final Map<String, Long> stoppedWaiting = new HashMap<>();
+  private final List<CallBegan> acrossSlots = new ArrayList<>();
   private final List<CallEnded> inVain = new ArrayList<>();
   private final List<CommandWasSlow> slow;
 
@@ -35,12 +44,20 @@ final class TurnCheck {
     slow = history.slow();
     for (CallBegan one : history.began()) {
       began.put(one.call(), one.at());
-      plans.put(one.call(), one.what());
+      List<String> keys = keysOf(one);
+      keysByCall.put(one.call(), keys);
+      if (spansSlots(keys)) {
+        acrossSlots.add(one);
+      }
+    }
+    for (HandleHeld one : history.held()) {
+      stoppedWaiting.put(one.call(), one.at());
     }
     for (CallWaits one : history.waiting()) {
       waits.putIfAbsent(one.call(), one.at());
     }
     for (CallEnded one : history.ended()) {
+      stoppedWaiting.putIfAbsent(one.call(), one.at());
       if (!one.outcome().equals(CallEnded.VALUE)) {
         inVain.add(one);
       }
@@ -85,6 +102,11 @@ final class TurnCheck {
         first = Math.max(first, other.at());
       }
     }
+    for (CallBegan other : acrossSlots) {
+      if (isBefore(other, late) && queuesFor(other, late.keys())) {
+        first = Math.max(first, stoppedWaiting.getOrDefault(other.call(), late.at()));
+      }
+    }
     for (HandleHeld other : before) {
       if (began.getOrDefault(other.call(), 0L) > waited + UNDER_WAY
           && other.sent() > first + UNDER_WAY
@@ -104,8 +126,23 @@ final class TurnCheck {
             gone ->
                 isBefore(gone, holder)
                     && began.getOrDefault(gone.call(), 0L) <= beganBy
-                    && plans.getOrDefault(gone.call(), "").contains(holder.keys().toString())
+                    && queuesFor(gone, holder.keys())
                     && Math.abs(holder.sent() - gone.at()) <= UNDER_WAY);
+  }
+
+  private boolean queuesFor(CallEvent call, List<String> keys) {
+    List<String> own = keysByCall.getOrDefault(call.call(), List.of());
+    return own.equals(keys) || (spansSlots(own) && own.containsAll(keys));
+  }
+
+  private static List<String> keysOf(CallBegan call) {
+    Matcher keys = KEY_LIST.matcher(call.what());
+    return keys.find() ? List.of(keys.group(1).split(", ", -1)) : List.of();
+  }
+
+  /** Only the keys on a cluster have hash tags. */
+  private static boolean spansSlots(List<String> keys) {
+    return keys.stream().map(key -> key.substring(0, key.indexOf('}') + 1)).distinct().count() > 1;
   }
 
   /** Whether it may have stood before the other one in the line of their client. */

@@ -189,6 +189,28 @@ class CheckerTest {
     assertThat(soFar(history)).isEmpty();
   }
 
+  @Test
+  void earlierCallerAcrossSlotsDelaysOnlyLaterCallersOfItsClientForItsKeys() {
+    assertThat(rulesIfOneWaits("1-0", "[a, {b}1]", 7 * WAY)).isEmpty();
+    assertThat(rulesIfOneWaits("1-0", "[a, {b}1]", WAY)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneWaits("2-0", "[a, {b}1]", 7 * WAY)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneWaits("1-0", "[c, {b}1]", 7 * WAY)).containsExactly(Checker.TURN);
+    assertThat(rulesIfOneWaits("1-0", "[a, c]", 7 * WAY)).containsExactly(Checker.TURN);
+  }
+
+  @Test
+  void latecomerMayInheritTheTurnOfACallerAcrossSlots() {
+    assertThat(rulesIfOneGivesUp("2-0", 0, "[{b}1, a]", 3 * WAY - 1)).isEmpty();
+    assertThat(rulesIfOneGivesUp("2-0", 0, "[c, a]", 3 * WAY - 1)).containsExactly(Checker.TURN);
+  }
+
+  private static List<String> rulesIfOneWaits(String call, String keys, long servedAt) {
+    History history = History.of(overtaking("2-1", 2 * WAY));
+    history.add(new CallBegan(-1, call, "SCOPE of " + keys));
+    history.add(held(call, 0, servedAt, servedAt + 1, "{b}1"));
+    return rules(soFar(history));
+  }
+
   private static HandleHeld reader(String call, long fence, long from, long until) {
     return sharing(Integer.MAX_VALUE, call, fence, from, until);
   }
