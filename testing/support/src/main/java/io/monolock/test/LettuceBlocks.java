@@ -38,36 +38,39 @@ public final class LettuceBlocks implements BlockHoundIntegration {
     builder.blockingMethodCallback(
         method -> {
           Error blocking = new BlockingOperationError(method);
-          if (!isLettuceInternalContention(blocking.getStackTrace())) {
+          List<String> callers = mutexCallers(blocking.getStackTrace());
+          if (!isRequestQueue(callers) && !isLettuceInternalContention(callers)) {
             blocking.printStackTrace();
             throw blocking;
           }
         });
   }
 
+  /** Returns the classes that wait for a mutex, innermost first, or none for other blocking. */
+  private static List<String> mutexCallers(StackTraceElement[] stack) {
+    return Arrays.stream(stack)
+        .map(StackTraceElement::getClassName)
+        .dropWhile(name -> !name.equals(ReentrantLock.class.getName()))
+        .skip(1)
+        .toList();
+  }
+
+  /**
+   * With {@code requestQueueSize}, every write takes the mutex of a bounded queue. An error thrown
+   * while waiting for a mutex leaves a dead waiter behind, which blocks all later ones.
+   */
+  private static boolean isRequestQueue(List<String> callers) {
+    return callers.size() > 1
+        && callers.get(0).equals(ArrayBlockingQueue.class.getName())
+        && callers.get(1).equals("io.lettuce.core.protocol.DefaultEndpoint");
+  }
+
   /**
    * Whether Lettuce waits for one of its own mutexes, outside any call from Monolock. Its event
    * loops contend for them briefly, and an error there makes topology discovery drop a healthy
    * server.
-   *
-   * <p>With {@code requestQueueSize}, every write also takes the mutex of a bounded queue. An error
-   * thrown while waiting for a mutex leaves a dead waiter behind, which blocks all later ones.
    */
-  private static boolean isLettuceInternalContention(StackTraceElement[] stack) {
-    String mutex = ReentrantLock.class.getName();
-    List<String> callers =
-        Arrays.stream(stack)
-            .map(StackTraceElement::getClassName)
-            .dropWhile(name -> !name.equals(mutex))
-            .skip(1)
-            .toList();
-    boolean isRequestQueue =
-        callers.size() > 1
-            && callers.get(0).equals(ArrayBlockingQueue.class.getName())
-            && callers.get(1).equals("io.lettuce.core.protocol.DefaultEndpoint");
-    if (isRequestQueue) {
-      return true;
-    }
+  private static boolean isLettuceInternalContention(List<String> callers) {
     return !callers.isEmpty()
         && callers.get(0).startsWith("io.lettuce.")
         && callers.stream().noneMatch(name -> name.startsWith("io.monolock."));
