@@ -43,6 +43,8 @@ final class MonolockContender implements Contender {
   /** A second locker for {@link LockType#APPROXIMATE_PERMIT}, on one server only. */
   private @Nullable ReactiveLocker approximate;
 
+  private @Nullable RedisURI server;
+
   MonolockContender(AbstractRedisClient client, LockStore store, Style style) {
     this(client, ReactiveLocker.create(store), style);
   }
@@ -59,10 +61,7 @@ final class MonolockContender implements Contender {
     RedisURI server = RedisURI.create(uri);
     MonolockContender contender =
         new MonolockContender(client, RedisLockStore.create(client, server), style);
-    contender.approximate =
-        ReactiveLocker.builder(RedisLockStore.create(client, server))
-            .approximatePermitOrder(true)
-            .build();
+    contender.server = server;
     return contender;
   }
 
@@ -130,8 +129,19 @@ final class MonolockContender implements Contender {
           case PERMIT, APPROXIMATE_PERMIT, JOB_PERMIT -> OPTIONS.permits(type.permits());
           case READ -> OPTIONS.shared(true);
         };
-    return (type == LockType.APPROXIMATE_PERMIT ? requireNonNull(approximate) : locker)
+    return (type == LockType.APPROXIMATE_PERMIT ? approximate() : locker)
         .withLock(keys, options, body);
+  }
+
+  private synchronized ReactiveLocker approximate() {
+    if (approximate == null) {
+      approximate =
+          ReactiveLocker.builder(
+                  RedisLockStore.create((RedisClient) client, requireNonNull(server)))
+              .approximatePermitOrder(true)
+              .build();
+    }
+    return approximate;
   }
 
   @Override

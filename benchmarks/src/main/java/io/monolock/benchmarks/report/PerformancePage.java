@@ -84,8 +84,8 @@ public final class PerformancePage {
         .filter(problem -> results.total(problem) > 0)
         .map(
             problem ->
-                " **%s: %s** (see the raw rounds)."
-                    .formatted(problem.title(), results.total(problem)))
+                " **%s: %s** (%s)."
+                    .formatted(problem.title(), results.total(problem), results.namesWith(problem)))
         .collect(Collectors.joining("", method, ""));
   }
 

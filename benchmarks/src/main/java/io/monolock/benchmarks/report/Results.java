@@ -4,6 +4,7 @@ package io.monolock.benchmarks.report;
 import io.monolock.benchmarks.contender.Contenders;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -54,6 +55,15 @@ public record Results(String environment, List<Round> rounds) {
   /** Returns the sum of a counter over all rounds and contenders. */
   public long total(Metric metric) {
     return Math.round(values(rounds.stream(), metric).sum());
+  }
+
+  /** Lists the contenders for which a counter was above zero in some round. */
+  String namesWith(Metric counter) {
+    return rounds.stream()
+        .filter(round -> round.sample().get(counter) > 0)
+        .map(round -> round.contender().title())
+        .distinct()
+        .collect(Collectors.joining(", "));
   }
 
   /** Returns a Markdown table with the medians of each contender, and the first metric's spread. */

@@ -20,7 +20,7 @@ final class IdleWaiters implements Scenario {
 
   private static final int WAITERS = 10_000;
   private static final int INSTANCES = 50;
-  private static final int CALLERS_PER_INSTANCE = 40;
+  private static final int CALLERS_PER_INSTANCE = 8;
 
   /** Long enough for the default retry backoff to reach its maximum. */
   private static final Duration RAMP_UP = Duration.ofSeconds(3);

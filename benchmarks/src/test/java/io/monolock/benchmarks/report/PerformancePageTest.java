@@ -69,6 +69,7 @@ class PerformancePageTest {
 
   @Test
   void aFailureInOneRoundIsNotHiddenByTheMedian() throws IOException {
-    assertThat(page(results("Monday", Metric.FAILURES, 0, 4, 0))).contains("**Failures: 4**");
+    assertThat(page(results("Monday", Metric.FAILURES, 0, 4, 0)))
+        .contains("**Failures: 4** (" + Contenders.RAW.title() + ").");
   }
 }
