@@ -8,6 +8,7 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -69,21 +70,32 @@ final class FewCommands extends Rule {
     if (call.wantsLock() || call.kind == Call.Kind.TRY_ACQUIRE) {
 
       boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
-      Moment moment = moment(call.instance.process(), call.keys);
-      // A single attempt is repeated if its locker was still giving up the keys.
-      moment.joined += single ? 2 : 1;
-      moment.singleAttempts += single ? 1 : 0;
-      if (single) {
-        moment.repeatable.add(call);
+      for (LockKeys part : parts(call)) {
+        Moment moment = moment(call.instance.process(), part);
+        // A single attempt is repeated if its locker was still giving up the keys.
+        moment.joined += single ? 2 : 1;
+        moment.singleAttempts += single ? 1 : 0;
+        if (single) {
+          moment.repeatable.add(call);
+        }
       }
     }
   }
 
+  /** A call across slots sends its commands for one key at a time. */
+  private List<LockKeys> parts(Call call) {
+    return checker.spansSlots(call)
+        ? call.keys.asList().stream().map(LockKeys::of).toList()
+        : List.of(call.keys);
+  }
+
   @Override
   void ended(Call call) {
-    Moment current = lines.get(new Line(call.instance.process(), call.keys));
-    if (current != null) {
-      current.repeatable.remove(call);
+    for (LockKeys part : parts(call)) {
+      Moment current = lines.get(new Line(call.instance.process(), part));
+      if (current != null) {
+        current.repeatable.remove(call);
+      }
     }
     boolean wasInLine = call.options.token().isEmpty() && !call.options.waitAtMost().isZero();
     if (call.wantsLock() && !call.hasLock() && wasInLine) {
