@@ -103,6 +103,7 @@ final class Turns extends Rule {
     }
     if (call.wantsLock() && !call.hasLock() && !call.options.waitAtMost().isZero()) {
       departures.add(call);
+      moveUpBehind(call);
     }
     left(call, false);
   }
@@ -118,6 +119,31 @@ final class Turns extends Rule {
     }
   }
 
+  /**
+   * A locker queues only two waiters for a full semaphore, whatever their other keys. The third
+   * needs an entry only from now on.
+   */
+  private void moveUpBehind(Call gone) {
+    for (Waiter waiter : waiting) {
+      Call call = waiter.call;
+      if (!gone.keys.equals(call.keys)
+          && isEarlierPermitCall(gone, call)
+          && checker.calls.stream()
+              .anyMatch(one -> one != gone && one.isWaiting() && isEarlierPermitCall(one, call))) {
+        waiter.since = checker.world.now();
+      }
+    }
+  }
+
+  private static boolean isEarlierPermitCall(Call other, Call call) {
+    return other.askedOrder < call.askedOrder
+        && other.instance.equals(call.instance)
+        && call.options.permits() > 1
+        && other.options.permits() >= call.options.permits()
+        && !other.options.shared()
+        && !Collections.disjoint(other.keys.asSet(), call.keys.asSet());
+  }
+
   @Override
   void delivered(Handle handle) {
     for (Waiter waiter : waiting) {
@@ -128,6 +154,7 @@ final class Turns extends Rule {
     waiting.removeIf(waiter -> waiter.call == handle.call || waiter.call.isOver());
     // After a failed attempt, the first of a line may have had no entry to protect those behind it.
     boolean handsOver = checker.settings.abilities().transfers() && handle.permits == 1;
+    moveUpBehind(handle.call);
     left(handle.call, handsOver && isUndisturbed(handle, handle.call.askedAt));
     if (handle.permits > 1 && departures.inheritsFromOlder(handle, handle.call.askedAt)) {
       // It may have been served through an inherited entry, and then leaves its own to the next.
