@@ -38,6 +38,7 @@ public final class Checker implements Witness {
   final List<Call> calls = new ArrayList<>();
   final List<Handle> open = new ArrayList<>();
   final Map<String, TokenFacts> tokens = new LinkedHashMap<>();
+  private final LateReleases lateReleases = new LateReleases();
   private final Rule[] rules;
   private final Predicate<String> tolerated;
   private final Set<String> seen = new LinkedHashSet<>();
@@ -359,6 +360,7 @@ public final class Checker implements Witness {
     }
     if (command.kind() == Command.Kind.RELEASE) {
       facts.releaseSentAt = world.now();
+      lateReleases.onSent(command, world.now());
     } else if (command.kind() == Command.Kind.TRANSFER) {
       facts(command.next()).keys.addAll(command.keys().asList());
     }
@@ -396,6 +398,7 @@ public final class Checker implements Witness {
         }
       }
       case RELEASE -> {
+        facts.releasedLate |= lateReleases.onExecuted(command, facts.grantedAt);
         if (yes) {
           facts.freed(server, command, world.now());
         } else {
@@ -416,6 +419,11 @@ public final class Checker implements Witness {
     for (Rule rule : rules) {
       rule.executed(server, command, answer);
     }
+  }
+
+  @Override
+  public void timedOut(SimulatedProcess process, long sentBy) {
+    lateReleases.onTimedOut(process, sentBy);
   }
 
   @Override

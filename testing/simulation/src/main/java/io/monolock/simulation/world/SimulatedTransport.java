@@ -125,6 +125,7 @@ final class SimulatedTransport implements ScriptTransport {
   }
 
   void overdue(Duration timeout) {
+    link.witness.timedOut(link.process, link.world.now() - timeout.toNanos());
     link.connections().forEach(connection -> connection.overdue(timeout.toNanos()));
   }
 

@@ -20,6 +20,9 @@ public interface Witness {
    */
   default void executed(Server server, Command command, @Nullable Object answer) {}
 
+  /** A process has stopped waiting for the commands that it sent up to the given time. */
+  default void timedOut(SimulatedProcess process, long sentBy) {}
+
   /** A command reaches a server late, though its sender was told that it is lost. */
   default void late(Command command) {}
 
