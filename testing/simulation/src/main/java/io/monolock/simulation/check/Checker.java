@@ -381,19 +381,14 @@ public final class Checker implements Witness {
     switch (command.kind()) {
       case ACQUIRE -> {
         if (answer instanceof Grant.Granted granted) {
-          facts.granted(
-              server, command, world.now(), granted.fresh() ? order++ : facts.grantedOrder);
-          if (granted.fresh()) {
-            facts.freshlyGranted(server, command, world.now());
-          }
+          onGranted(facts, server, command, granted);
         }
       }
       case TRANSFER -> {
         if (answer != null) {
           facts.freed(server, command, world.now());
-          if (answer instanceof Grant.Granted) {
-            facts(command.next()).granted(server, command, world.now(), order++);
-            facts(command.next()).freshlyGranted(server, command, world.now());
+          if (answer instanceof Grant.Granted granted) {
+            onGranted(facts(command.next()), server, command, granted);
           }
         }
       }
@@ -411,6 +406,13 @@ public final class Checker implements Witness {
         }
       }
       default -> {}
+    }
+  }
+
+  private void onGranted(TokenFacts facts, Server server, Command command, Grant.Granted grant) {
+    facts.granted(server, command, world.now(), grant.fresh() ? order++ : facts.grantedOrder);
+    if (grant.fresh()) {
+      facts.freshlyGranted(server, command, world.now());
     }
   }
 
