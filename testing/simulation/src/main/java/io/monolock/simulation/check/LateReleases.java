@@ -9,7 +9,7 @@ import java.util.Map;
 
 /**
  * Finds releases that time out and are then overtaken by a grant to the same token. This can happen
- * on an intact connection, because a script that the server has forgotten is sent again.
+ * on an intact connection, because a command is resent after a {@code NOSCRIPT} error.
  */
 final class LateReleases {
 
