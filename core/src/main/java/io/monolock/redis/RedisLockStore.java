@@ -17,6 +17,7 @@ import io.monolock.redis.support.InvalidationListener;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.redis.waiting.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -399,6 +400,11 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     return locks.extend(keys, token, ttl);
+  }
+
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return locks.extendAll(extensions);
   }
 
   @Override

@@ -11,10 +11,10 @@ import reactor.core.publisher.Mono;
  *
  * <p>Methods that would bypass a subclass's overrides are not forwarded and keep the defaults of
  * {@link LockStore}: {@code transfer} calls this object's {@code release} and {@code acquire}, the
- * queued {@code acquire} ignores its {@link Turn}, {@code park} does nothing, and {@link #in}
- * supports only non-fair exclusive locks, without {@linkplain #weighted weights}. Override these
- * methods to retain the delegate's features, for example with {@code return new
- * Measured(store.in(mode))}.
+ * queued {@code acquire} ignores its {@link Turn}, {@code park} does nothing, {@code extendAll}
+ * calls this object's {@code extend}, and {@link #in} supports only non-fair exclusive locks,
+ * without {@linkplain #weighted weights}. Override these methods to retain the delegate's features,
+ * for example with {@code return new Measured(store.in(mode))}.
  */
 public abstract class DelegatingLockStore implements LockStore {
 

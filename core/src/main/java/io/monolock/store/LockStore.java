@@ -191,6 +191,24 @@ public interface LockStore {
   Mono<Boolean> extend(LockKeys keys, String token, Duration ttl);
 
   /**
+   * Extends several independent locks, each as {@link #extend} does. The locker refreshes all its
+   * locks through this method, so that a store can combine them into fewer commands.
+   *
+   * <p>The call as a whole is not atomic. Each result is emitted as soon as it is known, and a lock
+   * that fails or gets no response must not affect the others. By default, {@code extend} is called
+   * for all locks at once, each in its own context. That is also how the locker refreshes through a
+   * {@linkplain java.lang.reflect.Proxy dynamic proxy}, which may intercept only {@code extend}.
+   *
+   * @param extensions the locks, which may be in different {@linkplain #partition partitions}
+   * @return one result for each lock, in any order; an error applies to all locks without a result
+   */
+  default Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return Flux.range(0, extensions.size())
+        .flatMap(
+            index -> extensions.get(index).applyTo(this, index), Math.max(1, extensions.size()));
+  }
+
+  /**
    * Releases all keys if the token owns all of them.
    *
    * @param keys the keys

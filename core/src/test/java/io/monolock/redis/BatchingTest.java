@@ -11,6 +11,7 @@ import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
@@ -22,6 +23,7 @@ import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -29,14 +31,16 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
 
 /** Concurrent calls share scripts without affecting each other. */
 @ExtendWith(RedisExtension.class)
@@ -146,8 +150,40 @@ class BatchingTest extends StoreOnRedis {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void extensionsSucceedBehindAProxyThatRejectsOrMisroutesBatches(boolean rejects) {
+  @EnumSource(names = {"PLAIN", "FAIR", "READER"})
+  void extendAllSendsFullBatchesAndConfirmsEachFailure(LockType type) {
+    together(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    server.command("DEL", "lock:7", "lock:8");
+    server.command("RPUSH", "lock:8", "element");
+    long before = calls(server, "evalsha");
+
+    List<Object> extended = extendAll(type.of(store), LockType::token);
+
+    assertThat(calls(server, "evalsha") - before).isEqualTo(4);
+    assertThat(extended.remove(8)).isEqualTo(Reason.MISUSE);
+    assertThat(extended.remove(7)).isEqualTo(false);
+    assertThat(extended).hasSize(CALLS - 2).containsOnly(true);
+    assertThat(server.commandAsLong("PTTL", "lock:199")).isGreaterThan(LONG.toMillis());
+  }
+
+  /** Returns results or failure reasons, in the order of the keys. */
+  private static List<Object> extendAll(LockStore view, IntFunction<String> token) {
+    List<Extension> all =
+        IntStream.range(0, CALLS)
+            .mapToObj(i -> new Extension(key(i), token.apply(i), HOUR, Context.empty()))
+            .toList();
+    return result(
+        view.extendAll(all)
+            .sort(Comparator.comparingInt(Extension.Result::index))
+            .<Object>map(
+                one -> one.failure() instanceof StoreFailure e ? e.reason() : one.extended())
+            .collectList());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, false", "false, false", "true, true", "false, true"})
+  void extensionsSucceedBehindAProxyThatRejectsOrMisroutesBatches(
+      boolean rejects, boolean inOneCall) {
     together(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
     AtomicInteger batches = new AtomicInteger();
     CommandProxy.Rule rule =
@@ -164,8 +200,13 @@ class BatchingTest extends StoreOnRedis {
         };
     try (CommandProxy proxy = CommandProxy.before(server, () -> rule)) {
       RedisLockStore proxied = storeOn(RedisURI.create(proxy.uri()));
+      together(proxied, i -> Mono.empty());
       for (int round = 0; round < 2; round++) {
-        assertThat(together(proxied, i -> proxied.extend(key(i), ALICE, HOUR))).containsOnly(true);
+        assertThat(
+                inOneCall
+                    ? extendAll(proxied, i -> ALICE)
+                    : together(proxied, i -> proxied.extend(key(i), ALICE, HOUR)))
+            .containsOnly(true);
         assertThat(batches).hasValue(2);
       }
     }

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
 
 /**
  * What every {@link LockStore} has to do. The test class of a store implements this interface and
@@ -330,6 +331,28 @@ public interface LockStoreContract {
     result(store().acquire(A, ALICE, "kept", LONG, false));
     assertThat(extend(A, ALICE, LONGER)).isTrue();
     assertThat(inspect(A).orElseThrow().metadata()).contains("kept");
+  }
+
+  @Test
+  default void extendAllReportsEachLockSeparately() {
+    acquire(A, ALICE, LONG);
+    acquire(B, BOB, LONG);
+    List<Extension> extensions =
+        List.of(
+            new Extension(A, ALICE, LONGER, Context.empty()),
+            new Extension(B, ALICE, LONGER, Context.empty()),
+            new Extension(AB, BOB, LONGER, Context.empty()),
+            new Extension(B, BOB, SHORT, Context.empty()));
+
+    assertThat(result(store().extendAll(extensions).collectList()))
+        .containsExactlyInAnyOrder(
+            new Extension.Result(0, true, null),
+            new Extension.Result(1, false, null),
+            new Extension.Result(2, false, null),
+            new Extension.Result(3, true, null));
+    assertAbout(LONGER, remaining(A, ALICE));
+    assertAbout(LONG, remaining(B, BOB));
+    assertThat(result(store().extendAll(List.of()).collectList())).isEmpty();
   }
 
   // release

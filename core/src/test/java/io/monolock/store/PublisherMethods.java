@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
 
 /** Calls every method of a type that returns a publisher, so that a test covers new methods too. */
 public final class PublisherMethods {
@@ -86,6 +87,9 @@ public final class PublisherMethods {
     }
     if (type == boolean.class) {
       return false;
+    }
+    if (type == List.class) {
+      return List.of(new Extension(LockKeys.of(KEY), KEY, TTL, Context.empty()));
     }
     Function<Object, Mono<?>> body = lock -> Mono.empty();
     Collection<String> keys = List.of(KEY);

@@ -2,13 +2,17 @@
 package io.monolock.spring;
 
 import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
@@ -59,6 +63,14 @@ final class SharedStore extends DelegatingLockStore {
   public Mono<Grant> park(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
     return store.park(keys, token, metadata, ttl, fenced);
+  }
+
+  /** A proxy, as for an aspect, may intercept only {@code extend}. */
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return Proxy.isProxyClass(store.getClass())
+        ? super.extendAll(extensions)
+        : store.extendAll(extensions);
   }
 
   @Override

@@ -22,7 +22,7 @@ import reactor.core.publisher.MonoSink;
 public final class Batcher<R, T> {
 
   /** Bounds the time for which one script blocks Redis, and the size of Lua's stack. */
-  private static final int MAX_BATCH = 128;
+  static final int MAX_BATCH = 128;
 
   /** Bounds the permits that one script writes, as {@code MAX_WRITTEN} in holders.lua does. */
   public static final int MAX_WEIGHT = 16_384;

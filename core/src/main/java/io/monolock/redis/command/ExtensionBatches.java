@@ -5,21 +5,29 @@ import static io.monolock.redis.command.ScriptReplies.millis;
 
 import io.monolock.redis.support.HashSlots;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.store.Extension;
+import io.monolock.store.Extension.Result;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
+import reactor.util.context.Context;
 
 /**
- * Sends the extensions of one lock mode, combining those that are due together.
+ * Sends the extensions of one lock mode, in one script for each hash slot. Separate calls, as from
+ * a decorator or a quorum, are collected briefly so that they share scripts too.
  *
  * <p>Only success is taken from a batch. A proxy may reject a script with unrelated keys, or route
  * it by its first key to a server that lacks the others. Every other outcome is therefore confirmed
@@ -43,7 +51,7 @@ public final class ExtensionBatches {
     }
   }
 
-  private record Extension(LockKeys keys, String token, String ttl) {}
+  private static final Mono<Boolean> EXTENDED = Mono.just(true);
 
   private final ScriptSender sender;
   private final Scheduler scheduler;
@@ -65,18 +73,83 @@ public final class ExtensionBatches {
   }
 
   public Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {
-    Extension extension = new Extension(keys, token, millis(ttl));
-    String name = sender.keyNames().first(keys);
-    boolean hasSlots = sender.keyNames().hasSlots();
-    // Keys without a hash tag are too unlikely to share a slot.
-    if (keys.size() > 1
-        || ttl.compareTo(MIN_TTL) < 0
-        || (hasSlots && !HashSlots.hasTag(name))
-        || now() - pausedUntil < 0
-        || sender.beforeNextWrite(keys) == null) {
-      return sendOne(extension);
+    return extend(new Extension(keys, token, ttl, Context.empty()), weight);
+  }
+
+  private Mono<Boolean> extend(Extension extension, int weight) {
+    LockKeys keys = extension.keys();
+    return isBatchable(extension) && canBatch(keys)
+        ? batcher.call(sender.keyNames().slotOf(keys), extension, weight, this::linger)
+        : sendOne(extension);
+  }
+
+  /** Extends locks that have a weight of 1; see {@link LockStore#extendAll}. */
+  public Flux<Result> extendAll(List<Extension> all) {
+    return Flux.defer(
+        () -> {
+          List<List<Integer>> batches = split(all);
+          return Flux.fromIterable(batches)
+              .flatMap(batch -> send(all, batch), Math.max(1, batches.size()));
+        });
+  }
+
+  /** Groups the indexes of the extensions that can share a script. */
+  private List<List<Integer>> split(List<Extension> all) {
+    List<List<Integer>> batches = new ArrayList<>();
+    Map<Integer, List<Integer>> bySlot = new HashMap<>();
+    for (int index = 0; index < all.size(); index++) {
+      Extension extension = all.get(index);
+      if (!isBatchable(extension)) {
+        batches.add(List.of(index));
+        continue;
+      }
+      int slot = sender.keyNames().slotOf(extension.keys());
+      List<Integer> batch = bySlot.get(slot);
+      if (batch == null || batch.size() == Batcher.MAX_BATCH) {
+        batch = new ArrayList<>();
+        bySlot.put(slot, batch);
+        batches.add(batch);
+      }
+      batch.add(index);
     }
-    return batcher.call(sender.keyNames().slotOf(keys), extension, weight, this::linger);
+    return batches;
+  }
+
+  private Flux<Result> send(List<Extension> all, List<Integer> indexes) {
+    List<Extension> batch = indexes.stream().map(all::get).toList();
+    Extension first = batch.get(0);
+    Mono<List<Mono<Boolean>>> outcomes =
+        batch.size() > 1 && canBatch(first.keys())
+            ? Mono.defer(() -> sendAll(batch))
+                .contextWrite(first.context())
+                .onErrorResume(e -> Mono.just(Collections.nCopies(batch.size(), Mono.error(e))))
+            : Mono.just(batch.stream().map(one -> Mono.defer(() -> extend(one, 1))).toList());
+    return outcomes.flatMapMany(
+        each ->
+            Flux.range(0, batch.size())
+                .flatMap(i -> result(indexes.get(i), batch.get(i), each.get(i)), batch.size()));
+  }
+
+  @SuppressWarnings("ReferenceEquality") // the usual outcome needs no operators
+  private static Mono<Result> result(int index, Extension extension, Mono<Boolean> outcome) {
+    return outcome == EXTENDED
+        ? Mono.just(new Result(index, true, null))
+        : outcome
+            .map(extended -> new Result(index, extended, null))
+            .onErrorResume(error -> Mono.just(new Result(index, false, error)))
+            .contextWrite(extension.context());
+  }
+
+  /** On a cluster, keys without a hash tag are too unlikely to share a slot. */
+  private boolean isBatchable(Extension extension) {
+    KeyNames names = sender.keyNames();
+    return extension.keys().size() == 1
+        && extension.ttl().compareTo(MIN_TTL) >= 0
+        && (!names.hasSlots() || HashSlots.hasTag(names.first(extension.keys())));
+  }
+
+  private boolean canBatch(LockKeys keys) {
+    return now() - pausedUntil >= 0 && sender.beforeNextWrite(keys) != null;
   }
 
   private void linger(Runnable flush) {
@@ -88,11 +161,16 @@ public final class ExtensionBatches {
   }
 
   private String[] names(Extension extension) {
-    return sender.keyNames().of(extension.keys, suffixes);
+    return sender.keyNames().of(extension.keys(), suffixes);
   }
 
   private String[] args(Extension extension) {
-    return scripts.one.args().with("token", extension.token).with("ttl", extension.ttl).toArray();
+    return scripts
+        .one
+        .args()
+        .with("token", extension.token())
+        .with("ttl", millis(extension.ttl()))
+        .toArray();
   }
 
   private Mono<Boolean> sendOne(Extension extension) {
@@ -122,7 +200,7 @@ public final class ExtensionBatches {
     if (reply == ScriptReplies.SKIPPED) {
       return sendOne(extension);
     }
-    return reply == 1 ? Mono.just(true) : confirm(extension);
+    return reply == 1 ? EXTENDED : confirm(extension);
   }
 
   /** After a connection failure the batch may still arrive, so the caller must see that failure. */

@@ -17,6 +17,7 @@ import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -27,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
@@ -119,6 +121,15 @@ class FairLocks extends DelegatingLockStore {
                 removeEntry(request.keys, request.token).thenReturn(QueueGate.REFUSAL);
           };
         });
+  }
+
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return store.extendAll(extensions);
+  }
+
+  final Flux<Extension.Result> extendEach(List<Extension> extensions) {
+    return super.extendAll(extensions);
   }
 
   @Override

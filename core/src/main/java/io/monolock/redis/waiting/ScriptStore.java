@@ -14,6 +14,7 @@ import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
@@ -181,6 +182,11 @@ public final class ScriptStore implements LockStore {
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     return extensions.extend(keys, token, 1, ttl);
+  }
+
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return this.extensions.extendAll(extensions);
   }
 
   @Override

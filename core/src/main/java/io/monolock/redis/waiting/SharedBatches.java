@@ -14,6 +14,7 @@ import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.waiting.FairLocks.Request;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Turn;
@@ -23,6 +24,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
@@ -111,6 +113,10 @@ final class SharedBatches {
 
   Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {
     return extensions.extend(keys, token, weight, ttl);
+  }
+
+  Flux<Extension.Result> extendAll(List<Extension> all) {
+    return extensions.extendAll(all);
   }
 
   Mono<Boolean> release(LockKeys keys, String token, int permits, int weight, Duration keepFor) {

@@ -7,13 +7,16 @@ import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Supplier;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
@@ -67,6 +70,12 @@ final class SharedLocks extends FairLocks {
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     return throttled(keys, () -> calls.extend(keys, token, weight, ttl));
+  }
+
+  /** Weighted holders go through the throttle one by one. */
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return weight == 1 ? calls.extendAll(extensions) : extendEach(extensions);
   }
 
   @Override

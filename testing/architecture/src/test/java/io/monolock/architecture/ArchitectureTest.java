@@ -557,6 +557,8 @@ class ArchitectureTest {
     assertThat(publicTypes(classes, STORE))
         .containsExactlyInAnyOrder(
             "DelegatingLockStore",
+            "Extension",
+            "Extension$Result",
             "Grant",
             "Grant$Busy",
             "Grant$Granted",

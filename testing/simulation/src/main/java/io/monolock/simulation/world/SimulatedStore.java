@@ -5,6 +5,7 @@ import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.waiting.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -13,6 +14,7 @@ import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** The production script and waiting classes of the Redis store, on a simulated link. */
@@ -75,6 +77,16 @@ public final class SimulatedStore extends DelegatingLockStore {
     return store
         .extend(keys, token, ttl)
         .doFirst(() -> transport.onExtension(keys, token, ttl, mode));
+  }
+
+  @Override
+  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return store
+        .extendAll(extensions)
+        .doFirst(
+            () ->
+                extensions.forEach(
+                    one -> transport.onExtension(one.keys(), one.token(), one.ttl(), mode)));
   }
 
   @Override
