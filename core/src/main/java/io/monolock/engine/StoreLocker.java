@@ -21,7 +21,6 @@ import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -232,11 +231,7 @@ final class StoreLocker implements ReactiveLocker {
   /** Returns the view of the store for the lock mode. The store rejects a mode that it lacks. */
   private LockStore storeFor(LockOptions options) {
     validateWeight(required("options", options));
-    LockStore view =
-        options.permits() == 1 && !options.fair()
-            ? engine.store()
-            : engine.store().in(new Mode(options.permits(), options.fair()));
-    return options.weight() == 1 ? view : view.weighted(options.weight());
+    return engine.storeFor(options);
   }
 
   private static void validateWeight(LockOptions options) {

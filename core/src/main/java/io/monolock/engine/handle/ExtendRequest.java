@@ -77,7 +77,7 @@ final class ExtendRequest extends ResultSubscription<Void> {
       if (!owned) {
         hold.onOwnershipDenied(requestedAt());
       } else if (keys.equals(hold.keys())) {
-        hold.onExtended(this);
+        hold.onExtended(requestedAt(), ttl);
       }
       if (failIfLost()) {
         return;

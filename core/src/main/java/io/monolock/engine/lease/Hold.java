@@ -240,26 +240,30 @@ public final class Hold implements KeyedSet.Element {
 
   /** Submits an extension of this valid hold. */
   public void extend(ExtendCommand command) {
-    extended = true;
-    lease.recordExpiry(command.requestedAt(), command.ttl());
+    onExtending(command.requestedAt(), command.ttl());
     lease.submit(command);
+  }
+
+  void onExtending(long requestedAt, Duration ttl) {
+    extended = true;
+    lease.recordExpiry(requestedAt, ttl);
   }
 
   /**
    * Moves the deadline after a successful extension. Returns false if the response came too late.
    */
-  public boolean onExtended(ExtendCommand command) {
+  public boolean onExtended(long requestedAt, Duration ttl) {
     expireIfDue();
     if (hasEnded()) {
       return false;
     }
-    long newDeadline = deadline(command.requestedAt(), command.ttl());
+    long newDeadline = deadline(requestedAt, ttl);
     if (newDeadline > deadline) {
       deadline = newDeadline;
       engine.timers().postpone(deadlineTimer, newDeadline);
     }
-    confirmedAt = Math.max(confirmedAt, command.requestedAt());
-    lease.verifyIfPrimaryChanged(this, command.requestedAt());
+    confirmedAt = Math.max(confirmedAt, requestedAt);
+    lease.verifyIfPrimaryChanged(this, requestedAt);
     return true;
   }
 
@@ -288,6 +292,17 @@ public final class Hold implements KeyedSet.Element {
   }
 
   // Loss
+
+  /** Keeps a timer for the deadline only if the next refresh would notice it too late. */
+  void onNextCheckBy(long time) {
+    boolean needsTimer = deadline <= time && isDelivered() && !hasEnded();
+    if (needsTimer && deadlineTimer == null) {
+      watchDeadline();
+    } else if (!needsTimer && deadlineTimer != null) {
+      engine.timers().cancel(deadlineTimer);
+      deadlineTimer = null;
+    }
+  }
 
   private void watchDeadline() {
     deadlineTimer = engine.timers().at(deadline, this::onDeadlineTimer);
@@ -344,7 +359,9 @@ public final class Hold implements KeyedSet.Element {
     }
     endReason = reason;
     engine.timers().cancel(deadlineTimer);
-    stopRefreshing();
+    if (renewal != null) {
+      renewal.onHoldEnded();
+    }
     lease.removeHold(this);
     if (listener != null) {
       listener.onHoldEnded();

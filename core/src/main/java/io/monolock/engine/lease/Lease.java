@@ -152,6 +152,10 @@ public final class Lease {
     return listener;
   }
 
+  RefreshGroups refreshGroups() {
+    return registry.refreshGroups();
+  }
+
   Acquisition lastAcquisition() {
     return lastAcquisition;
   }
@@ -199,6 +203,18 @@ public final class Lease {
     acquiredKeys.checkAgain(command.keys());
     advance();
     endAnnouncements(command.keys());
+  }
+
+  /** Keeps track of a refresh that is still in flight when its hold ends. */
+  void awaitRefresh(Renewal renewal) {
+    commands.addRefresh(renewal);
+  }
+
+  void onRefreshFinished(Renewal renewal, boolean outcomeUnknown) {
+    extensionInDoubt |= outcomeUnknown;
+    if (commands.removeRefresh(renewal)) {
+      advance();
+    }
   }
 
   void onCommandOverdue(LeaseCommand<?> command) {
@@ -504,7 +520,7 @@ public final class Lease {
     return commands.isWaitingForRelease(keys);
   }
 
-  private boolean isReleasing(LockKeys keys) {
+  boolean isReleasing(LockKeys keys) {
     return releases.hasAny(keys);
   }
 

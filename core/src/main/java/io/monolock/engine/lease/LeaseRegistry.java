@@ -39,6 +39,7 @@ public final class LeaseRegistry {
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
   private final PendingReleases pendingReleases = new PendingReleases();
+  private final RefreshGroups refreshGroups;
   private long invalidatedAt = Nanos.PAST;
   private long primaryChangedAt = Nanos.PAST;
   private boolean releasesAbandoned;
@@ -47,6 +48,7 @@ public final class LeaseRegistry {
   public LeaseRegistry(EngineContext engine, LeaseListener listener) {
     this.engine = engine;
     this.listener = listener;
+    this.refreshGroups = new RefreshGroups(engine);
   }
 
   EngineContext engine() {
@@ -55,6 +57,10 @@ public final class LeaseRegistry {
 
   LeaseListener listener() {
     return listener;
+  }
+
+  RefreshGroups refreshGroups() {
+    return refreshGroups;
   }
 
   public PendingReleases pendingReleases() {

@@ -6,6 +6,7 @@ import io.monolock.store.LockKeys;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Orders the unfinished commands of one token. The engine cannot rely on the connection for that,
@@ -27,6 +28,9 @@ final class PendingCommands {
   private final KeyedSet<LeaseCommand<?>> blocked = new KeyedSet<>();
   private final KeyedSet<LeaseCommand<?>> inFlight = new KeyedSet<>();
 
+  /** The refreshes that have outlived their holds. Before that, no release can overtake them. */
+  private @Nullable KeyedSet<Renewal> refreshes;
+
   /** The number of release commands in both sets. Usually zero, which saves searching them. */
   private int releaseCount;
 
@@ -44,8 +48,19 @@ final class PendingCommands {
     }
   }
 
+  void addRefresh(Renewal renewal) {
+    if (refreshes == null) {
+      refreshes = new KeyedSet<>();
+    }
+    refreshes.add(renewal);
+  }
+
+  boolean removeRefresh(Renewal renewal) {
+    return refreshes != null && refreshes.remove(renewal);
+  }
+
   boolean isEmpty() {
-    return blocked.isEmpty() && inFlight.isEmpty();
+    return blocked.isEmpty() && inFlight.isEmpty() && (refreshes == null || refreshes.isEmpty());
   }
 
   List<LeaseCommand<?>> blocked() {
@@ -64,7 +79,9 @@ final class PendingCommands {
   private boolean mustWait(LeaseCommand<?> command) {
     LockKeys keys = command.keys();
     return switch (command.kind()) {
-      case RELEASE -> inFlight.hasAny(keys, PendingCommands::blocksRelease);
+      case RELEASE ->
+          inFlight.hasAny(keys, PendingCommands::blocksRelease)
+              || (refreshes != null && refreshes.hasAny(keys, Renewal::blocksRelease));
       case LEAVE_QUEUE -> hasRelease(keys) || hasAcquisitionInFlight(keys);
       case ACQUIRE, PARKED, EXTEND -> hasRelease(keys);
     };

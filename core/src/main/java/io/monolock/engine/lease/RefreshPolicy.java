@@ -9,6 +9,7 @@ import java.util.random.RandomGenerator;
 final class RefreshPolicy {
 
   private static final long FIRST_RETRY_DELAY = MILLISECONDS.toNanos(10);
+  private static final long RETRY_RESOLUTION = MILLISECONDS.toNanos(1);
   private static final int SLOTS_PER_PERIOD = 256;
 
   /** With the rounding to a slot, a refresh is at most 15% of the period early. */
@@ -16,18 +17,37 @@ final class RefreshPolicy {
 
   private RefreshPolicy() {}
 
+  /** Returns a third of the TTL, rounded down to whole slots. */
   static long period(long ttl) {
-    return ttl / 3;
+    return slot(ttl) * SLOTS_PER_PERIOD;
+  }
+
+  private static long slot(long ttl) {
+    return ttl / 3 / SLOTS_PER_PERIOD;
+  }
+
+  static boolean isSlotStart(long time, long ttl) {
+    return time % slot(ttl) == 0;
+  }
+
+  /** Returns by how much a tick can be late and still count as on schedule. */
+  static long tolerance(long ttl) {
+    return period(ttl) / 8;
   }
 
   /**
    * Returns the time of the next refresh. Jitter spreads out locks that were acquired together.
-   * Rounding down to a slot then makes many refreshes due at once, so that the store can batch
-   * them.
+   * Rounding down to a slot then makes many refreshes due at once, so that they form a group.
    */
   static long nextRefresh(long confirmedAt, long ttl, RandomGenerator random) {
     long time = confirmedAt + (long) (period(ttl) * random.nextDouble(MIN_JITTER_FACTOR, 1.0));
-    return time - Math.floorMod(time, period(ttl) / SLOTS_PER_PERIOD);
+    return time - Math.floorMod(time, slot(ttl));
+  }
+
+  /** Returns the time of a retry, rounded up so that locks that failed together retry together. */
+  static long nextRetry(long now, int failures, long ttl) {
+    long time = now + retryDelay(failures, ttl);
+    return time + Math.floorMod(-time, Math.min(RETRY_RESOLUTION, slot(ttl)));
   }
 
   /**
@@ -35,6 +55,6 @@ final class RefreshPolicy {
    * store that recovers shortly before the deadline still saves the lock.
    */
   static long retryDelay(int failures, long ttl) {
-    return Math.min(FIRST_RETRY_DELAY << Math.min(failures - 1, 30), period(ttl) / 8);
+    return Math.min(FIRST_RETRY_DELAY << Math.min(failures - 1, 30), ttl / 3 / 8);
   }
 }

@@ -5,19 +5,25 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.LockLostException.Reason;
 import io.monolock.LockStoreException;
+import io.monolock.engine.runtime.Contexts;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
-import io.monolock.engine.runtime.TimerWheel;
+import io.monolock.store.Extension;
+import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refreshes a hold periodically, one command at a time. A failed refresh is retried until the
- * hold's deadline. {@link RefreshPolicy} decides the timing.
+ * A hold's part in refreshing. It stays in its {@link RefreshGroup} while refreshes succeed, and
+ * has at most one in flight. After a failure it joins a group for the retry, until the hold's
+ * deadline. {@link RefreshPolicy} decides the timing.
+ *
+ * <p>A successful refresh stores no reference in a long-lived object, which for many locks would
+ * cost the garbage collector more than the refresh itself.
  */
-final class Renewal {
+final class Renewal implements KeyedSet.Element {
 
   private final EngineContext engine;
   private final Hold hold;
@@ -30,8 +36,14 @@ final class Renewal {
   private int consecutiveFailures;
   private boolean limitedByMaxHold;
   private @Nullable LockStoreException lastError;
-  private TimerWheel.@Nullable Timeout timer;
-  private @Nullable RefreshCommand inFlight;
+  private @Nullable RefreshGroup group;
+  private boolean inFlight;
+
+  /** Whether the store has received the refresh in flight. */
+  private boolean subscribed;
+
+  /** Whether the refresh in flight was shortened for a limit that has changed since. */
+  private boolean outdated;
 
   Renewal(EngineContext engine, Hold hold, long confirmedAt) {
     this.engine = engine;
@@ -39,10 +51,15 @@ final class Renewal {
     this.refreshedAt = confirmedAt;
   }
 
+  @Override
+  public LockKeys keys() {
+    return hold.keys();
+  }
+
   void start() {
     if (!active) {
       active = true;
-      if (inFlight == null) {
+      if (!inFlight) {
         scheduleNextRefresh();
       }
     }
@@ -50,7 +67,20 @@ final class Renewal {
 
   void stop() {
     active = false;
-    engine.timers().cancel(timer);
+    leaveGroup();
+  }
+
+  /** Stops, and makes the release of the keys wait for a refresh in flight. */
+  void onHoldEnded() {
+    stop();
+    if (inFlight) {
+      hold.lease().awaitRefresh(this);
+    }
+  }
+
+  /** See {@link ExtendCommand#mayBeOvertaken}. */
+  boolean blocksRelease() {
+    return !subscribed || !hold.lease().remainingMinimumHold(keys()).isZero();
   }
 
   boolean hasOwnLimit() {
@@ -59,10 +89,11 @@ final class Renewal {
 
   void limitTo(long time) {
     ownLimit = time;
-    if (limitedByMaxHold && active) {
-      // The last refresh was shortened, so its lease may end before the next one is due.
-      engine.timers().cancel(timer);
-      refresh();
+    // If the last refresh was shortened, its lease may end before the next one is due.
+    if (limitedByMaxHold && inFlight) {
+      outdated = true;
+    } else if (limitedByMaxHold) {
+      scheduleAt(engine.now());
     }
   }
 
@@ -83,12 +114,14 @@ final class Renewal {
     if (Failures.isErrorReply(lastError)) {
       return Reason.REFUSED;
     }
-    return lastError != null || inFlight != null ? Reason.UNREACHABLE : Reason.EXPIRED;
+    return lastError != null || inFlight ? Reason.UNREACHABLE : Reason.EXPIRED;
   }
 
   private long ttlNanos() {
     return hold.options().ttl().toNanos();
   }
+
+  // Membership
 
   private void scheduleNextRefresh() {
     scheduleAt(RefreshPolicy.nextRefresh(refreshedAt, ttlNanos(), engine.random()));
@@ -96,79 +129,118 @@ final class Renewal {
 
   private void scheduleAt(long time) {
     if (active) {
-      timer = engine.timers().at(time, this::refresh);
+      if (group != null) {
+        group.remove(this);
+      }
+      group = hold.lease().refreshGroups().groupFor(hold, Math.max(time, engine.now()));
+      group.add(this);
+      hold.onNextCheckBy(group.latestTick());
     }
   }
 
-  /** Refreshes even after a longer manual extension, because the response reveals a lost key. */
-  private void refresh() {
-    hold.expireIfDue();
-    if (hold.hasEnded()) {
-      return;
+  void leaveGroup() {
+    if (group != null) {
+      group.remove(this);
+      group = null;
+      hold.onNextCheckBy(Nanos.NEVER);
     }
-    Duration ttl = refreshTtl();
-    limitedByMaxHold = ttl.toNanos() < ttlNanos();
-    inFlight = new RefreshCommand(ttl);
-    inFlight.startTimeout(Duration.ofNanos(RefreshPolicy.period(ttlNanos())));
-    hold.extend(inFlight);
+  }
+
+  // One refresh
+
+  /** Refreshes even after a longer manual extension, because the response reveals a lost key. */
+  void refreshIn(RefreshRound round) {
+    hold.expireIfDue();
+    if (!active || inFlight) {
+      leaveGroup(); // The outcome of a refresh in flight decides when the next is due.
+    } else if (hold.lease().isReleasing(keys())) {
+      retry(null); // The caller has attached to keys that its token is releasing.
+    } else {
+      Duration ttl = refreshTtl(round.requestedAt());
+      limitedByMaxHold = ttl.toNanos() < ttlNanos();
+      inFlight = true;
+      subscribed = false;
+      outdated = false;
+      hold.onExtending(round.requestedAt(), ttl);
+      hold.onNextCheckBy(group == null ? Nanos.NEVER : group.latestTick());
+      String token = hold.lease().token();
+      round.add(this, new Extension(keys(), token, ttl, Contexts.withErrorStop(hold.context())));
+    }
   }
 
   /** Returns the TTL for a refresh, shortened so that the lock does not outlive its limit. */
-  private Duration refreshTtl() {
-    long remaining = (hasOwnLimit() ? ownLimit : hold.maxHoldEnd()) - engine.now();
+  private Duration refreshTtl(long now) {
+    long remaining = (hasOwnLimit() ? ownLimit : hold.maxHoldEnd()) - now;
     return remaining >= ttlNanos() || !hold.isDelivered()
         ? hold.options().ttl()
         : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
   }
 
-  private void onRefreshed(RefreshCommand command) {
-    if (hold.isDelivered()) {
-      engine.observer().refreshed(hold.id(), hold.keys());
+  void onSubscribed() {
+    subscribed = true;
+    if (hold.hasEnded()) {
+      hold.lease().sendUnblockedCommands();
     }
-    refreshedAt = Math.max(refreshedAt, command.requestedAt());
-    lastError = null;
-    consecutiveFailures = 0;
-    if (command == inFlight) {
-      inFlight = null;
+  }
+
+  /**
+   * Handles the store's response.
+   *
+   * @param awaited false if the refresh has timed out, and so is no longer the one in flight
+   */
+  void onResponse(long requestedAt, Duration ttl, boolean owned, boolean awaited) {
+    boolean extended = owned && hold.onExtended(requestedAt, ttl);
+    if (extended) {
+      onRefreshed(requestedAt);
+    } else if (!owned) {
+      hold.onOwnershipDenied(requestedAt);
+    }
+    if (!awaited) {
+      return;
+    }
+    finish(false);
+    if (!extended) {
+      retry(null); // The hold survives a denial if a later command has confirmed it.
+    } else if (outdated) {
+      scheduleAt(engine.now());
+    } else if (group == null) {
       scheduleNextRefresh();
     }
   }
 
-  private void retry(RefreshCommand command, @Nullable LockStoreException error) {
-    if (command != inFlight || hold.hasEnded()) {
+  private void onRefreshed(long requestedAt) {
+    if (hold.isDelivered()) {
+      engine.observer().refreshed(hold.id(), keys());
+    }
+    refreshedAt = Math.max(refreshedAt, requestedAt);
+    lastError = null;
+    consecutiveFailures = 0;
+  }
+
+  void onFailure(StoreFailure failure) {
+    finish(failure.isInDoubt());
+    retry(Failures.forCaller("refresh", keys(), failure));
+  }
+
+  private void finish(boolean inDoubt) {
+    inFlight = false;
+    if (inDoubt || hold.hasEnded()) {
+      hold.lease().onRefreshFinished(this, inDoubt);
+    }
+  }
+
+  private void retry(@Nullable LockStoreException error) {
+    if (hold.hasEnded()) {
       return;
     }
-    inFlight = null;
     // An error reply says what to fix, so a later timeout does not replace it.
     if (Failures.isErrorReply(error) || !Failures.isErrorReply(lastError)) {
       lastError = error;
     }
     consecutiveFailures++;
-    scheduleAt(engine.now() + RefreshPolicy.retryDelay(consecutiveFailures, ttlNanos()));
+    scheduleAt(RefreshPolicy.nextRetry(engine.now(), consecutiveFailures, ttlNanos()));
     if (error != null && hold.isDelivered()) {
-      engine.observer().refreshFailed(hold.id(), hold.keys(), error);
-    }
-  }
-
-  private final class RefreshCommand extends ExtendCommand {
-
-    RefreshCommand(Duration ttl) {
-      super(hold.lease(), hold.keys(), ttl, hold.context());
-    }
-
-    @Override
-    protected void onResponse(Boolean owned) {
-      if (!owned) {
-        hold.onOwnershipDenied(requestedAt());
-        retry(this, null); // The hold survives if a later command has confirmed it.
-      } else if (hold.onExtended(this)) {
-        onRefreshed(this);
-      }
-    }
-
-    @Override
-    protected void onFailure(StoreFailure failure) {
-      retry(this, Failures.forCaller("refresh", keys(), failure));
+      engine.observer().refreshFailed(hold.id(), keys(), error);
     }
   }
 }

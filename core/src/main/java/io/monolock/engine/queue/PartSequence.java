@@ -264,7 +264,7 @@ final class PartSequence {
     @Override
     protected void onResponse(Boolean owned) {
       if (owned) {
-        whole.onExtended(this);
+        whole.onExtended(requestedAt(), ttl());
       } else {
         whole.onOwnershipDenied(requestedAt());
       }

@@ -2,7 +2,9 @@
 package io.monolock.engine.runtime;
 
 import io.monolock.LockObserver;
+import io.monolock.LockOptions;
 import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
@@ -54,6 +56,15 @@ public final class EngineContext {
 
   public LockStore store() {
     return store;
+  }
+
+  /** Returns the store's view for a lock. Must not run under the engine lock. */
+  public LockStore storeFor(LockOptions options) {
+    LockStore view =
+        options.permits() == 1 && !options.fair()
+            ? store
+            : store.in(new Mode(options.permits(), options.fair()));
+    return options.weight() == 1 ? view : view.weighted(options.weight());
   }
 
   public Duration commandTimeout() {

@@ -222,9 +222,13 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
       onFinished(failure.isInDoubt());
     }
     if (previous == State.IN_FLIGHT) {
-      // If the timeout made the store close the connection, the timeout is the real cause.
-      onFailure(reportingTimeout && failure.isInDoubt() ? timeoutFailure() : failure);
+      onFailure(rootCause(failure));
     }
+  }
+
+  /** If the timeout made the store close the connection, the timeout is the real cause. */
+  protected final StoreFailure rootCause(StoreFailure failure) {
+    return reportingTimeout && failure.isInDoubt() ? timeoutFailure() : failure;
   }
 
   @Override

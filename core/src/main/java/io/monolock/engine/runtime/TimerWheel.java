@@ -16,6 +16,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -80,6 +82,31 @@ public final class TimerWheel {
   public Timeout afterOrOnStop(Duration delay, Runnable task) {
     long now = now();
     return place(new Timeout(Nanos.after(now, delay), task, true), now);
+  }
+
+  /**
+   * Runs a task at a fixed rate on its own {@code Flux.interval}, until the wheel stops or the
+   * result is disposed. Disposing must happen without the engine lock, so the task may run once
+   * more.
+   */
+  public Disposable every(long period, long firstTime, Runnable task) {
+    Disposable.Swap subscription = Disposables.swap();
+    lock.afterUnlock(
+        () -> {
+          Duration delay = Duration.ofNanos(Math.max(0, firstTime - now()));
+          subscription.update(
+              Flux.interval(delay, Duration.ofNanos(period), scheduler)
+                  .takeWhile(count -> lock.call(() -> runUnlessStopped(task)))
+                  .subscribe(null, TimerWheel::logSchedulerFailure));
+        });
+    return subscription;
+  }
+
+  private boolean runUnlessStopped(Runnable task) {
+    if (!stopped) {
+      runSafely(task);
+    }
+    return !stopped;
   }
 
   /** Completes after the delay. It is subscribed and signals without the engine lock. */
@@ -198,14 +225,18 @@ public final class TimerWheel {
     drain(
         bucket,
         timeout -> {
-          try {
-            if (!stopped || timeout.runsOnStop) {
-              timeout.task.run();
-            }
-          } catch (Throwable e) {
-            lock.afterUnlock(() -> LOG.error("Unexpected exception in a timer task", e));
+          if (!stopped || timeout.runsOnStop) {
+            runSafely(timeout.task);
           }
         });
+  }
+
+  private void runSafely(Runnable task) {
+    try {
+      task.run();
+    } catch (Throwable e) {
+      lock.afterUnlock(() -> LOG.error("Unexpected exception in a timer task", e));
+    }
   }
 
   /** Empties a bucket with one transition per task. Called without the engine lock. */

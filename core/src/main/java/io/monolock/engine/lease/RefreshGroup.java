@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.LockOptions;
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.engine.runtime.TimerWheel;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import reactor.core.Disposable;
+
+/**
+ * Holds that are refreshed together: one {@code Flux.interval} starts a {@link RefreshRound} for
+ * all of them in each period. The group ends when its last member leaves.
+ *
+ * <p>Most locks end before their first refresh. The first tick therefore comes from the timer
+ * wheel, which cancels more cheaply than a scheduler does.
+ *
+ * <p>A group whose tick is off schedule, as for a retry or after a pause, refreshes its members
+ * once and dissolves. They then join regular groups, which spreads them out again.
+ */
+final class RefreshGroup {
+
+  /** Bounds the time for which a tick keeps the engine lock. */
+  private static final int MAX_MEMBERS = 128;
+
+  private final EngineContext engine;
+  private final RefreshGroups groups;
+  private final LockOptions options;
+  private final List<Renewal> members = new ArrayList<>(1);
+  private final TimerWheel.Timeout firstTick;
+
+  private RefreshGroups.Key key;
+  private @Nullable Disposable interval;
+
+  /** Creates an empty group, given the options of any future member. */
+  RefreshGroup(
+      EngineContext engine, RefreshGroups groups, RefreshGroups.Key key, LockOptions options) {
+    this.engine = engine;
+    this.groups = groups;
+    this.key = key;
+    this.options = options;
+    this.firstTick = engine.timers().at(key.dueAt(), this::tick);
+  }
+
+  boolean isFull() {
+    return members.size() == MAX_MEMBERS;
+  }
+
+  /** Returns the time by which the next tick has come, unless it is off schedule. */
+  long latestTick() {
+    return key.dueAt() + RefreshPolicy.tolerance(key.ttl());
+  }
+
+  void add(Renewal member) {
+    members.add(member);
+  }
+
+  void remove(Renewal member) {
+    members.remove(member);
+    if (members.isEmpty()) {
+      groups.remove(key, this);
+      engine.timers().cancel(firstTick);
+      if (interval != null) {
+        engine.lock().afterUnlock(interval::dispose);
+      }
+    }
+  }
+
+  private void tick() {
+    if (members.isEmpty()) {
+      return;
+    }
+    List<Renewal> due = List.copyOf(members);
+    if (RefreshPolicy.isSlotStart(key.dueAt(), key.ttl()) && engine.now() <= latestTick()) {
+      scheduleNextTick();
+    } else {
+      due.forEach(Renewal::leaveGroup);
+    }
+    RefreshRound round = new RefreshRound(engine, options, key.hasSeveralParts(), due.size());
+    for (Renewal member : due) {
+      member.refreshIn(round);
+    }
+    round.start();
+  }
+
+  private void scheduleNextTick() {
+    long period = RefreshPolicy.period(key.ttl());
+    groups.remove(key, this);
+    key = key.dueAt(key.dueAt() + period);
+    groups.add(key, this);
+    if (interval == null) {
+      interval = engine.timers().every(period, key.dueAt(), this::tick);
+    }
+  }
+}

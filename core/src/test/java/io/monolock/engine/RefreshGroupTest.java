@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockLostException.Reason;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Extension;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** Locks share their refresh calls, but not their outcomes. */
+class RefreshGroupTest {
+
+  private static final Duration TTL = Duration.ofSeconds(9);
+  private static final Duration PERIOD = TTL.dividedBy(3);
+  private static final LockOptions OPTIONS = LockOptions.of(TTL);
+  private static final int LOCKS = 500;
+
+  /** The first refreshes of locks that were acquired together fall into this many slots. */
+  private static final int SLOTS = 39;
+
+  private record Call(Mode mode, List<Extension> extensions) {}
+
+  private final VirtualLocker v = new VirtualLocker();
+  private final List<Call> calls = new ArrayList<>();
+  private BiFunction<String, Mono<Boolean>, Mono<Boolean>> perKey = (key, call) -> call;
+  private UnaryOperator<Flux<Extension.Result>> perCall = UnaryOperator.identity();
+  private final ReactiveLocker locker = locker(new Recording(v.memory, Mode.EXCLUSIVE));
+
+  private final class Recording extends DelegatingLockStore {
+    private final Mode mode;
+
+    Recording(LockStore store, Mode mode) {
+      super(store);
+      this.mode = mode;
+    }
+
+    @Override
+    public LockStore in(Mode other) {
+      return new Recording(store.in(other), other);
+    }
+
+    @Override
+    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      return perKey.apply(keys.asList().get(0), store.extend(keys, token, ttl));
+    }
+
+    @Override
+    public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+      calls.add(new Call(mode, extensions));
+      return perCall.apply(super.extendAll(extensions));
+    }
+  }
+
+  private static StoreFailure outage() {
+    return new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "by test", null);
+  }
+
+  private ReactiveLocker locker(LockStore store) {
+    return ReactiveLocker.builder(store).timer(v.time).publishOn(v.time).build();
+  }
+
+  private List<Lock> keep(String prefix, int count, LockOptions options) {
+    return IntStream.range(0, count).mapToObj(i -> keep(locker, prefix + i, options)).toList();
+  }
+
+  private Lock keep(ReactiveLocker owner, String key, LockOptions options) {
+    Lock lock = v.get(owner.acquire(key, options));
+    v.run(lock.keepAlive());
+    return lock;
+  }
+
+  private List<Call> callsDuring(Duration time) {
+    calls.clear();
+    v.pass(time);
+    return List.copyOf(calls);
+  }
+
+  private static List<List<Extension>> members(List<Call> calls) {
+    return calls.stream().map(Call::extensions).toList();
+  }
+
+  @Test
+  void sameGroupsAreRefreshedInEveryPeriod() {
+    keep("key", LOCKS, OPTIONS);
+
+    List<List<Extension>> first = members(callsDuring(PERIOD));
+
+    assertThat(first).hasSizeLessThanOrEqualTo(SLOTS);
+    assertThat(first.stream().flatMap(List::stream).distinct()).hasSize(LOCKS);
+    assertThat(members(callsDuring(PERIOD))).isEqualTo(first);
+    assertThat(members(callsDuring(PERIOD))).isEqualTo(first);
+  }
+
+  @Test
+  void laterLocksJoinExistingGroups() {
+    keep("early", LOCKS, OPTIONS);
+    v.pass(PERIOD);
+    keep("late", LOCKS, OPTIONS);
+
+    assertThat(callsDuring(PERIOD)).hasSizeLessThanOrEqualTo(SLOTS);
+  }
+
+  @Test
+  void groupHasAtMost128Members() {
+    keep("key", 200 * SLOTS, OPTIONS);
+
+    assertThat(members(callsDuring(PERIOD)).stream().mapToInt(List::size).max()).hasValue(128);
+  }
+
+  @Test
+  void eachLockIsRefreshedThroughTheViewOfItsMode() {
+    Map<String, LockOptions> byPrefix =
+        Map.of(
+            "d",
+            OPTIONS,
+            "f",
+            OPTIONS.fair(true),
+            "r",
+            OPTIONS.shared(true),
+            "p",
+            OPTIONS.permits(3));
+    byPrefix.forEach((prefix, options) -> keep(prefix, 100, options));
+
+    assertThat(callsDuring(PERIOD))
+        .isNotEmpty()
+        .allSatisfy(
+            call ->
+                assertThat(call.extensions)
+                    .map(one -> byPrefix.get(one.keys().asList().get(0).substring(0, 1)))
+                    .map(options -> new Mode(options.permits(), options.fair()))
+                    .containsOnly(call.mode));
+  }
+
+  static Stream<UnaryOperator<Mono<Boolean>>> faults() {
+    return Stream.of(
+        call -> Mono.never(),
+        call -> Mono.error(outage()),
+        call -> Mono.empty(),
+        call -> null,
+        call -> {
+          throw new LinkageError("by test");
+        });
+  }
+
+  @ParameterizedTest
+  @MethodSource("faults")
+  void failingLockIsLostAtItsDeadlineAndSparesItsGroup(UnaryOperator<Mono<Boolean>> fault) {
+    List<Lock> others = keep("key", LOCKS, OPTIONS);
+    Lock failing = v.get(locker.acquire("failing", OPTIONS));
+    var loss = v.run(failing.keepAlive());
+    v.pass(TTL);
+    perKey = (key, call) -> key.equals("failing") ? fault.apply(call) : call;
+
+    v.pass(failing.remaining().minusNanos(1));
+    assertThat(loss.isPending()).isTrue();
+    v.pass(Duration.ofNanos(1));
+
+    assertThat(loss.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
+    assertThat(others).allMatch(lock -> lock.remaining().compareTo(TTL.dividedBy(2)) > 0);
+  }
+
+  @Test
+  void lockWithoutAResultIsRetried() {
+    Lock lock = keep(locker, "key", OPTIONS);
+    perCall = results -> calls.size() == 1 ? Flux.empty() : results;
+
+    assertThat(callsDuring(PERIOD.plusMillis(20))).hasSize(2);
+    v.pass(TTL);
+    assertThat(lock.isValid()).isTrue();
+  }
+
+  @Test
+  void locksThatFailTogetherRetryTogetherAndThenReturnToRegularGroups() {
+    List<Lock> locks = keep("key", LOCKS, OPTIONS);
+    int groups = callsDuring(PERIOD).size();
+    perCall = results -> Flux.error(outage());
+    List<Call> failed = callsDuring(PERIOD.plusSeconds(1));
+    perCall = UnaryOperator.identity();
+    v.pass(TTL);
+
+    assertThat(failed.size()).isBetween(2 * groups, 10 * groups);
+    assertThat(locks).allMatch(Lock::isValid);
+    assertThat(callsDuring(PERIOD)).hasSizeLessThanOrEqualTo(2 * SLOTS);
+  }
+
+  @Test
+  void limitThatIsRaisedDuringAShortenedRefreshTakesEffectAfterIt() {
+    Lock lock = keep(locker, "key", OPTIONS.maxHold(TTL.plusSeconds(1)));
+    perKey = (key, call) -> call.delayElement(Duration.ofSeconds(1), v.time);
+    v.pass(PERIOD);
+    calls.clear();
+
+    lock.refreshFor(Duration.ofHours(1));
+    v.pass(Duration.ofSeconds(1));
+
+    assertThat(members(calls)).singleElement().matches(all -> all.get(0).ttl().equals(TTL));
+  }
+
+  @Test
+  void dynamicProxyThatInterceptsExtendSeesEveryRefresh() {
+    List<Object> extended = new ArrayList<>();
+    LockStore proxy =
+        (LockStore)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {LockStore.class},
+                (self, method, args) -> {
+                  if (method.getName().equals("extend")) {
+                    extended.add(args[0]);
+                  }
+                  return method.invoke(v.memory, args);
+                });
+    keep(locker(proxy), "key", OPTIONS);
+
+    v.pass(PERIOD.multipliedBy(2));
+
+    assertThat(extended).containsExactly(LockKeys.of("key"), LockKeys.of("key"));
+  }
+
+  @Test
+  void intervalsEndWithTheLastLock() {
+    List<Lock> locks = keep("key", LOCKS, OPTIONS);
+    v.pass(TTL);
+
+    locks.forEach(lock -> v.run(lock.release()));
+    v.pass(Duration.ofMinutes(2));
+
+    assertThat(v.isIdle()).isTrue();
+    assertThat(calls).isNotEmpty();
+    assertThat(callsDuring(TTL)).isEmpty();
+  }
+}
