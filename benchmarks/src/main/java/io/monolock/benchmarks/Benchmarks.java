@@ -69,8 +69,7 @@ public final class Benchmarks implements Callable<Integer> {
   @Option(
       names = "--rounds",
       defaultValue = "3",
-      description =
-          "Rounds per contender (default: ${DEFAULT-VALUE}); refresh and waiters run once.")
+      description = "Rounds per contender (default: ${DEFAULT-VALUE}); waiters runs once.")
   private int rounds;
 
   @Option(

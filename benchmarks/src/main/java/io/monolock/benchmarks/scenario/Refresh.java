@@ -25,6 +25,9 @@ final class Refresh implements Scenario {
   /** Both libraries refresh every 10 s, and the compiler is busy for the first few periods. */
   private static final Duration WARM_UP = Duration.ofSeconds(42);
 
+  /** Measuring the heap runs the garbage collector, which delays some refreshes. */
+  private static final Duration SETTLING = Duration.ofSeconds(2);
+
   /** A multiple of the refresh period, because refreshes come in bursts. */
   private static final Duration WINDOW = Duration.ofSeconds(20);
 
@@ -44,14 +47,16 @@ final class Refresh implements Scenario {
   private static void measure(Bench bench, Client client, int locks, int keys) {
     long memoryBefore = bench.usedMemory();
     client.start(Workloads.KEEP, locks, "refreshed:", keys);
-    Sample sample = bench.sample(client, WARM_UP, WINDOW);
-    // Redisson does not signal a lost lock, so expired keys are counted as well.
-    long expired = keys - bench.server().commandAsLong("DBSIZE");
-    sample
-        .with(Metric.LOST, Math.max(sample.get(Metric.LOST), (double) expired))
-        .with(Metric.MEMORY, (double) (bench.usedMemory() - memoryBefore) / locks);
-    bench.add(
-        new Round(String.format(Locale.ROOT, "%,d locks", locks), client.contender(), sample));
+    String setting = String.format(Locale.ROOT, "%,d locks", locks);
+    for (int round = 0; round < bench.settings().rounds(); round++) {
+      Sample sample = bench.sample(client, round == 0 ? WARM_UP : SETTLING, WINDOW);
+      // Redisson does not signal a lost lock, so expired keys are counted as well.
+      long expired = keys - bench.server().commandAsLong("DBSIZE");
+      sample
+          .with(Metric.LOST, Math.max(sample.get(Metric.LOST), (double) expired))
+          .with(Metric.MEMORY, (double) (bench.usedMemory() - memoryBefore) / locks);
+      bench.add(new Round(setting, client.contender(), sample));
+    }
     if (bench.settings().quick()) {
       client.stop(); // otherwise the client's process is ended, which is faster
     }
