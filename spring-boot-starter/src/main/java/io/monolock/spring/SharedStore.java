@@ -12,6 +12,7 @@ import io.monolock.store.Turn;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
+import org.springframework.aop.SpringProxy;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -68,7 +69,7 @@ final class SharedStore extends DelegatingLockStore {
   /** A proxy, as for an aspect, may intercept only {@code extend}. */
   @Override
   public Flux<Extension.Result> extendAll(List<Extension> extensions) {
-    return Proxy.isProxyClass(store.getClass())
+    return store instanceof SpringProxy || Proxy.isProxyClass(store.getClass())
         ? super.extendAll(extensions)
         : store.extendAll(extensions);
   }

@@ -70,13 +70,20 @@ final class RefreshRound extends StoreCommand<Boolean> {
         .then(Mono.just(true));
   }
 
-  /** A dynamic proxy forwards even methods that its author did not know, past its own logic. */
   private LockStore store() {
     LockStore view = engine.storeFor(options);
     if (hasSeveralParts) {
       return new PartitionedStore(view);
     }
-    return Proxy.isProxyClass(view.getClass()) ? new DelegatingLockStore(view) {} : view;
+    return isProxy(view.getClass()) ? new DelegatingLockStore(view) {} : view;
+  }
+
+  /**
+   * A proxy forwards even methods that its author did not know, past its advice for {@code extend}.
+   * The subclasses that Spring, Guice and Weld generate have two dollar signs in their names.
+   */
+  private static boolean isProxy(Class<?> type) {
+    return Proxy.isProxyClass(type) || type.getName().contains("$$");
   }
 
   @Override
