@@ -14,6 +14,7 @@ class DelegatingLockStoreTest {
     assertThat(DelegatingLockStore.class.getMethods())
         .filteredOn(Method::isDefault)
         .extracting(Method::getName)
-        .containsExactlyInAnyOrder("in", "weighted", "acquire", "park", "transfer", "transfer");
+        .containsExactlyInAnyOrder(
+            "in", "weighted", "acquire", "park", "transfer", "transfer", "extendAll");
   }
 }
