@@ -75,11 +75,18 @@ public class SmallSet<T> {
 
   /** Returns a copy of the matching elements. */
   public List<T> matching(Predicate<? super T> condition) {
-    if (!anyMatch(condition)) {
-      return List.of();
+    if (first == null || rest == null) {
+      return first != null && condition.test(first) ? List.of(first) : List.of();
     }
-    List<T> found = new ArrayList<>(toList());
-    found.removeIf(condition.negate());
+    List<T> found = new ArrayList<>();
+    if (condition.test(first)) {
+      found.add(first);
+    }
+    for (T element : rest) {
+      if (condition.test(element)) {
+        found.add(element);
+      }
+    }
     return found;
   }
 
