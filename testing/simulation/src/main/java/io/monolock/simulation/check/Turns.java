@@ -5,8 +5,10 @@ import io.monolock.LockOptions;
 import io.monolock.simulation.world.Command;
 import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
+import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
+import io.monolock.store.Transfer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -41,6 +43,7 @@ final class Turns extends Rule {
 
   private final List<Waiter> waiting = new ArrayList<>();
   private final Map<Line, Long> givenBackAt = new HashMap<>();
+  private final Map<Line, Long> permitRefusedAt = new HashMap<>();
   private final Departures departures = new Departures(checker);
   private final Map<String, Long> forcedAt = new HashMap<>();
 
@@ -72,6 +75,12 @@ final class Turns extends Rule {
   void executed(Server server, Command command, @Nullable Object answer) {
     if (command.kind() == Command.Kind.FORCE_RELEASE && Boolean.TRUE.equals(answer)) {
       command.keys().asList().forEach(key -> forcedAt.put(key, checker.world.now()));
+    }
+    Object grant = answer instanceof Transfer transfer ? transfer.grant() : answer;
+    if (grant instanceof Grant.Busy && command.permits() > 1) {
+      for (String key : command.keys().asList()) {
+        permitRefusedAt.put(new Line(command.process(), LockKeys.of(key)), checker.world.now());
+      }
     }
     if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(answer)) {
       givenBackAt.put(new Line(command.process(), command.keys()), checker.world.now());
@@ -128,11 +137,19 @@ final class Turns extends Rule {
       Call call = waiter.call;
       if (!gone.keys.equals(call.keys)
           && isEarlierPermitCall(gone, call)
+          && wasFullSince(call, gone.askedAt)
           && checker.calls.stream()
               .anyMatch(one -> one != gone && one.isWaiting() && isEarlierPermitCall(one, call))) {
         waiter.since = checker.world.now();
       }
     }
+  }
+
+  /** Returns whether the call's process was refused a permit on one of the call's keys. */
+  private boolean wasFullSince(Call call, long time) {
+    return call.keys.asList().stream()
+        .map(key -> new Line(call.instance.process(), LockKeys.of(key)))
+        .anyMatch(line -> permitRefusedAt.getOrDefault(line, Long.MIN_VALUE) >= time);
   }
 
   private static boolean isEarlierPermitCall(Call other, Call call) {
