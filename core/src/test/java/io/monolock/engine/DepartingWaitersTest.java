@@ -60,6 +60,21 @@ class DepartingWaitersTest {
   }
 
   @Test
+  void waitersThatTimeOutAtASteadyRateCauseNoAttempts() {
+    for (int i = 0; i < 1_000; i++) {
+      v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(5))));
+      v.pass(Duration.ofMillis(3));
+    }
+    v.pass(Duration.ofSeconds(2));
+    long sent = v.store.count(ACQUIRE);
+
+    v.pass(Duration.ofSeconds(3));
+
+    assertThat(v.lines()).isZero();
+    assertThat(v.store.count(ACQUIRE) - sent).as("commands").isLessThanOrEqualTo(10);
+  }
+
+  @Test
   void fiveThousandCancelsCostAtMostFiftyCommands() {
     Disposable waiters = waiters(Duration.ofMinutes(1));
     SignalProbe<Lock> stays = v.run(v.locker.acquire("a", OPTIONS));

@@ -42,6 +42,33 @@ class ManyOverlappingQueuesTest {
     assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 1);
   }
 
+  @Test
+  void grantOnSeveralCommonKeysCountsAsOneOvertake() {
+    List<String> common = List.of("a", "b", "c", "d");
+    Lock first = v.get(v.locker.acquire("a", OPTIONS));
+    v.run(v.locker.acquire(List.of("a", "b", "c", "d", "blocked"), OPTIONS));
+    v.get(v.locker.acquire("blocked", OPTIONS));
+    v.get(first.release());
+
+    for (int i = 1; i < 8; i++) {
+      assertThat(v.get(v.locker.withLock(common, OPTIONS, Mono.just(i)))).isEqualTo(i);
+    }
+    assertThat(v.run(v.locker.acquire(common, OPTIONS)).isPending()).isTrue();
+  }
+
+  @Test
+  void reenteringDoesNotCountAsOvertaking() {
+    LockOptions own = OPTIONS.token("0123456789abcdefghijkl");
+    v.get(v.locker.acquire("held", own));
+    v.run(v.locker.acquire(List.of("held", "free"), OPTIONS));
+
+    for (int i = 0; i < 20; i++) {
+      v.get(v.locker.acquire("held", own));
+    }
+
+    assertThat(v.run(v.locker.tryAcquire("free", OPTIONS)).values).hasSize(1);
+  }
+
   /** The store may order fair waiters differently, so holding some back could idle the lock. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})

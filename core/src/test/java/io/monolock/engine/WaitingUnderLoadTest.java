@@ -338,6 +338,28 @@ class WaitingUnderLoadTest {
   }
 
   @Test
+  void fairWaiterIsNotOvertakenWhileItsLockerYields() {
+    ReactiveLocker yielding =
+        ReactiveLocker.builder(v.memory)
+            .timer(v.time)
+            .publishOn(v.time)
+            .turn(Duration.ZERO)
+            .build();
+    LockOptions fair = OPTIONS.fair(true);
+    List<String> served = new ArrayList<>();
+    for (int i = 0; i < 3; i++) {
+      v.run(yielding.withLock("a", fair, work(5).doOnNext(done -> served.add("earlier"))));
+    }
+    for (int i = 0; i < 25; i++) {
+      v.pass(ofMillis(1));
+      v.run(v.another().tryWithLock("a", fair, work(1).doOnNext(done -> served.add("later"))));
+    }
+    v.pass(ofSeconds(1));
+
+    assertThat(served).startsWith("earlier", "earlier", "earlier");
+  }
+
+  @Test
   void lockerGoesToTheBackOfTheQueueAfterItsTurn() {
     ReactiveLocker locker = notifiedLocker();
     ReactiveLocker other = notifiedLocker();
