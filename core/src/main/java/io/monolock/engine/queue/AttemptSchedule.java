@@ -40,11 +40,7 @@ final class AttemptSchedule {
   private static final long QUIET_TIME_PER_WAKE_UP = MILLISECONDS.toNanos(16);
 
   /** Covers holds of up to four round trips; for longer ones, a notification costs little more. */
-  private static final int SHORT_SPIN = 3;
-
-  private static final int LONG_SPIN = 32;
-  private static final int MAX_OVERTAKES = 3;
-  private static final long MAX_OVERTAKEN = MILLISECONDS.toNanos(150);
+  private static final int SPINS = 3;
 
   private static final long MAX_FUTILE_GAP = MILLISECONDS.toNanos(64);
   private static final long MAX_GAP_PER_POSITION = MILLISECONDS.toNanos(20);
@@ -72,7 +68,6 @@ final class AttemptSchedule {
   private boolean attemptWasWoken;
   private int futileWakeUps;
   private int spinsLeft;
-  private boolean spunLong;
   private int waitersAhead = NOT_QUEUED;
   private long positionChangedAt;
   private boolean hasMovedUp;
@@ -205,7 +200,7 @@ final class AttemptSchedule {
     long limit = futileWakeUps > MAX_FUTILE_WAKE_UPS ? MAX_FUTILE_GAP : MAX_WAKE_UP_GAP;
     long doubled = movedUp ? 0 : Math.min(2 * wakeUpGap, limit);
     wakeUpGap = Math.max(doubled, ahead == NOT_QUEUED ? MIN_WAKE_UP_GAP : gapAt(ahead, now));
-    spinsLeft = ahead == 0 ? nextSpins(movedUp, now) : 0;
+    spinsLeft = ahead == 0 ? nextSpins(movedUp) : 0;
     if (spinsLeft > 0) {
       wakeUpGap = 0;
       if (!parked && !shouldPark(now)) {
@@ -232,23 +227,18 @@ final class AttemptSchedule {
   /**
    * Returns how many attempts the first waiter sends back to back. One that is already in flight
    * when the holder releases arrives before any attempt that a notification causes. That shortens
-   * the switch in a fast queue, and beats clients that keep overtaking because they ignore it.
+   * the switch in a fast queue.
    */
-  private int nextSpins(boolean movedUp, long now) {
+  private int nextSpins(boolean movedUp) {
     if (movedUp) {
-      spunLong = false;
-      return timePerPosition < MAX_WAKE_UP_GAP ? SHORT_SPIN : 0;
-    }
-    if (!spunLong && futileWakeUps >= MAX_OVERTAKES && now - positionChangedAt > MAX_OVERTAKEN) {
-      spunLong = true;
-      return LONG_SPIN;
+      return timePerPosition < MAX_WAKE_UP_GAP ? SPINS : 0;
     }
     return Math.max(0, spinsLeft - 1);
   }
 
   /** Records a position, and returns half the expected time until the waiter is next. */
   private long gapAt(int ahead, long now) {
-    boolean movesUp = ahead < waitersAhead;
+    boolean movesUp = isMoveUp(ahead);
     // The pace shows between two moves: an initial position may be only a lower bound. The first
     // waiter has no gap to get wrong, and must know the pace to decide whether to spin.
     if (movesUp && (hasMovedUp || ahead == 0)) {

@@ -47,7 +47,7 @@ final class OverlapArbiter {
   private static final int MAX_OVERTAKES = 8;
   private static final Duration MAX_PROTECTION = Duration.ofSeconds(1);
 
-  /** Bounds a reservation in case the attempt or release that it waits for gets no response. */
+  /** Bounds a reservation in case the attempt that it waits for gets no response. */
   private static final long MAX_RESERVATION = MILLISECONDS.toNanos(100);
 
   private static final int MAX_SCAN = 64;
@@ -513,7 +513,7 @@ final class OverlapArbiter {
     }
 
     boolean isAvailable(long now) {
-      return exclusiveHolder(now) == null && reservedUntil <= now;
+      return exclusiveHolder() == null && reservedUntil <= now;
     }
 
     long oldestStarvingArrival() {
@@ -533,7 +533,7 @@ final class OverlapArbiter {
     }
 
     long blockedUntil(Contender contender, boolean speculative, long now) {
-      Hold hold = exclusiveHolder(now);
+      Hold hold = exclusiveHolder();
       WaitQueue queue = contender.queue;
       if (hold != null
           && !hold.keys().equals(queue.keys())
@@ -543,15 +543,8 @@ final class OverlapArbiter {
       return contender == reservedFor ? Nanos.PAST : reservedUntil;
     }
 
-    /**
-     * If the holder has ended, blocks the key briefly instead, because its release is in flight.
-     */
-    private @Nullable Hold exclusiveHolder(long now) {
-      if (holder != null && holder.hasEnded()) {
-        holder = null;
-        reservedUntil = now + MAX_RESERVATION;
-      }
-      return holder != null && holder.lease().isExclusive() ? holder : null;
+    private @Nullable Hold exclusiveHolder() {
+      return holder != null && !holder.hasEnded() && holder.lease().isExclusive() ? holder : null;
     }
   }
 }

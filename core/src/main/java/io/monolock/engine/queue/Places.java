@@ -197,7 +197,7 @@ final class Places {
 
   /** Removes the place of a granted attempt, which the caller must close. */
   void onGranted(AcquireCommand attempt) {
-    if (!attempt.place().wasRefused()) {
+    if (needsPermit(attempt) && !attempt.place().wasRefused()) {
       window.onGrantedAtOnce();
     }
     attempt.place().onGranted(attempt);
@@ -205,8 +205,14 @@ final class Places {
     mayHaveRoom = !attempt.lease().isExclusive() && (mayHaveRoom || !attempt.isTransfer());
   }
 
-  void onUnsuccessful() {
+  void onUnsuccessful(AcquireCommand attempt) {
     mayHaveRoom = false;
-    window.onUnsuccessful();
+    if (needsPermit(attempt)) {
+      window.onUnsuccessful();
+    }
+  }
+
+  private static boolean needsPermit(AcquireCommand attempt) {
+    return attempt.options().permits() > 1 && !attempt.options().shared();
   }
 }

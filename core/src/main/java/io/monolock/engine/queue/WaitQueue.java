@@ -225,7 +225,7 @@ final class WaitQueue {
     Place first = places.first();
     if (head != attendedHead && !first.isInFlight()) {
       attendedHead = head;
-      if (refusalApplies(head) || (localHolder != null && first.hasAttempted())) {
+      if (refusalApplies(head)) {
         head.inheritRefusal();
       } else if (localHolder != null || expectsPermit || isWokenInTurn(first)) {
         first.schedule().attemptBy(mustJoinBeforeYield(localHolder, now) ? now : now + SHORT_DELAY);
@@ -288,7 +288,7 @@ final class WaitQueue {
     long now = engine.now();
     boolean heldLocally = source != null || localHolder != null;
     long resumed =
-        heldLocally || waiter.permits() > 1
+        heldLocally || QueueingPolicy.isOrdered(waiter.options())
             ? RecentSlices.NEW
             : queues.recentSlices().resume(keys, timeSlice, now);
     boolean sliceIsOver = resumed == RecentSlices.OVER;
@@ -468,12 +468,7 @@ final class WaitQueue {
   /** Handles a hint from the store; see {@link AttemptSchedule#onWakeUp}. */
   void onWakeUp(Place place, boolean initial) {
     queueing.onNotified(initial);
-    if (localHolder != null) {
-      // Most likely caused by this locker's own commands.
-      place.schedule().attemptBy(engine.now() + SHORT_DELAY);
-    } else {
-      place.schedule().onWakeUp(engine.now(), initial);
-    }
+    place.schedule().onWakeUp(engine.now(), initial);
     advance();
   }
 
@@ -508,10 +503,10 @@ final class WaitQueue {
     return head != null
         && HandOffPolicy.allowsLocalHandOff(
             released.options(), now - lease.grantRequestedAt(), lease.latestExpiry() - now)
-        && !yieldToStarvingWaiter()
         && HandOffPolicy.isInterchangeable(released.options(), head.options())
         && (!QueueingPolicy.isOrdered(head.options()) || lease.isFairFor(head.startedAt()))
-        && !timeSlice.isUsedUp(lease.sliceStartedAt(), now);
+        && !timeSlice.isUsedUp(lease.sliceStartedAt(), now)
+        && !yieldToStarvingWaiter();
   }
 
   /** Gives the lease of a released hold to the head, without a store command. */
@@ -653,11 +648,13 @@ final class WaitQueue {
     lastResponse = LastResponse.busy(now, holderTtl);
     if (place.awaits(attempt)) {
       movedAt = place.onRefused(attempt, busy, now) ? now : movedAt;
-      place
-          .schedule()
-          .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));
-      if (localHolder == null && !QueueingPolicy.isOrdered(attempt.options())) {
-        timeSlice.onRefused(attempt.requestedAt(), now);
+      if (!QueueingPolicy.isOrdered(attempt.options())) {
+        place
+            .schedule()
+            .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));
+        if (localHolder == null) {
+          timeSlice.onRefused(attempt.requestedAt(), now);
+        }
       }
       onUnsuccessful(attempt, head -> head.onRefused(holderTtl));
     }
@@ -716,7 +713,7 @@ final class WaitQueue {
    */
   private void onUnsuccessful(AcquireCommand attempt, @Nullable Consumer<AcquireRequest> report) {
     AcquireRequest head = requireNonNull(head());
-    places.onUnsuccessful();
+    places.onUnsuccessful(attempt);
     if (waiters.size() > 1) {
       markWaiting(waiters.lastKey());
     }

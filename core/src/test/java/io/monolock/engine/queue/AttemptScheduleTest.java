@@ -115,16 +115,6 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void firstWaiterThatKeepsBeingOvertakenSpinsOnce() {
-    for (int i = 0; i < 5; i++) {
-      assertThat(attemptsWithoutGap(i * 30L * MS)).isZero();
-    }
-
-    assertThat(attemptsWithoutGap(160 * MS)).isEqualTo(32);
-    assertThat(attemptsWithoutGap(900 * MS)).isZero();
-  }
-
-  @Test
   void nothingShortensAYield() {
     schedule.yieldUntil(10 * MS);
 
