@@ -45,7 +45,6 @@ class FairLocks extends DelegatingLockStore {
   private static final LuaScript LEAVE = LuaScript.load("leave");
 
   // Argument values, as request.lua describes them.
-  private static final String UNLIMITED = "0";
   private static final String NO_ENTRY = "0";
   private static final String KEEP_ENTRY = "1";
   private static final String NEW_ENTRY = "2";
@@ -72,11 +71,9 @@ class FairLocks extends DelegatingLockStore {
   private final GrantScripts grants;
   private final @Nullable QueueGate gate;
   final ScriptSender scripts;
-  final int permits;
-  final int weight;
 
   FairLocks(LockStore store, ScriptSender scripts, Queues queues) {
-    this(store, scripts, queues, FAIR, 1, 1);
+    this(store, scripts, queues, FAIR, queues.fairGate);
   }
 
   FairLocks(
@@ -84,16 +81,37 @@ class FairLocks extends DelegatingLockStore {
       ScriptSender scripts,
       Queues queues,
       GrantScripts grants,
-      int permits,
-      int weight) {
+      @Nullable QueueGate gate) {
     super(store);
     this.scripts = scripts;
     this.queues = queues;
     this.grants = grants;
-    this.permits = permits;
-    this.weight = weight;
-    this.gate = permits == 1 ? queues.fairGate : isSemaphore() ? queues.permitGate : null;
+    this.gate = gate;
   }
+
+  // What differs for shared locks
+
+  int maxHolders() {
+    return 1;
+  }
+
+  /** Returns whether the departure of one of several holders can admit a waiter. */
+  boolean watchesHolders() {
+    return false;
+  }
+
+  boolean transfersAtomically(boolean fenced) {
+    return true;
+  }
+
+  /** Adds the arguments that say how much room the caller needs. */
+  ScriptArgs withRoom(ScriptArgs args) {
+    return args.with("permits", "1");
+  }
+
+  void onRefused(Request request, Reply reply) {}
+
+  // Operations
 
   @Override
   public final Mono<Grant> acquire(
@@ -137,7 +155,7 @@ class FairLocks extends DelegatingLockStore {
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
     return Mono.defer(
         () -> {
-          if (permits == Mode.UNLIMITED || keys.size() > 1 || !queues.parked.isAvailable()) {
+          if (maxHolders() == Mode.UNLIMITED || keys.size() > 1 || !queues.parked.isAvailable()) {
             return Mono.empty();
           }
           Request request =
@@ -145,7 +163,12 @@ class FairLocks extends DelegatingLockStore {
           return queues
               .parked
               .park(
-                  keys, token, permits, grants, names(request), args(request).with("entry", PARKED))
+                  keys,
+                  token,
+                  maxHolders(),
+                  grants,
+                  names(request),
+                  args(request).with("entry", PARKED))
               .map(reply -> onReply(request, reply));
         });
   }
@@ -193,17 +216,8 @@ class FairLocks extends DelegatingLockStore {
                       args(next).with("from", from))
                   .doOnNext(transfer -> onAnswer(next, transfer.grant()));
           // If another waiter is first, the transfer is only a release.
-          return queues.parked.signalAfter(call, next.keys, permits, 1);
+          return queues.parked.signalAfter(call, next.keys, maxHolders(), 1);
         });
-  }
-
-  /** Readers do not wait for each other, so there is no script that transfers a read lock. */
-  private boolean transfersAtomically(boolean fenced) {
-    return permits == 1 || (isSemaphore() && !fenced);
-  }
-
-  private boolean isSemaphore() {
-    return permits > 1 && permits != Mode.UNLIMITED;
   }
 
   private WakeUps.@Nullable Attempt register(Request request) {
@@ -219,14 +233,14 @@ class FairLocks extends DelegatingLockStore {
   private Admission admit(Request request, @Nullable Runnable wake) {
     return gate == null || request.turn == null
         ? Admission.SEND
-        : gate.admit(request.keys, request.token, request.turn, permits, wake);
+        : gate.admit(request.keys, request.token, request.turn, maxHolders(), wake);
   }
 
   private Grant onReply(Request request, Reply reply) {
     if (gate != null && reply.holdsSomeKeys()) {
       gate.exempt(request.keys, request.token);
-    } else if (gate != null && isSemaphore() && !reply.isGranted()) {
-      gate.refused(request.keys, request.token, request.keys.asList().get(reply.blockedAt()));
+    } else if (!reply.isGranted()) {
+      onRefused(request, reply);
     }
     Grant grant = reply.grant(request.fenced);
     onAnswer(request, grant);
@@ -243,7 +257,12 @@ class FairLocks extends DelegatingLockStore {
   private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
     return attempt != null && scripts.openTracked(request.keys)
         ? new QueueWatch(
-            scripts, queues.scheduler, request.keys, attempt, request.turn != null, isSemaphore())
+            scripts,
+            queues.scheduler,
+            request.keys,
+            attempt,
+            request.turn != null,
+            watchesHolders())
         : null;
   }
 
@@ -260,10 +279,9 @@ class FairLocks extends DelegatingLockStore {
 
   private ScriptArgs args(Request request) {
     Turn turn = request.turn;
-    return ScriptStore.grantArgs(
-            grants.acquire(), request.token, request.metadata, request.ttl, request.fenced)
-        .with("permits", permits == Mode.UNLIMITED ? UNLIMITED : Integer.toString(permits))
-        .with("weight", weight == 1 ? null : Integer.toString(weight))
+    return withRoom(
+            ScriptStore.grantArgs(
+                grants.acquire(), request.token, request.metadata, request.ttl, request.fenced))
         .with("waited", waited(turn))
         .with("entry", turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY);
   }

@@ -4,9 +4,11 @@ package io.monolock.redis.waiting;
 import static io.monolock.redis.command.KeyNames.HOLDERS;
 import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 
+import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptArgs;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -33,7 +35,12 @@ final class SharedLocks extends FairLocks {
       GrantScripts.load("acquire_shared", "acquire_shared", LIST);
   private static final LuaScript REMAINING = LuaScript.load("remaining_shared");
 
+  /** The value of the argument "permits" for a read lock. */
+  private static final String UNLIMITED = "0";
+
   private final SharedBatches calls;
+  private final int permits;
+  private final int weight;
 
   SharedLocks(
       LockStore store,
@@ -42,8 +49,44 @@ final class SharedLocks extends FairLocks {
       SharedBatches calls,
       int permits,
       int weight) {
-    super(store, scripts, queues, SHARED, permits, weight);
+    super(store, scripts, queues, SHARED, permits == Mode.UNLIMITED ? null : queues.permitGate());
     this.calls = calls;
+    this.permits = permits;
+    this.weight = weight;
+  }
+
+  private boolean isSemaphore() {
+    return permits != Mode.UNLIMITED;
+  }
+
+  @Override
+  int maxHolders() {
+    return permits;
+  }
+
+  @Override
+  boolean watchesHolders() {
+    return isSemaphore();
+  }
+
+  /** Readers do not wait for each other, so there is no script that transfers a read lock. */
+  @Override
+  boolean transfersAtomically(boolean fenced) {
+    return isSemaphore() && !fenced;
+  }
+
+  @Override
+  ScriptArgs withRoom(ScriptArgs args) {
+    return args.with("permits", isSemaphore() ? Integer.toString(permits) : UNLIMITED)
+        .with("weight", weight == 1 ? null : Integer.toString(weight));
+  }
+
+  @Override
+  void onRefused(Request request, Reply reply) {
+    if (isSemaphore()) {
+      String full = request.keys().asList().get(reply.blockedAt());
+      queues.permitGate().refused(request.keys(), request.token(), full);
+    }
   }
 
   @Override
