@@ -11,12 +11,12 @@
  * <ol>
  *   <li>{@code handle}: the {@code Lock} implementation and scopes
  *   <li>{@code queue}: waiters, attempts and handoff
+ *   <li>{@code multikey}: overlapping key sets, and locks across partitions
  *   <li>{@code lease}: ownership, command order, refresh and release
  *   <li>{@code runtime}: the engine lock, timers, store commands and callback dispatch
  * </ol>
  *
- * <p>See docs/contributing/architecture.md for the threading rules and a walk through a contended
- * acquisition.
+ * <p>See docs/contributing/architecture.md for the threading rules and a walk through one call.
  */
 @NullMarked
 package io.monolock.engine;

@@ -2,14 +2,12 @@
 package io.monolock.engine.queue;
 
 import io.monolock.LockOptions;
-import io.monolock.engine.lease.GrantTimes;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
-import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -25,11 +23,15 @@ import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
-/**
- * One attempt of a {@link Place} to get its keys: an acquisition, or a transfer from a local
- * holder. It keeps the lease informed and passes the outcome to the wait queue.
- */
+/** One attempt to get the keys of a queue: an acquisition, or a transfer from a local holder. */
 final class AcquireCommand extends LeaseCommand<Grant> {
+
+  /** Receives the outcome, under the engine lock. A response can still follow a failure. */
+  interface Listener {
+    void onResponse(AcquireCommand attempt, Grant response);
+
+    void onFailure(AcquireCommand attempt, StoreFailure failure);
+  }
 
   private static final Logger LOG = LoggerFactory.getLogger(AcquireCommand.class);
 
@@ -38,76 +40,76 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       new Grant.Busy(Optional.empty(), Integer.MAX_VALUE, false);
 
   private final EngineContext engine;
-  private final Place place;
-  private final AcquireRequest request;
-  private final QueueingPolicy.Choice queueing;
+  private final QueueState state;
+  private final Listener listener;
+  private final Waiter waiter;
+  private final AttemptPlan plan;
   private final LockStore store;
   private final @Nullable Turn turn;
   private final @Nullable LeaseCommand<Boolean> source;
   private final AttemptThrottle throttle;
   private final long throttleNumber;
   private final boolean wasFirst;
-  private final long sliceStartedAt;
   private final long sequence;
   private final long requestedAt;
 
   private @Nullable LeaveCommand leave;
 
   /**
-   * Creates an attempt with the options of the place's waiter. The grant may go to another waiter.
+   * Creates an attempt with the options of a waiter. The grant may go to another waiter.
    *
    * @param source the release to transfer the keys from, or null for a plain acquisition
-   * @param wasFirst whether the place is the first of its queue
-   * @param sliceStartedAt the start of the time slice that a granted acquisition belongs to
+   * @param wasFirst whether the attempt is for the first place of its queue
+   * @param keepsPosition whether the store has confirmed an entry that need not move
    */
   AcquireCommand(
-      WaitQueues queues,
-      Place place,
-      QueueingPolicy.Choice queueing,
+      QueueState state,
+      Listener listener,
+      Lease lease,
+      Waiter waiter,
+      AttemptPlan plan,
       @Nullable LeaseCommand<Boolean> source,
-      AttemptThrottle throttle,
       boolean wasFirst,
-      long sliceStartedAt) {
+      boolean keepsPosition) {
     super(
-        place.nextLease(),
-        queueing.parked() ? Kind.PARKED : Kind.ACQUIRE,
-        place.waiter().keys(),
-        place.waiter().acquisition().context());
-    this.engine = queues.engine();
-    this.place = place;
-    this.request = place.waiter();
-    this.queueing = queueing;
-    this.store = queueing.promoted() ? queues.fairView().store() : request.store();
+        lease,
+        plan.queueing().parked() ? Kind.PARKED : Kind.ACQUIRE,
+        waiter.keys(),
+        waiter.acquisition().context());
+    QueueContext context = state.context();
+    Queueing queueing = plan.queueing();
+    this.engine = context.engine();
+    this.state = state;
+    this.listener = listener;
+    this.waiter = waiter;
+    this.plan = plan;
+    this.store = queueing.promoted() ? context.fairView().store() : waiter.call().store();
     this.source = source;
-    this.throttle = throttle;
+    this.throttle = state.throttle();
     this.throttleNumber = queueing.parked() ? 0 : throttle.onAttemptStarted();
     this.wasFirst = wasFirst;
-    this.sliceStartedAt = sliceStartedAt;
-    this.sequence = queues.nextSequence();
+    this.sequence = context.nextSequence();
     this.requestedAt = engine.now();
-    long since = queueing.waitingSince();
     this.turn =
         queueing.joins()
-            ? new Turn(
-                Duration.ofNanos(requestedAt - since),
-                place.isEntryConfirmed() && place.hasEntrySince(since))
+            ? new Turn(Duration.ofNanos(requestedAt - queueing.waitingSince()), keepsPosition)
             : null;
   }
 
-  Place place() {
-    return place;
-  }
-
-  AcquireRequest request() {
-    return request;
+  Waiter waiter() {
+    return waiter;
   }
 
   LockOptions options() {
-    return request.options();
+    return waiter.options();
   }
 
-  QueueingPolicy.Choice queueing() {
-    return queueing;
+  AttemptPlan plan() {
+    return plan;
+  }
+
+  Queueing queueing() {
+    return plan.queueing();
   }
 
   long requestedAt() {
@@ -118,8 +120,13 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     return source != null;
   }
 
+  /** Returns the lease from which a transfer takes the keys. */
+  @Nullable Lease sourceLease() {
+    return source == null ? null : source.lease();
+  }
+
   boolean isParked() {
-    return queueing.parked();
+    return queueing().parked();
   }
 
   boolean wasFirst() {
@@ -131,27 +138,29 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     return engine.now() >= Hold.deadline(requestedAt, options().ttl());
   }
 
-  /** Returns whether the waiter would have been refused too. */
-  boolean appliesTo(AcquireRequest waiter) {
-    return waiter.wasQueuedBefore(sequence)
-        && HandOffPolicy.isSameMode(options(), waiter.options());
+  /** Returns whether another waiter would have been refused too. */
+  boolean appliesTo(Waiter other) {
+    return other.wasQueuedBefore(sequence) && Compatibility.isSameMode(options(), other.options());
   }
 
   /**
    * Returns whether a waiter may have the grant. It may inherit the turn of a waiter that has just
-   * left, but not a repeated grant, which can be much older than its own arrival.
+   * left. In FIFO order it may not have a repeated grant, which can be much older than its arrival.
    */
-  boolean canServe(AcquireRequest waiter, Grant.Granted grant) {
-    return waiter == request
-        || (HandOffPolicy.isInterchangeable(options(), waiter.options())
-            && (grant.fresh()
-                || !QueueingPolicy.isOrdered(options())
-                || waiter.arrival() < request.arrival()));
+  boolean canServe(Waiter recipient, Grant.Granted grant, boolean isFifo) {
+    return recipient == waiter
+        || (Compatibility.isInterchangeable(options(), recipient.options())
+            && (grant.fresh() || !isFifo || recipient.arrival() < waiter.arrival()));
   }
 
   void start(Duration timeout) {
     startTimeout(timeout);
-    lease().submitAttempt(this, request.acquisition(), requestedAt);
+    lease().submitAttempt(this, waiter.acquisition(), requestedAt);
+  }
+
+  /** Leaves a grant that no waiter takes to the lease's cleanup. */
+  void onGrantUnused() {
+    lease().onGrantUnused(state, waiter.acquisition(), waiter.call().isDelivered());
   }
 
   /**
@@ -165,10 +174,10 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       throttle.acknowledge(throttleNumber, false);
     }
     if (withLease) {
-      if (request.isBoundToToken()) {
-        request.onAttemptAbandoned();
+      if (waiter.isBoundToToken()) {
+        waiter.onAttemptAbandoned();
       }
-      lease().removeRequester(place.queue());
+      lease().removeRequester(state);
     }
     if (withdrawn && source != null) {
       // This makes the release fall back to a plain release command.
@@ -202,7 +211,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
    */
   @Override
   protected boolean mayBeOvertaken() {
-    return isOverdue() && !request.isBoundToToken();
+    return isOverdue() && !waiter.isBoundToToken();
   }
 
   @Override
@@ -251,60 +260,21 @@ final class AcquireCommand extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
-    WaitQueue queue = place.queue();
-    if (isParked()) {
-      place.onUnparked(this, response instanceof Grant.Busy busy ? busy : null);
-    } else {
+    if (!isParked()) {
       throttle.acknowledge(throttleNumber, true);
     }
-    if (response instanceof Grant.Busy && isParked()) {
-      queue.advance(); // Waiters learn only of the refusals of ordinary attempts.
-    } else if (response instanceof Grant.Busy busy) {
-      if (!place.hasLease(lease())) {
-        leaveStoreQueue(); // This late refusal has created an entry that no waiter needs.
-      }
-      queue.onRefused(this, busy);
-    } else if (response instanceof Grant.Granted grant) {
-      if (leave != null) {
-        boolean unused = leave.withdraw(); // The grant has removed the entry.
-      }
-      // If a caller has had the token, a parked attempt reports that caller's grant, not a new one.
-      if (!lease().onGranted(keys(), grant.fresh() && !isParked(), grantTimes(grant))) {
-        queue.repeat(this, true); // A pending release of the same token is about to undo the grant.
-      } else {
-        offer(grant);
-      }
+    if (leave != null && response instanceof Grant.Granted) {
+      boolean unused = leave.withdraw(); // The grant has removed the entry.
     }
-  }
-
-  void offer(Grant.Granted grant) {
-    if (!place.queue().onGranted(this, grant)) {
-      lease().onGrantUnused(place.queue(), request.acquisition(), request.isDelivered());
-    }
+    listener.onResponse(this, response);
   }
 
   @Override
   protected void onFailure(StoreFailure failure) {
-    if (isParked()) {
-      place.onUnparked(this, null);
-      place.queue().advance();
-    } else {
+    if (!isParked()) {
       throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
-      place.queue().onFailure(this, failure);
     }
-  }
-
-  /** A transfer continues the time slice, except for permits, which the store keeps fair. */
-  private GrantTimes grantTimes(Grant.Granted grant) {
-    Lease previous = source != null && lease().isExclusive() ? source.lease() : null;
-    boolean othersQueued = grant.awaited() || !grant.fresh(); // A repeated grant does not tell.
-    return new GrantTimes(
-        requestedAt,
-        previous != null ? previous.sliceStartedAt() : Math.min(sliceStartedAt, engine.now()),
-        othersQueued ? Nanos.PAST : requestedAt,
-        previous != null
-            ? previous.wasQueued()
-            : queueing.promoted() && queueing.joins() && place.queue().isContended());
+    listener.onFailure(this, failure);
   }
 
   /** Not retried, because an entry in the store's queue expires after a few seconds anyway. */

@@ -5,31 +5,45 @@ import static java.util.Objects.requireNonNull;
 
 import io.monolock.LockException;
 import io.monolock.LockNotAcquiredException;
-import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.PendingReleases;
+import io.monolock.engine.multikey.PartSequence;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.LockKeys;
-import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A waiter in a {@link WaitQueue}. It waits on behalf of an {@link AcquireSubscription}, for all
- * keys of the lock or for one of its parts.
+ * A waiter in a {@link WaitQueue}, for all keys of a {@link Call} or for one of its parts. It runs
+ * the caller's retry spec and time limit, and chooses the error if it gives up.
  */
-final class AcquireRequest {
+final class AcquireRequest implements Waiter, PartSequence.Request {
+
+  /** Receives what becomes of a request, under the engine lock. */
+  interface Listener {
+
+    /** Reports that the request cannot be served at once. */
+    void onWaiting();
+
+    void onGranted(Hold granted);
+
+    /** Reports that the request has given up. The listener must withdraw it. */
+    void fail(Throwable error);
+
+    void onAttemptAbandoned(AcquireRequest request);
+  }
 
   private final EngineContext engine;
   private final WaitQueues queues;
-  private final AcquireSubscription caller;
+  private final Call call;
+  private final Listener listener;
   private final Acquisition acquisition;
   private final long requestedAt;
 
@@ -51,95 +65,54 @@ final class AcquireRequest {
   private TimerWheel.@Nullable Timeout timeout;
 
   /** Creates a request that has the rank of its caller. It starts with {@link #enqueue}. */
-  AcquireRequest(WaitQueues queues, AcquireSubscription caller, Acquisition acquisition) {
-    this.engine = queues.engine();
+  AcquireRequest(WaitQueues queues, Call call, Acquisition acquisition, Listener listener) {
+    this.engine = queues.context().engine();
     this.queues = queues;
-    this.caller = caller;
+    this.call = call;
+    this.listener = listener;
     this.acquisition = acquisition;
-    this.earlierWait = caller.hasWaited() ? caller.waited().toNanos() : Nanos.PAST;
+    this.earlierWait = call.hasWaited() ? call.waited().toNanos() : Nanos.PAST;
     this.requestedAt = engine.now();
-    if (caller.isSingleAttempt()) {
+    if (call.isSingleAttempt()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
   }
 
-  Acquisition acquisition() {
+  @Override
+  public Call call() {
+    return call;
+  }
+
+  @Override
+  public Acquisition acquisition() {
     return acquisition;
   }
 
-  LockKeys keys() {
+  @Override
+  public LockKeys keys() {
     return acquisition.keys();
   }
 
-  LockOptions options() {
-    return acquisition.options();
-  }
-
-  LockStore store() {
-    return caller.store();
-  }
-
-  /** Returns the caller-supplied token, if any. */
-  @Nullable String token() {
-    return caller.suppliedToken();
-  }
-
-  /** Returns whether only one token will do: the caller's, or that of its earlier parts. */
-  boolean isBoundToToken() {
-    return options().token().isPresent();
-  }
-
-  int permits() {
-    return options().permits();
-  }
-
-  /**
-   * Returns whether both requests need the same room, so that either could use the other's turn.
-   */
-  boolean needsSameRoomAs(AcquireRequest other) {
-    return permits() == other.permits() && options().weight() == other.options().weight();
-  }
-
-  boolean isReader() {
-    return options().shared();
-  }
-
-  boolean isSingleAttempt() {
-    return caller.isSingleAttempt();
-  }
-
-  long startedAt() {
-    return caller.startedAt();
-  }
-
-  /** Returns the sequence number that orders all requests of the locker by age. */
-  long arrival() {
-    return caller.arrival();
-  }
-
-  /** Returns whether the request was in its queue when the sequence number was drawn. */
-  boolean wasQueuedBefore(long sequence) {
+  @Override
+  public boolean wasQueuedBefore(long sequence) {
     return enqueuedAs < sequence;
   }
 
-  /** Returns when the request last came closer to its turn, or its queue was created. */
-  long queueMovedAt() {
-    return queue == null ? requestedAt : queue.movedAt();
+  @Override
+  public long queueMovedAt() {
+    return queue == null ? requestedAt : queue.state().movedAt();
   }
 
-  boolean isDelivered() {
-    return caller.isDelivered();
-  }
-
-  /** Returns whether the request is waiting for its retry spec to allow the next attempt. */
-  boolean isBackingOff() {
+  @Override
+  public boolean isBackingOff() {
     return retryDriver != null && retryDriver.isBackingOff();
   }
 
   // Waiting
 
   /** Joins the queue, or joins it again with the original rank. */
-  void enqueue() {
+  @Override
+  public void enqueue() {
     enqueue(null);
   }
 
@@ -149,15 +122,15 @@ final class AcquireRequest {
   private void enqueue(@Nullable Duration earlierRetryAfter) {
     queued = true;
     if (engine.isClosed()) {
-      caller.onLockerClosed();
-    } else if (isSingleAttempt() && queues.wouldOvertakeWaiter(this)) {
+      listener.fail(Failures.closed(call.keys()));
+    } else if (call.isSingleAttempt() && queues.wouldOvertakeWaiter(this)) {
       Duration retryAfter = queues.retryAfter(keys());
-      caller.fail(notAcquired(retryAfter != null ? retryAfter : earlierRetryAfter));
+      listener.fail(notAcquired(retryAfter != null ? retryAfter : earlierRetryAfter));
     } else {
-      if (!isSingleAttempt()) {
-        giveUpAt(caller.waitDeadline());
+      if (!call.isSingleAttempt()) {
+        giveUpAt(call.waitDeadline());
       }
-      enqueuedAs = queues.nextSequence();
+      enqueuedAs = queues.context().nextSequence();
       queue = queues.queueFor(this);
       queue.add(this);
     }
@@ -168,32 +141,36 @@ final class AcquireRequest {
     timeout = engine.timers().at(time, () -> giveUp(null));
   }
 
-  void countAttempt() {
+  @Override
+  public void countAttempt() {
     attempts++;
-    caller.countAttempt();
+    call.countAttempt();
   }
 
-  /** Records that the request cannot be served at once, and returns whether it may wait. */
-  boolean startWaiting() {
-    return !isSingleAttempt() && admit();
+  @Override
+  public void startWaiting() {
+    if (!call.isSingleAttempt()) {
+      boolean unused = admit();
+    }
   }
 
   private boolean admit() {
     if (admitted || queue == null) {
       return admitted;
     }
-    LockStoreException limitExceeded = queue.tryAdmitWaiter();
+    LockStoreException limitExceeded = queue.state().tryAdmitWaiter();
     if (limitExceeded != null) {
       // Failing in this transition would cascade recursively through the waiters behind.
-      engine.dispatch(caller.callbacks(), () -> engine.lock().run(() -> giveUp(limitExceeded)));
+      engine.dispatch(call.callbacks(), () -> engine.lock().run(() -> giveUp(limitExceeded)));
       return false;
     }
     admitted = true;
-    caller.onWaiting();
+    listener.onWaiting();
     return true;
   }
 
-  void onRefused(@Nullable Duration retryAfter) {
+  @Override
+  public void onRefused(@Nullable Duration retryAfter) {
     if (earlierReleases == PendingReleases.NONE) {
       retryOrFail(() -> notAcquired(retryAfter));
     } else {
@@ -222,26 +199,27 @@ final class AcquireRequest {
             });
   }
 
-  void onStoreFailure(StoreFailure failure) {
+  @Override
+  public void onStoreFailure(StoreFailure failure) {
     if (!failure.isTransient()) {
-      caller.fail(storeError(failure));
-    } else if (isSingleAttempt() && engine.now() < caller.storeRetryDeadline()) {
+      listener.fail(storeError(failure));
+    } else if (call.isSingleAttempt() && engine.now() < call.storeRetryDeadline()) {
       // The place keeps its token, so a retry finds the keys of an attempt whose reply was lost.
-      giveUpAt(caller.storeRetryDeadline());
+      giveUpAt(call.storeRetryDeadline());
       retry(() -> storeError(failure));
     } else {
       retryOrFail(() -> storeError(failure));
     }
   }
 
-  /** Starts the backoff of a new head for which the previous head's refusal also applies. */
-  void inheritRefusal() {
+  @Override
+  public void inheritRefusal() {
     retryOrFail(this::currentError);
   }
 
   private void retryOrFail(Supplier<LockException> reason) {
-    if (isSingleAttempt()) {
-      caller.fail(reason.get());
+    if (call.isSingleAttempt()) {
+      listener.fail(reason.get());
     } else {
       retry(reason);
     }
@@ -251,7 +229,7 @@ final class AcquireRequest {
     if (admit() && !isBackingOff()) {
       RetryDriver driver = retryDriver();
       LockException error = reason.get();
-      engine.dispatch(caller.callbacks(), () -> driver.onAttemptFailed(error));
+      engine.dispatch(call.callbacks(), () -> driver.onAttemptFailed(error));
     }
   }
 
@@ -260,7 +238,7 @@ final class AcquireRequest {
       retryDriver =
           new RetryDriver(
               options().retry(),
-              engine.callbacks().asScheduler(caller.callbacks()),
+              engine.callbacks().asScheduler(call.callbacks()),
               acquisition.context(),
               () -> engine.lock().run(this::onRetryDue),
               error -> engine.lock().run(() -> giveUp(error)));
@@ -277,7 +255,7 @@ final class AcquireRequest {
   private void stopWaiting() {
     if (admitted) {
       admitted = false;
-      requireNonNull(queue).onAdmittedWaiterLeft();
+      requireNonNull(queue).state().onAdmittedWaiterLeft();
     }
     queue = null;
     engine.timers().cancel(timeout);
@@ -290,28 +268,29 @@ final class AcquireRequest {
 
   // Ending
 
-  /** Accepts a hold. The queue has already removed this request. */
-  void onGranted(Hold granted) {
+  @Override
+  public void onGranted(Hold granted) {
     stopWaiting();
     queued = false;
-    caller.onGranted(granted);
+    listener.onGranted(granted);
   }
 
   /** Stops waiting with the given error, or with the outcome of the last attempt. */
   private void giveUp(@Nullable Throwable error) {
     if (queued) {
-      caller.fail(error != null ? error : currentError());
+      listener.fail(error != null ? error : currentError());
     }
   }
 
   /** Stops waiting because the caller has failed or cancelled. */
-  void withdraw() {
+  @Override
+  public void withdraw() {
     queued = false;
     leaveQueue();
   }
 
-  /** Withdraws in favor of another request of the caller, so that the queue keeps its position. */
-  void replaceWith(AcquireRequest next) {
+  @Override
+  public void replaceWith(PartSequence.Request next) {
     queued = false;
     WaitQueue left = queue;
     stopWaiting();
@@ -321,8 +300,9 @@ final class AcquireRequest {
     }
   }
 
-  void onAttemptAbandoned() {
-    caller.onAttemptAbandoned(this);
+  @Override
+  public void onAttemptAbandoned() {
+    listener.onAttemptAbandoned(this);
   }
 
   private void leaveQueue() {
@@ -335,7 +315,7 @@ final class AcquireRequest {
 
   private LockException currentError() {
     WaitQueue current = requireNonNull(queue);
-    LastResponse response = current.lastResponse();
+    LastResponse response = current.state().lastResponse();
     if (response.isBusy()) {
       return notAcquired(response.retryAfter(engine.now()));
     }
@@ -354,11 +334,10 @@ final class AcquireRequest {
   }
 
   private LockException notAcquired(@Nullable Duration retryAfter) {
-    return new LockNotAcquiredException(
-        caller.keys().asSet(), attempts, caller.waited(), retryAfter);
+    return new LockNotAcquiredException(call.keys().asSet(), attempts, call.waited(), retryAfter);
   }
 
   private LockException storeError(StoreFailure failure) {
-    return Failures.forCaller("lock", caller.keys(), failure);
+    return Failures.forCaller("lock", call.keys(), failure);
   }
 }

@@ -6,18 +6,17 @@ import static java.util.Objects.requireNonNull;
 import io.monolock.Lock;
 import io.monolock.LockActivity;
 import io.monolock.LockNotAcquiredException;
-import io.monolock.LockOptions;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
+import io.monolock.engine.multikey.PartSequence;
 import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
-import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.Executor;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscription;
@@ -32,7 +31,8 @@ import reactor.core.publisher.Operators;
  * after cancellation, which would leak the lock. Here a granted lock is either delivered or given
  * back.
  */
-public final class AcquireSubscription implements Subscription {
+final class AcquireSubscription
+    implements Subscription, AcquireRequest.Listener, PartSequence.Caller {
 
   private enum State {
     NEW,
@@ -45,19 +45,14 @@ public final class AcquireSubscription implements Subscription {
 
   private final EngineContext engine;
   private final WaitQueues queues;
+  private final Set<AcquireSubscription> pending;
   private final Acquisition acquisition;
-  private final LockStore store;
+  private final Call call;
   private final boolean emptyIfBusy;
   private final Function<Hold, Lock> handleFactory;
   private final CoreSubscriber<? super Lock> subscriber;
-  private final Executor callbacks;
 
   private State state = State.NEW;
-  private int attempts;
-  private boolean hasWaited;
-
-  private long startedAt;
-  private long arrival;
 
   // While the subscription is pending, one of these two acquires the keys.
   private @Nullable AcquireRequest request;
@@ -65,28 +60,25 @@ public final class AcquireSubscription implements Subscription {
   private @Nullable PartSequence parts;
   private @Nullable Hold hold;
 
-  /**
-   * Creates a subscription, without the engine lock. It starts when the subscriber signals demand.
-   *
-   * @param store the view of the store for the requested lock mode
-   * @param emptyIfBusy whether to make a single attempt and complete empty if the keys are busy
-   * @param handleFactory wraps the hold on delivery, under the engine lock
-   */
-  public AcquireSubscription(
+  /** Creates a subscription, without the engine lock. It is in {@code pending} while it waits. */
+  AcquireSubscription(
       WaitQueues queues,
+      Set<AcquireSubscription> pending,
       Acquisition acquisition,
       LockStore store,
       boolean emptyIfBusy,
       Function<Hold, Lock> handleFactory,
       CoreSubscriber<? super Lock> subscriber) {
-    this.engine = queues.engine();
+    this.engine = queues.context().engine();
+    this.pending = pending;
     this.queues = queues;
     this.acquisition = acquisition;
-    this.store = store;
+    this.call =
+        new Call(
+            engine, acquisition, store, emptyIfBusy || acquisition.options().waitAtMost().isZero());
     this.emptyIfBusy = emptyIfBusy;
     this.handleFactory = handleFactory;
     this.subscriber = subscriber;
-    this.callbacks = engine.callbacks().forSubscriber();
   }
 
   @Override
@@ -105,66 +97,24 @@ public final class AcquireSubscription implements Subscription {
     return acquisition.id();
   }
 
-  LockKeys keys() {
+  private LockKeys keys() {
     return acquisition.keys();
   }
 
-  @Nullable String suppliedToken() {
-    return acquisition.options().token().orElse(null);
+  @Override
+  public boolean isSingleAttempt() {
+    return call.isSingleAttempt();
   }
 
-  LockStore store() {
-    return store;
-  }
-
-  Executor callbacks() {
-    return callbacks;
-  }
-
-  boolean isSingleAttempt() {
-    return emptyIfBusy || acquisition.options().waitAtMost().isZero();
-  }
-
-  boolean isDelivered() {
-    return state == State.DELIVERED;
-  }
-
-  boolean hasWaited() {
-    return hasWaited;
-  }
-
-  long startedAt() {
-    return startedAt;
-  }
-
-  /** Returns the sequence number that orders all callers of the locker by age. */
-  long arrival() {
-    return arrival;
-  }
-
-  Duration waited() {
-    return Duration.ofNanos(engine.now() - startedAt);
-  }
-
-  long waitDeadline() {
-    return Nanos.after(startedAt, acquisition.options().waitAtMost());
-  }
-
-  /** Returns until when a single attempt is repeated after a transient store error. */
-  long storeRetryDeadline() {
-    LockOptions options = acquisition.options();
-    long limit = options.waitForStore().toNanos();
-    if (!options.holdAtLeast().isZero()) {
-      // Another instance's key lasts this long. The other half allows for clock skew.
-      long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.ttl().toNanos());
-      limit = Math.min(limit, keyLifetime / 2);
-    }
-    return Nanos.sum(startedAt, limit);
+  @Override
+  public long waitDeadline() {
+    return call.waitDeadline();
   }
 
   Optional<LockActivity> activity() {
     return state == State.PENDING
-        ? Optional.of(acquisition.toActivity(LockActivity.State.WAITING, waited(), Duration.ZERO))
+        ? Optional.of(
+            acquisition.toActivity(LockActivity.State.WAITING, call.waited(), Duration.ZERO))
         : Optional.empty();
   }
 
@@ -175,14 +125,13 @@ public final class AcquireSubscription implements Subscription {
       return;
     }
     state = State.PENDING;
-    startedAt = engine.now();
-    arrival = queues.nextSequence();
+    call.start(queues.context().nextSequence());
     if (acquisition.hasSeveralParts()) {
-      parts = new PartSequence(queues, this, acquisition);
+      parts = new PartSequence(engine, queues.context().arbiter(), this, acquisition);
     } else {
-      request = new AcquireRequest(queues, this, acquisition);
+      request = newRequest(acquisition);
     }
-    queues.register(this);
+    pending.add(this);
     engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
     enqueue();
   }
@@ -195,24 +144,23 @@ public final class AcquireSubscription implements Subscription {
     }
   }
 
-  void countAttempt() {
-    attempts++;
+  @Override
+  public AcquireRequest newRequest(Acquisition part) {
+    return new AcquireRequest(queues, call, part, this);
   }
 
-  void onWaiting() {
+  @Override
+  public void onWaiting() {
     if (parts != null) {
       parts.onWaiting();
     }
-    if (!hasWaited) {
-      hasWaited = true;
-      engine.observer().waiting(id(), keys());
-    }
+    call.onWaiting();
   }
 
   // Success
 
-  /** Accepts the hold that a request was granted. */
-  void onGranted(Hold granted) {
+  @Override
+  public void onGranted(Hold granted) {
     if (parts != null) {
       parts.onGranted(granted);
     } else {
@@ -220,11 +168,11 @@ public final class AcquireSubscription implements Subscription {
     }
   }
 
-  /** Delivers a hold on all keys. */
-  void deliver(Hold granted) {
+  @Override
+  public void deliver(Hold granted) {
     hold = granted;
     engine.dispatch(
-        callbacks,
+        call.callbacks(),
         () -> engine.lock().call(this::takeHandle).ifPresent(handle -> emit(handle, granted)));
   }
 
@@ -244,8 +192,9 @@ public final class AcquireSubscription implements Subscription {
     request = null;
     parts = null;
     state = State.DELIVERED;
-    queues.unregister(this);
-    engine.observer().acquired(id(), keys(), waited(), attempts);
+    call.onDelivered();
+    pending.remove(this);
+    engine.observer().acquired(id(), keys(), call.waited(), call.attempts());
     return Optional.of(handleFactory.apply(granted));
   }
 
@@ -274,8 +223,8 @@ public final class AcquireSubscription implements Subscription {
     }
   }
 
-  /** Starts over if there is time, because the acquired parts had to be given back. */
-  void startOver() {
+  @Override
+  public void startOver() {
     if (!isSingleAttempt() && engine.now() < waitDeadline()) {
       enqueue();
     } else {
@@ -283,7 +232,8 @@ public final class AcquireSubscription implements Subscription {
     }
   }
 
-  void onAttemptAbandoned(AcquireRequest displaced) {
+  @Override
+  public void onAttemptAbandoned(AcquireRequest displaced) {
     if (parts != null) {
       parts.onAttemptAbandoned(displaced);
     }
@@ -295,10 +245,11 @@ public final class AcquireSubscription implements Subscription {
     fail(Failures.closed(keys()));
   }
 
-  void fail(Throwable error) {
+  @Override
+  public void fail(Throwable error) {
     if (state == State.PENDING) {
       endWithoutLock(State.FAILED, error);
-      engine.dispatch(callbacks, () -> emitFailure(error));
+      engine.dispatch(call.callbacks(), () -> emitFailure(error));
     }
   }
 
@@ -319,7 +270,8 @@ public final class AcquireSubscription implements Subscription {
   private void onCancel() {
     if (state == State.PENDING) {
       endWithoutLock(
-          State.CANCELLED, LockNotAcquiredException.cancelled(keys().asSet(), attempts, waited()));
+          State.CANCELLED,
+          LockNotAcquiredException.cancelled(keys().asSet(), call.attempts(), call.waited()));
     } else if (state != State.DELIVERED) {
       state = State.CANCELLED;
     }
@@ -327,8 +279,8 @@ public final class AcquireSubscription implements Subscription {
 
   private void endWithoutLock(State end, Throwable error) {
     state = end;
-    queues.unregister(this);
-    engine.observer().notAcquired(id(), keys(), waited(), attempts, error);
+    pending.remove(this);
+    engine.observer().notAcquired(id(), keys(), call.waited(), call.attempts(), error);
     if (parts != null) {
       parts.giveBack();
     } else {

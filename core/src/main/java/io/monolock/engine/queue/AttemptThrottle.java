@@ -18,24 +18,29 @@ import org.jspecify.annotations.Nullable;
  */
 final class AttemptThrottle {
 
+  /** A queue that can be held back. It is advanced from a timer once there is room. */
+  interface Deferrable {
+    void advance();
+  }
+
   private static final int WINDOW = 1_024;
   private static final int MAX_QUEUES_PER_TRANSITION = 64;
 
   private final TimerWheel timers;
-  private final Set<WaitQueue> deferred = new LinkedHashSet<>();
+  private final Set<Deferrable> deferred = new LinkedHashSet<>();
 
   private long sent;
   private long acknowledged;
   private boolean storeUnreachable;
   private boolean resumeScheduled;
-  private @Nullable WaitQueue resuming;
+  private @Nullable Deferrable resuming;
 
   AttemptThrottle(TimerWheel timers) {
     this.timers = timers;
   }
 
   /** Returns whether the queue may attempt now. Otherwise it is resumed when there is room. */
-  boolean admitOrDefer(WaitQueue queue) {
+  boolean admitOrDefer(Deferrable queue) {
     boolean admitted = hasRoom() && (deferred.isEmpty() || queue == resuming);
     if (!admitted) {
       deferred.add(queue);
@@ -43,11 +48,11 @@ final class AttemptThrottle {
     return admitted;
   }
 
-  boolean isDeferred(WaitQueue queue) {
+  boolean isDeferred(Deferrable queue) {
     return deferred.contains(queue);
   }
 
-  void remove(WaitQueue queue) {
+  void remove(Deferrable queue) {
     if (!deferred.isEmpty()) {
       deferred.remove(queue);
     }
@@ -88,7 +93,7 @@ final class AttemptThrottle {
   private void resume() {
     resumeScheduled = false;
     for (int i = 0; i < MAX_QUEUES_PER_TRANSITION && canResume(); i++) {
-      WaitQueue queue = deferred.iterator().next();
+      Deferrable queue = deferred.iterator().next();
       deferred.remove(queue);
       resuming = queue;
       queue.advance();

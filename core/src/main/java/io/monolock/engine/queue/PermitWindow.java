@@ -27,7 +27,7 @@ final class PermitWindow {
   }
 
   void onGrantedAtOnce() {
-    growth = Math.min(growth + 1, Places.MAX_PLACES - minimum);
+    growth = Math.min(growth + 1, WaitStrategy.MAX_PLACES - minimum);
   }
 
   void onUnsuccessful() {

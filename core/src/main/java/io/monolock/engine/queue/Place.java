@@ -6,28 +6,50 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.engine.lease.Lease;
+import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
+import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One lease of a {@link WaitQueue}, with at most one entry in the store's queue and one attempt
- * whose outcome it awaits. Beside that attempt, one may be parked in the store.
+ * One lease of a wait queue, with at most one entry in the store's queue and one attempt whose
+ * outcome it awaits. Beside that attempt, one may be parked in the store.
  *
  * <p>A place outlives its waiter: the next waiter takes over the lease, the entry and the attempt
  * in flight. Waiters that leave therefore cause no commands of their own. A grant ends the place.
  */
-final class Place {
+final class Place implements AcquireCommand.Listener {
+
+  /** Receives what the store reports for a place, even after it was closed. */
+  interface Listener {
+
+    void onGranted(Place place, AcquireCommand attempt, Grant.Granted grant);
+
+    void onRefused(Place place, AcquireCommand attempt, Grant.Busy busy);
+
+    void onFailure(Place place, AcquireCommand attempt, StoreFailure failure);
+
+    /** See {@link AttemptSchedule#onWakeUp}. */
+    void onWakeUp(Place place, boolean initial);
+
+    /** Reports that only the schedule has changed. */
+    void advance();
+  }
+
+  /** A grant that has overtaken the response to the head's attempt. */
+  record EarlyGrant(AcquireCommand attempt, Grant.Granted grant) {}
 
   /** How long after the holder's TTL to try again. */
   private static final long EXPIRY_MARGIN = MILLISECONDS.toNanos(1);
 
-  private final WaitQueues queues;
-  private final WaitQueue queue;
+  private final QueueState state;
+  private final WaitStrategies strategies;
+  private final Listener listener;
   private final AttemptSchedule schedule = new AttemptSchedule();
 
-  private AcquireRequest waiter;
+  private Waiter waiter;
 
   /** The latest attempt, whether or not it is still in flight. The next reuses its lease. */
   private @Nullable AcquireCommand latest;
@@ -38,21 +60,16 @@ final class Place {
   private @Nullable AcquireCommand parked;
   private @Nullable WakeUpSubscription wakeUps;
 
-  /** The offer of a grant that has overtaken the response to the head's attempt. */
-  private @Nullable Runnable earlyGrant;
-
+  private @Nullable EarlyGrant earlyGrant;
   private long earlyGrantDueAt = Nanos.NEVER;
   private boolean wasRefused;
   private boolean entryConfirmed;
 
-  Place(WaitQueues queues, WaitQueue queue, AcquireRequest waiter) {
-    this.queues = queues;
-    this.queue = queue;
+  Place(QueueState state, WaitStrategies strategies, Listener listener, Waiter waiter) {
+    this.state = state;
+    this.strategies = strategies;
+    this.listener = listener;
     this.waiter = waiter;
-  }
-
-  WaitQueue queue() {
-    return queue;
   }
 
   AttemptSchedule schedule() {
@@ -60,12 +77,12 @@ final class Place {
   }
 
   /** Returns the waiter that supplies the options and the age of the next attempt. */
-  AcquireRequest waiter() {
+  Waiter waiter() {
     return waiter;
   }
 
-  void assignTo(AcquireRequest next) {
-    if (!HandOffPolicy.isInterchangeable(waiter.options(), next.options())) {
+  void assignTo(Waiter next) {
+    if (!Compatibility.isInterchangeable(waiter.options(), next.options())) {
       schedule.allowParking(false);
     }
     waiter = next;
@@ -73,7 +90,7 @@ final class Place {
 
   /** Returns the arrival of the waiter whose position this place has in the store's queue. */
   long rank() {
-    return (latest == null ? waiter : latest.request()).arrival();
+    return (latest == null ? waiter : latest.waiter()).arrival();
   }
 
   boolean hasAttempted() {
@@ -99,7 +116,7 @@ final class Place {
 
   /** Keeps the grant of the attempt in flight, which goes on counting as unanswered. */
   void keepEarlyGrant(AcquireCommand attempt, Grant.Granted grant, long until) {
-    earlyGrant = () -> attempt.offer(grant);
+    earlyGrant = new EarlyGrant(attempt, grant);
     earlyGrantDueAt = until;
   }
 
@@ -111,10 +128,10 @@ final class Place {
     return earlyGrantDueAt;
   }
 
-  void offerEarlyGrant() {
-    Runnable offer = requireNonNull(earlyGrant);
+  EarlyGrant takeEarlyGrant() {
+    EarlyGrant taken = requireNonNull(earlyGrant);
     earlyGrant = null;
-    offer.run();
+    return taken;
   }
 
   boolean awaits(AcquireCommand attempt) {
@@ -129,7 +146,22 @@ final class Place {
     return entry != null;
   }
 
-  boolean hasEntrySince(long waitingSince) {
+  /** Returns whether the entry is at the position that the current waiter should have. */
+  boolean hasCurrentEntry() {
+    return hasEntrySince(strategies.of(waiter).waitingSince(waiter));
+  }
+
+  /** Returns whether an attempt is needed to create or move the entry. */
+  boolean lacksEntry() {
+    return strategies.of(waiter).needsEntry() && !hasCurrentEntry();
+  }
+
+  /** Returns whether the store will send a wake-up when it is the waiter's turn. */
+  boolean isWokenInTurn() {
+    return state.isNotified() && entryConfirmed && hasCurrentEntry();
+  }
+
+  private boolean hasEntrySince(long waitingSince) {
     return entry != null && entry.queueing().waitingSince() == waitingSince && suitsWaiter(entry);
   }
 
@@ -138,13 +170,8 @@ final class Place {
    * the token differs, or if a parked attempt could still get a grant that the waiter cannot use.
    */
   private boolean suitsWaiter(AcquireCommand attempt) {
-    return HandOffPolicy.mayShareLease(attempt.options(), waiter.options())
-        && (parked == null || HandOffPolicy.isInterchangeable(parked.options(), waiter.options()));
-  }
-
-  /** Returns whether the store has responded to an attempt that joined its queue. */
-  boolean isEntryConfirmed() {
-    return entryConfirmed;
+    return Compatibility.mayShareLease(attempt.options(), waiter.options())
+        && (parked == null || Compatibility.isInterchangeable(parked.options(), waiter.options()));
   }
 
   /** Makes the next attempt recompute the entry's position from the time waited. */
@@ -152,22 +179,19 @@ final class Place {
     entryConfirmed = false;
   }
 
-  /** Returns the lease for the next attempt, which is a new one if the last does not suit it. */
-  Lease nextLease() {
-    if (latest != null && suitsWaiter(latest)) {
-      return latest.lease();
-    }
-    Lease lease = queues.leases().open(waiter.acquisition(), waiter.store());
-    lease.addRequester(queue);
-    return lease;
-  }
+  // Attempts
 
   /**
-   * Sends an attempt.
+   * Sends an attempt as the waiter's strategy plans it.
    *
-   * @param watch whether to subscribe to wake-ups before it
+   * @param source the release to transfer the keys from, or null for a plain acquisition
+   * @param isFirst whether this is the first place of its queue
    */
-  void start(AcquireCommand attempt, Duration timeout, boolean watch) {
+  void attempt(@Nullable LeaseCommand<Boolean> source, boolean isFirst, Duration timeout) {
+    WaitStrategy.Situation situation =
+        new WaitStrategy.Situation(source != null, !hasAttempted(), isFirst);
+    AttemptPlan plan = strategies.of(waiter).planAttempt(waiter, situation);
+    AcquireCommand attempt = newAttempt(plan, source, isFirst);
     AcquireCommand previous = latest;
     boolean newLease = !hasLease(attempt.lease());
     if (newLease) {
@@ -183,7 +207,7 @@ final class Place {
     if (wakeUps != null) {
       wakeUps.onAttemptStarted();
     }
-    if (watch) {
+    if (plan.subscribesFirst()) {
       subscription(attempt).subscribe(true);
     }
     attempt.start(timeout);
@@ -192,10 +216,59 @@ final class Place {
     }
   }
 
-  void park(AcquireCommand attempt) {
-    parked = attempt;
-    schedule.onParked();
-    attempt.start(attempt.options().ttl());
+  void parkIfDue(long now) {
+    if (schedule.shouldPark(now) && hasCurrentEntry()) {
+      AcquireCommand attempt = newAttempt(AttemptPlan.PARKED, null, false);
+      parked = attempt;
+      schedule.onParked();
+      attempt.start(attempt.options().ttl());
+    }
+  }
+
+  private AcquireCommand newAttempt(
+      AttemptPlan plan, @Nullable LeaseCommand<Boolean> source, boolean isFirst) {
+    boolean keepsPosition = entryConfirmed && hasEntrySince(plan.queueing().waitingSince());
+    return new AcquireCommand(
+        state, this, nextLease(), waiter, plan, source, isFirst, keepsPosition);
+  }
+
+  /** Returns the lease for the next attempt, which is a new one if the last does not suit it. */
+  private Lease nextLease() {
+    if (latest != null && suitsWaiter(latest)) {
+      return latest.lease();
+    }
+    Lease lease = state.context().leases().open(waiter.acquisition(), waiter.call().store());
+    lease.addRequester(state);
+    return lease;
+  }
+
+  // Outcomes
+
+  @Override
+  public void onResponse(AcquireCommand attempt, Grant response) {
+    if (attempt.isParked()) {
+      onUnparked(attempt, response instanceof Grant.Busy busy ? busy : null);
+    }
+    if (response instanceof Grant.Granted grant) {
+      listener.onGranted(this, attempt, grant);
+    } else if (attempt.isParked()) {
+      listener.advance(); // Waiters learn only of the refusals of ordinary attempts.
+    } else if (response instanceof Grant.Busy busy) {
+      if (!hasLease(attempt.lease())) {
+        attempt.leaveStoreQueue(); // This late refusal has created an entry that no waiter needs.
+      }
+      listener.onRefused(this, attempt, busy);
+    }
+  }
+
+  @Override
+  public void onFailure(AcquireCommand attempt, StoreFailure failure) {
+    if (attempt.isParked()) {
+      onUnparked(attempt, null);
+      listener.advance();
+    } else {
+      listener.onFailure(this, attempt, failure);
+    }
   }
 
   /**
@@ -203,10 +276,10 @@ final class Place {
    *
    * @param refusal null after a grant or a failure, which may hide a grant
    */
-  void onUnparked(AcquireCommand attempt, Grant.@Nullable Busy refusal) {
+  private void onUnparked(AcquireCommand attempt, Grant.@Nullable Busy refusal) {
     if (attempt == parked) {
       parked = null;
-      long now = queues.engine().now();
+      long now = state.now();
       schedule.onUnparked(now, refusal != null && mayPark(attempt, refusal));
       if (refusal == null) {
         schedule.attemptBy(now);
@@ -216,10 +289,11 @@ final class Place {
 
   private boolean mayPark(AcquireCommand attempt, Grant.Busy refusal) {
     return entry != null
-        && !queue.expectsTransfer()
-        && HandOffPolicy.isInterchangeable(attempt.options(), waiter.options())
+        && !state.isHeldLocally()
+        && Compatibility.isInterchangeable(attempt.options(), waiter.options())
+        && strategies.of(waiter).mayPark(attempt.options(), refusal)
         && ParkingPolicy.allows(
-            attempt.keys(), attempt.options(), refusal, queues.engine().commandTimeout());
+            attempt.keys(), attempt.options(), state.context().engine().commandTimeout());
   }
 
   void onGranted(AcquireCommand attempt) {
@@ -261,6 +335,8 @@ final class Place {
     return sinceRenewal < POLL_INTERVAL ? POLL_INTERVAL - sinceRenewal : POLL_INTERVAL;
   }
 
+  // Wake-ups
+
   /** Subscribes to wake-ups once the store has found the keys busy. */
   void watch() {
     if (latest != null && wasRefused && !isInFlight()) {
@@ -270,7 +346,12 @@ final class Place {
 
   private WakeUpSubscription subscription(AcquireCommand attempt) {
     if (wakeUps == null) {
-      wakeUps = new WakeUpSubscription(queues.engine(), this, attempt.lease().token());
+      wakeUps =
+          new WakeUpSubscription(
+              state.context().engine(),
+              state.keys(),
+              attempt.lease().token(),
+              initial -> listener.onWakeUp(this, initial));
     }
     return wakeUps;
   }
@@ -281,6 +362,8 @@ final class Place {
       wakeUps = null;
     }
   }
+
+  // Leaving
 
   void leaveStoreQueue() {
     AcquireCommand joined = entry;

@@ -3,17 +3,13 @@ package io.monolock.engine.queue;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import io.monolock.LockOptions;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
 import java.util.SplittableRandom;
 
 /**
- * Decides how the attempts of a wait queue use the store's queue, which keeps FIFO order across
- * processes.
- *
- * <p>Readers, permit waiters and fair waiters always join it. A default lock starts with a plain
- * attempt, which ignores the queue, and uses the store's fair view only to prevent starvation:
+ * Decides how a default lock uses the store's queue. It starts with a plain attempt, which ignores
+ * the queue, and uses the store's {@link FairView} only to prevent starvation:
  *
  * <ul>
  *   <li>A waiter joins the queue once it is refused, provided that the store notifies it. A waiter
@@ -31,29 +27,9 @@ final class QueueingPolicy {
   /** How long a default waiter defers to each earlier waiter while the queue does not move. */
   private static final long MAX_STALL = MILLISECONDS.toNanos(250);
 
-  /**
-   * How one attempt uses the store's queue.
-   *
-   * @param promoted whether a default lock uses the fair view
-   * @param joins whether a refusal creates or keeps an entry
-   * @param waitingSince the time that determines the position of the entry
-   * @param parked whether the store holds the attempt back until the next release
-   */
-  record Choice(boolean promoted, boolean joins, long waitingSince, boolean parked) {
-
-    static final Choice PLAIN = new Choice(false, false, 0);
-    static final Choice PARKED = new Choice(false, false, 0, true);
-
-    Choice(boolean promoted, boolean joins, long waitingSince) {
-      this(promoted, joins, waitingSince, false);
-    }
-  }
-
   private final FairView fairView;
   private final boolean singleKey;
-  private final boolean singleAttempt;
 
-  private boolean notified;
   private boolean blockedByReaders;
   private boolean rejected;
   private int waitersAhead = Integer.MAX_VALUE;
@@ -62,39 +38,25 @@ final class QueueingPolicy {
   /** From this time, one attempt is plain although it would otherwise be promoted. */
   private long bypassAt = Nanos.NEVER;
 
-  QueueingPolicy(FairView fairView, int keys, boolean singleAttempt) {
+  QueueingPolicy(FairView fairView, int keys) {
     this.fairView = fairView;
     this.singleKey = keys == 1;
-    this.singleAttempt = singleAttempt;
-  }
-
-  /** Returns whether the options ask for FIFO order across processes. */
-  static boolean isOrdered(LockOptions options) {
-    return options.fair() || options.permits() > 1;
-  }
-
-  boolean isNotified() {
-    return notified;
   }
 
   /**
    * Returns whether a waiter needs an entry in the store's queue.
    *
-   * @param heldLocally whether it is to get the keys from a holder in this locker
+   * @param notified whether the store sends wake-ups to the waiter's queue
    * @param hasRival whether an older waiter takes the turns of this locker
    */
-  boolean joins(LockOptions options, boolean heldLocally, boolean hasRival, long now) {
-    if (singleAttempt || isOrdered(options)) {
-      return !singleAttempt;
-    }
+  boolean joins(boolean notified, boolean hasRival, long now) {
     boolean takesTurns =
         singleKey && !hasRival && notified && fairView.notifies() && fairView.isUsable(now);
-    return !heldLocally && !rejected && (blockedByReaders ? fairView.exists() : takesTurns);
+    return !rejected && (blockedByReaders ? fairView.exists() : takesTurns);
   }
 
-  /** On a default lock, the entry belongs to the locker, which goes to the back after each turn. */
-  long waitingSince(LockOptions options, long startedAt) {
-    return isOrdered(options) ? startedAt : queuedSince;
+  long queuedSince() {
+    return queuedSince;
   }
 
   /**
@@ -102,27 +64,21 @@ final class QueueingPolicy {
    *
    * @param isOutOfTurn whether this locker has just had its turn, or is queued for the next
    */
-  Choice choose(LockOptions options, long startedAt, boolean joins, boolean isOutOfTurn, long now) {
-    if (isOrdered(options)) {
-      return new Choice(false, joins, startedAt);
-    }
+  Queueing choose(boolean joins, boolean isOutOfTurn, long now) {
     if (bypassAt <= now) {
       bypassAt = Nanos.NEVER;
-      return Choice.PLAIN;
+      return Queueing.PLAIN;
     }
     queuedSince = joins ? Math.min(queuedSince, now) : queuedSince;
     return joins || (isOutOfTurn && !rejected && fairView.isUsable(now))
-        ? new Choice(true, joins, queuedSince)
-        : Choice.PLAIN;
+        ? new Queueing(true, joins, queuedSince)
+        : Queueing.PLAIN;
   }
 
-  void onNotified(boolean initial) {
-    notified = true;
-    if (!initial) {
-      // The first change that a locker is notified of still finds it outside the queue.
-      bypassAt = fairView.notifies() || blockedByReaders ? bypassAt : Nanos.PAST;
-      fairView.onChangeNotified();
-    }
+  void onChangeNotified() {
+    // The first change that a locker is notified of still finds it outside the queue.
+    bypassAt = fairView.notifies() || blockedByReaders ? bypassAt : Nanos.PAST;
+    fairView.onChangeNotified();
   }
 
   /** Gives up the position in the store's queue. */
@@ -132,9 +88,8 @@ final class QueueingPolicy {
     bypassAt = Nanos.NEVER;
   }
 
-  void onGranted(Choice choice) {
-    reset();
-    if (choice.promoted) {
+  void onGranted(Queueing queueing) {
+    if (queueing.promoted()) {
       fairView.onAccepted();
     }
   }
@@ -146,14 +101,14 @@ final class QueueingPolicy {
    * @param hasRival whether an older waiter takes the turns of this locker, and so watches the
    *     queue
    */
-  long onRefused(Choice choice, Grant.Busy busy, boolean hasRival, long now) {
+  long onRefused(Queueing queueing, Grant.Busy busy, boolean hasRival, long now) {
     blockedByReaders |= busy.shared();
-    if (choice.promoted) {
+    if (queueing.promoted()) {
       fairView.onAccepted();
     }
-    if (!choice.promoted || !choice.joins) {
+    if (!queueing.promoted() || !queueing.joins()) {
       bypassAt = Nanos.NEVER;
-      return choice.promoted && !hasRival ? now + RecentSlices.MAX_PAUSE : Nanos.NEVER;
+      return queueing.promoted() && !hasRival ? now + RecentSlices.MAX_PAUSE : Nanos.NEVER;
     }
     int ahead = busy.ahead();
     if (ahead < waitersAhead || bypassAt == Nanos.NEVER) {
@@ -169,13 +124,13 @@ final class QueueingPolicy {
    * Handles an error reply, and returns whether to repeat the attempt as a plain one. That needs
    * fewer keys and permissions, and so may work.
    */
-  boolean onRejected(Choice choice, boolean isTransient, long now) {
-    if (choice.promoted && isTransient) {
+  boolean onRejected(Queueing queueing, boolean isTransient, long now) {
+    if (queueing.promoted() && isTransient) {
       bypassAt = now;
-    } else if (choice.promoted) {
+    } else if (queueing.promoted()) {
       rejected = true;
       fairView.onRejected(now);
     }
-    return choice.promoted;
+    return queueing.promoted();
   }
 }

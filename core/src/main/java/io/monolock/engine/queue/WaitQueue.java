@@ -4,10 +4,12 @@ package io.monolock.engine.queue;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import io.monolock.LockStoreException;
+import io.monolock.LockOptions;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
+import io.monolock.engine.multikey.OverlapArbiter;
+import io.monolock.engine.multikey.OverlappingQueue;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
@@ -17,10 +19,6 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.NavigableMap;
-import java.util.OptionalLong;
-import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,15 +31,14 @@ import org.jspecify.annotations.Nullable;
  * it was sent.
  *
  * <p>Events only record what has happened and then call {@link #advance}, which derives from the
- * queue's state what must be in flight or scheduled.
- *
- * <p>When a local holder releases the keys, the head gets them by {@linkplain #handOff local
- * handoff} or by {@linkplain #tryTransfer transfer}, until the {@link TimeSlice} is used up.
+ * queue's state what must be in flight or scheduled. What differs by lock type is decided by each
+ * waiter's {@link WaitStrategy}, and what happens when a local holder releases by {@link
+ * LocalHandOff}.
  *
  * <p>A single attempt and a request with a caller-supplied token each get a private queue. A queue
  * is retired when it has neither waiters nor a local holder.
  */
-final class WaitQueue {
+final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, OverlappingQueue {
 
   /**
    * How long an attempt that is unlikely to succeed can wait: one that only creates or moves an
@@ -49,171 +46,103 @@ final class WaitQueue {
    */
   private static final long SHORT_DELAY = MILLISECONDS.toNanos(10);
 
-  private static final int MAX_WAITERS_PER_TRANSITION = 64;
-
   private final EngineContext engine;
-  private final WaitQueues queues;
   private final OverlapArbiter arbiter;
-  private final LockKeys keys;
-  private final @Nullable String token;
-  private final boolean singleAttempt;
-
-  /** The waiters by arrival. */
-  private final NavigableMap<Long, AcquireRequest> waiters = new TreeMap<>();
-
+  private final Consumer<WaitQueue> onRetired;
+  private final QueueState state;
+  private final WaiterList waiters;
+  private final WaitStrategies strategies;
   private final Places places;
-  private final QueueingPolicy queueing;
-  private final TimeSlice timeSlice;
-
-  /** The exclusive lease that a former waiter holds. The head expects to take over from it. */
-  private @Nullable Lease localHolder;
-
-  /** Whether the head expects a permit from a local holder, as the previous head got one. */
-  private boolean expectsPermit;
+  private final LocalHandOff handOff;
+  private final ConnectionRetry connectionRetry;
 
   /** The latest head that has had an attempt or a refusal. */
-  private @Nullable AcquireRequest attendedHead;
+  private @Nullable Waiter attendedHead;
 
   /** The latest attempt for a head, if it was unsuccessful. */
   private @Nullable AcquireCommand refusal;
 
-  private LastResponse lastResponse = LastResponse.NONE;
-
-  /** The failure after which a single attempt was sent again. */
-  private @Nullable StoreFailure retriedFailure;
-
-  /** The arrival up to which {@link #markWaiting} has visited the waiters. */
-  private long markedUpTo;
-
-  /** The waiters that could not be served at once, and so count toward the {@link WaitLimits}. */
-  private int admittedWaiters;
-
-  /** When a waiter was last served, or moved up in the store's queue. */
-  private long movedAt;
-
   private boolean retired;
   private TimerWheel.@Nullable Timeout attemptTimer;
 
-  WaitQueue(WaitQueues queues, AcquireRequest first) {
-    this.engine = queues.engine();
-    this.queues = queues;
-    this.arbiter = queues.arbiter();
-    this.keys = first.keys();
-    this.token = first.token();
-    this.singleAttempt = first.isSingleAttempt();
-    this.places = new Places(queues, this);
-    this.queueing = new QueueingPolicy(queues.fairView(), keys.size(), singleAttempt);
-    this.timeSlice = new TimeSlice(queues.turn());
-    this.movedAt = engine.now();
+  WaitQueue(QueueContext context, Waiter first, Consumer<WaitQueue> onRetired) {
+    TimeSlice timeSlice = new TimeSlice(context.turn());
+    this.engine = context.engine();
+    this.arbiter = context.arbiter();
+    this.onRetired = onRetired;
+    this.state = new QueueState(context, this, first);
+    this.waiters = new WaiterList(engine.timers());
+    this.strategies = new WaitStrategies(state, timeSlice);
+    this.places = new Places(waiters, state, strategies, this);
+    this.handOff = new LocalHandOff(state, timeSlice);
+    this.connectionRetry = new ConnectionRetry(state.isSingleAttempt());
   }
 
-  LockKeys keys() {
-    return keys;
-  }
-
-  /** Returns the caller-supplied token, if any. */
-  @Nullable String token() {
-    return token;
-  }
-
-  boolean isPrivate() {
-    return singleAttempt || token != null;
-  }
-
-  /** Returns whether a caller has had to wait, in which case a single attempt must not overtake. */
-  boolean isContended() {
-    return admittedWaiters > 0;
+  QueueState state() {
+    return state;
   }
 
   /** Returns whether an attempt is in flight, or delayed by other attempts in flight. */
   boolean isAwaitingStore() {
-    return (!places.isEmpty() && places.first().isInFlight()) || throttle().isDeferred(this);
+    return (!places.isEmpty() && places.first().isInFlight()) || state.throttle().isDeferred(this);
   }
 
-  /** Returns whether the next grant is likely to come from a holder in this locker. */
-  boolean expectsTransfer() {
-    return localHolder != null;
-  }
+  // Joining and leaving
 
-  boolean isInStoreQueue() {
-    return !places.isEmpty() && places.first().hasEntry();
-  }
-
-  /** Returns whether the store's queue decides the order between this head and an older head. */
-  boolean isOrderedByStoreWith(WaitQueue older) {
-    AcquireRequest head = head();
-    AcquireRequest other = older.head();
-    if (head == null || other == null || !joinsStoreQueue(head) || !older.joinsStoreQueue(other)) {
-      return false;
+  void add(Waiter waiter) {
+    Waiter head = waiters.head();
+    boolean mayBeServedAtOnce =
+        head == null
+            ? !state.isHeldLocally()
+            : state.mayHaveRoom()
+                && Compatibility.mayHoldTogether(waiter.options(), head.options());
+    waiters.add(waiter);
+    if (!mayBeServedAtOnce) {
+      waiter.startWaiting();
     }
-    // In the store, readers wait only for writers, and so could starve a permit waiter.
-    return !head.isReader() || other.isReader() || other.permits() == 1;
+    if (!state.isSingleAttempt()) {
+      arbiter.onWaiterAdded(this);
+    }
+    advance();
   }
 
-  long movedAt() {
-    return movedAt;
-  }
-
-  LastResponse lastResponse() {
-    return lastResponse;
-  }
-
-  /** Returns the arrival of the head, or {@link Long#MAX_VALUE} if there are no waiters. */
-  long headArrival() {
-    return waiters.isEmpty() ? Long.MAX_VALUE : waiters.firstKey();
-  }
-
-  boolean contains(AcquireRequest request) {
-    return waiters.get(request.arrival()) == request;
-  }
-
-  private @Nullable AcquireRequest head() {
-    return waiters.isEmpty() ? null : waiters.firstEntry().getValue();
-  }
-
-  private AttemptThrottle throttle() {
-    return queues.throttle(lastResponse.isNone());
-  }
-
-  private boolean joinsStoreQueue(AcquireRequest waiter) {
-    return queueing.joins(waiter.options(), localHolder != null, rival() != null, engine.now());
-  }
-
-  /** Callers with their own tokens share the turns of this locker, in the arbiter's order. */
-  private @Nullable WaitQueue rival() {
-    WaitQueue oldest = token == null || keys.size() > 1 ? null : arbiter.oldestRival(this);
-    AcquireRequest other = oldest == null ? null : oldest.head();
-    return other != null && other.keys().equals(keys) && !QueueingPolicy.isOrdered(other.options())
-        ? oldest
-        : null;
+  /** Removes a waiter that has failed or was cancelled. */
+  void remove(Waiter waiter) {
+    boolean wasHead = waiter == waiters.head();
+    waiters.remove(waiter);
+    if (wasHead) {
+      attendedHead = null;
+      arbiter.onHeadChanged(this);
+    }
+    advance();
   }
 
   // The one routine that schedules and sends attempts
 
   /** Brings places, attempts and the timer in line with the state. Safe to call at any time. */
-  void advance() {
-    for (List<Place> surplus = places.assign(waiters.values());
-        !surplus.isEmpty();
-        surplus = places.assign(waiters.values())) {
+  @Override
+  public void advance() {
+    for (List<Place> surplus = places.assign(); !surplus.isEmpty(); surplus = places.assign()) {
       surplus.forEach(Place::close); // Can release keys, and so reenter this queue.
     }
-    AcquireRequest head = head();
+    Waiter head = waiters.head();
     if (head == null) {
       engine.timers().cancel(attemptTimer);
-      if (!retired && localHolder == null) {
+      if (!retired && !state.isHeldLocally()) {
         retired = true;
-        queues.remove(this);
+        onRetired.accept(this);
       }
       return;
     }
     Place granted = places.withDueGrant(head, engine.now());
     if (granted != null) {
-      granted.offerEarlyGrant(); // Advances the queue again.
+      Place.EarlyGrant early = granted.takeEarlyGrant();
+      offer(granted, early.attempt(), early.grant()); // Advances the queue again.
     } else if (!engine.isClosed()) {
       long now = engine.now();
       scheduleAttempts(head, now);
       if (sendDueAttempts(head, now)) {
-        if (isContended()) {
+        if (state.isContended()) {
           places.all().forEach(Place::watch);
         }
         setAttemptTimer();
@@ -221,43 +150,43 @@ final class WaitQueue {
     }
   }
 
-  private void scheduleAttempts(AcquireRequest head, long now) {
+  private void scheduleAttempts(Waiter head, long now) {
     Place first = places.first();
     if (head != attendedHead && !first.isInFlight()) {
       attendedHead = head;
       if (refusalApplies(head)) {
         head.inheritRefusal();
-      } else if (localHolder != null || expectsPermit || isWokenInTurn(first)) {
-        first.schedule().attemptBy(mustJoinBeforeYield(localHolder, now) ? now : now + SHORT_DELAY);
+      } else if (handOff.isExpected() || (refusal == null && first.isWokenInTurn())) {
+        first.schedule().attemptBy(handOff.needsEntryNow(first) ? now : now + SHORT_DELAY);
       } else {
         first.schedule().onNewHead(now);
       }
-      expectsPermit = false;
+      handOff.onHeadAttended();
     }
     if (waiters.size() > 1) {
       // Polling protects later waiters from the head's retry spec.
       first.schedule().attemptBy(now + AttemptSchedule.POLL_INTERVAL);
     }
-    boolean mayHaveRoom = localHolder == null && (!isContended() || places.mayHaveRoom());
     for (Place place : places.all()) {
-      if (mayHaveRoom && !place.hasAttempted()) {
+      if (state.mayHaveRoom() && !place.hasAttempted()) {
         place.schedule().attemptBy(now);
-      } else if (joinsStoreQueue(place.waiter()) && !hasCurrentEntry(place)) {
+      } else if (place.lacksEntry()) {
         place.schedule().attemptBy(now + SHORT_DELAY);
       }
     }
   }
 
   /** Returns false if the throttle holds the queue back, and will advance it later. */
-  private boolean sendDueAttempts(AcquireRequest head, long now) {
+  private boolean sendDueAttempts(Waiter head, long now) {
     long deferredUntil = deferToOverlappingQueues(head, now);
     if (deferredUntil > now) {
       places.all().forEach(place -> place.schedule().postponeUntil(deferredUntil));
       return true;
     }
     for (Place place = places.firstDue(now); place != null; place = places.firstDue(now)) {
-      if ((!singleAttempt || isContended()) && !throttle().admitOrDefer(this)) {
-        if (throttle().isStoreUnreachable()) {
+      AttemptThrottle throttle = state.throttle();
+      if ((!state.isSingleAttempt() || state.isContended()) && !throttle.admitOrDefer(this)) {
+        if (throttle.isStoreUnreachable()) {
           head.startWaiting();
         }
         return false;
@@ -268,72 +197,16 @@ final class WaitQueue {
       startAttempt(place, null);
     }
     for (Place place : places.all()) {
-      if (place.schedule().shouldPark(now) && hasCurrentEntry(place)) {
-        place.park(
-            new AcquireCommand(
-                queues,
-                place,
-                QueueingPolicy.Choice.PARKED,
-                null,
-                throttle(),
-                false,
-                RecentSlices.NEW));
-      }
+      place.parkIfDue(now);
     }
     return true;
   }
 
   private void startAttempt(Place place, @Nullable LeaseCommand<Boolean> source) {
-    AcquireRequest waiter = place.waiter();
-    long now = engine.now();
-    boolean heldLocally = source != null || localHolder != null;
-    long resumed =
-        heldLocally || QueueingPolicy.isOrdered(waiter.options())
-            ? RecentSlices.NEW
-            : queues.recentSlices().resume(keys, timeSlice, now);
-    boolean sliceIsOver = resumed == RecentSlices.OVER;
-    // A default lock that continues its time slice must make a plain attempt.
-    if (!isPrivate()
-        && !queueing.isNotified()
-        && (sliceIsOver || QueueingPolicy.isOrdered(waiter.options()))
-        && queues.recentContention().take(keys, now)) {
-      queueing.onNotified(true);
-    }
-    WaitQueue rival = rival();
-    boolean isOutOfTurn = sliceIsOver || (rival != null && rival.isInStoreQueue());
-    // A key can have any number of other queues, which the store limits once they have subscribed.
-    boolean expectsRefusal = !place.hasAttempted() && isFarBack(waiter);
-    boolean joins =
-        (isContended() || expectsRefusal || source != null || (token == null && keys.size() == 1))
-            && queueing.joins(waiter.options(), heldLocally, rival != null, now);
-    QueueingPolicy.Choice choice =
-        queueing.choose(waiter.options(), waiter.startedAt(), joins, isOutOfTurn, now);
-    boolean isFirst = place == places.first();
-    AcquireCommand attempt =
-        new AcquireCommand(
-            queues,
-            place,
-            choice,
-            source,
-            throttle(),
-            isFirst,
-            sliceIsOver ? RecentSlices.NEW : resumed);
-    // Subscribing first saves repeating the attempt once the subscription is active.
-    boolean watches =
-        source == null
-            && (queueing.isNotified() || expectsRefusal)
-            && (isFirst || !waiter.isReader());
     // The store replaces a silent connection only after a full command timeout.
-    Duration timeout = canRetryConnection() ? engine.commandTimeout() : waiter.options().ttl();
-    places.start(attempt, timeout, watches);
-  }
-
-  /** Returns whether earlier waiters of this locker alone will take all room on one of the keys. */
-  private boolean isFarBack(AcquireRequest waiter) {
-    return !isPrivate()
-        && QueueingPolicy.isOrdered(waiter.options())
-        && waiter.permits() <= Places.MAX_PLACES
-        && arbiter.isBehindQueuesInStore(this, Places.MAX_PLACES);
+    Duration timeout =
+        connectionRetry.isAvailable() ? engine.commandTimeout() : place.waiter().options().ttl();
+    places.attempt(place, source, timeout);
   }
 
   private void setAttemptTimer() {
@@ -344,139 +217,32 @@ final class WaitQueue {
     }
   }
 
-  /**
-   * Returns until when to leave the keys to other local queues. Unless an older waiter is starving,
-   * this never delays a first attempt or one that keeps an entry in the store's queue alive.
-   */
-  private long deferToOverlappingQueues(AcquireRequest head, long now) {
-    if (yieldToStarvingWaiter()) {
-      return now + AttemptSchedule.POLL_INTERVAL;
-    }
-    boolean retryIsDue = places.first().schedule().isDue(now) && refusalApplies(head);
-    return retryIsDue && !singleAttempt && !joinsStoreQueue(head)
-        ? arbiter.requestAttempt(this, head.isBackingOff(), now)
-        : Nanos.PAST;
-  }
-
-  /** A token may always reenter, because the starving waiter is waiting for that very token. */
-  private boolean yieldToStarvingWaiter() {
-    if (!arbiter.isBehindStarvingWaiter(this) || queues.leases().holdsAny(token, keys)) {
-      return false;
-    }
-    requireNonNull(head()).startWaiting();
-    arbiter.standBy(this);
-    return true;
-  }
-
-  /** Returns whether a place that has moved up through a grant can rely on its wake-ups. */
-  private boolean isWokenInTurn(Place place) {
-    return refusal == null
-        && queueing.isNotified()
-        && place.isEntryConfirmed()
-        && hasCurrentEntry(place);
-  }
-
-  private boolean refusalApplies(AcquireRequest waiter) {
+  private boolean refusalApplies(Waiter waiter) {
     return refusal != null && refusal.appliesTo(waiter);
-  }
-
-  private boolean hasCurrentEntry(Place place) {
-    return place.hasEntrySince(
-        queueing.waitingSince(place.waiter().options(), place.waiter().startedAt()));
-  }
-
-  /** A fair head must have its entry in the store's queue before the locker yields. */
-  private boolean mustJoinBeforeYield(@Nullable Lease holder, long now) {
-    Place first = places.first();
-    return holder != null
-        && timeSlice.isUsedUp(holder.sliceStartedAt(), now)
-        && first.waiter().options().fair()
-        && !hasCurrentEntry(first);
-  }
-
-  /** A single attempt is sent once more without a response, as an idle connection may be dead. */
-  private boolean canRetryConnection() {
-    return singleAttempt && retriedFailure == null;
-  }
-
-  // Joining and leaving
-
-  void add(AcquireRequest request) {
-    AcquireRequest head = head();
-    boolean mayShare =
-        head != null
-            && request.permits() > 1
-            && request.permits() == head.permits()
-            && (!isContended() || places.mayHaveRoom());
-    waiters.put(request.arrival(), request);
-    if (localHolder != null || (head != null && !mayShare)) {
-      request.startWaiting();
-    }
-    if (!singleAttempt) {
-      arbiter.onWaiterAdded(this);
-    }
-    advance();
-  }
-
-  /** Removes a waiter that has failed or was cancelled. */
-  void remove(AcquireRequest request) {
-    boolean wasHead = request == head();
-    waiters.remove(request.arrival(), request); // Its caller may have replaced it.
-    if (wasHead) {
-      attendedHead = null;
-      arbiter.onHeadChanged(this);
-    }
-    advance();
-  }
-
-  /** Counts a waiter toward the locker's limits, or returns the error if there is no room. */
-  @Nullable LockStoreException tryAdmitWaiter() {
-    LockStoreException error = queues.limits().tryAdd(keys, admittedWaiters == 0);
-    if (error == null) {
-      admittedWaiters++;
-    }
-    return error;
-  }
-
-  void onAdmittedWaiterLeft() {
-    admittedWaiters--;
-    queues.limits().remove(admittedWaiters == 0);
-  }
-
-  /** Readers and permit waiters count as waiting only once an attempt has been unsuccessful. */
-  private void markWaiting(long lastArrival) {
-    for (int i = 0; i < MAX_WAITERS_PER_TRANSITION; i++) {
-      Map.Entry<Long, AcquireRequest> next = waiters.higherEntry(markedUpTo);
-      if (next == null || next.getKey() > lastArrival) {
-        return;
-      }
-      markedUpTo = next.getKey();
-      next.getValue().startWaiting();
-    }
-    engine.timers().after(Duration.ZERO, () -> markWaiting(lastArrival));
   }
 
   // Reasons to attempt
 
-  void onRetryDue(AcquireRequest request) {
-    if (request == head()) {
+  void onRetryDue(Waiter waiter) {
+    if (waiter == waiters.head()) {
       places.first().schedule().onRetryDue(engine.now());
       advance();
     }
   }
 
-  /** Handles a hint from the store; see {@link AttemptSchedule#onWakeUp}. */
-  void onWakeUp(Place place, boolean initial) {
-    queueing.onNotified(initial);
+  @Override
+  public void onWakeUp(Place place, boolean initial) {
+    state.onNotified();
+    if (!initial) {
+      strategies.onChangeNotified();
+    }
     place.schedule().onWakeUp(engine.now(), initial);
     advance();
   }
 
   /** Handles the end of a lease on exactly this queue's keys. */
   void onKeysFreed(@Nullable Lease owner) {
-    if (owner == localHolder) {
-      localHolder = null;
-    }
+    handOff.onKeysFreed(owner);
     if (owner == null || owner.isExclusive()) {
       attemptNow();
     } else if (!places.isEmpty() && !places.first().isTransferring()) {
@@ -486,35 +252,215 @@ final class WaitQueue {
     }
   }
 
-  void attemptNow() {
+  @Override
+  public void attemptNow() {
     if (!places.isEmpty()) {
       places.first().schedule().attemptBy(engine.now());
     }
     advance();
   }
 
+  // Grants
+
+  @Override
+  public void onGranted(Place place, AcquireCommand attempt, Grant.Granted grant) {
+    // If a caller has had the token, a parked attempt reports that caller's grant, not a new one.
+    boolean fresh = grant.fresh() && !attempt.isParked();
+    if (attempt.lease().onGranted(keys(), fresh, handOff.timesOf(attempt, grant))) {
+      offer(place, attempt, grant);
+    } else {
+      repeat(place, attempt, true); // A pending release of the token is about to undo the grant.
+    }
+  }
+
+  private void offer(Place place, AcquireCommand attempt, Grant.Granted grant) {
+    if (!place.hasLease(attempt.lease())) {
+      attempt.onGrantUnused();
+      return;
+    }
+    if (attempt.isExpired()) {
+      reportFailure(place, attempt, Failures.timeout(engine.commandTimeout()));
+      attempt.onGrantUnused();
+      return;
+    }
+    Waiter head = requireNonNull(waiters.head());
+    Waiter recipient = recipientOf(place, attempt, head);
+    if (attempt.canServe(recipient, grant, strategies.of(attempt.waiter()).isFifo())) {
+      endPlace(place, attempt);
+      serve(recipient, attempt, grant);
+      advance();
+      place.close(false);
+    } else if (places.shouldKeepGrant(place, attempt, head)) {
+      long until = engine.now() + SHORT_DELAY;
+      place.keepEarlyGrant(attempt, grant, until);
+      engine.timers().at(until, this::advance);
+    } else {
+      endPlace(place, attempt);
+      transferToHead(place, attempt.lease());
+    }
+  }
+
+  private Waiter recipientOf(Place place, AcquireCommand attempt, Waiter head) {
+    Waiter requester = attempt.waiter();
+    if (requester.isBoundToToken() && waiters.contains(requester)) {
+      return requester;
+    }
+    return strategies.of(head).competesWithOwnType() ? head : place.waiter();
+  }
+
+  /** Removes the place of a granted attempt. The caller must close it. */
+  private void endPlace(Place place, AcquireCommand attempt) {
+    place.onGranted(attempt);
+    places.remove(place);
+    state.onGranted(attempt.lease(), attempt.isTransfer(), place.wasRefused());
+    strategies.of(attempt.waiter()).onGranted(attempt.queueing(), place.wasRefused());
+    strategies.onTurnTaken();
+    handOff.onGranted(attempt);
+    refusal = null;
+    attendedHead = null;
+  }
+
+  private void serve(Waiter waiter, AcquireCommand attempt, Grant.Granted grant) {
+    Lease lease = attempt.lease();
+    dequeue(waiter, lease, attempt.isTransfer() && !grant.awaited());
+    boolean reentered = state.token() != null && lease.holdsAny(keys());
+    Hold hold =
+        lease.startHold(state, waiter.acquisition(), grant.fencingToken(), attempt.requestedAt());
+    if (reentered) {
+      arbiter.onHeadChanged(this); // Reentering overtakes no one.
+    } else {
+      arbiter.onGranted(this, waiter.arrival(), hold);
+    }
+    waiter.onGranted(hold);
+  }
+
+  private void dequeue(Waiter waiter, Lease lease, boolean passedOn) {
+    waiters.remove(waiter);
+    refusal = null;
+    state.onMoved();
+    handOff.onServed(waiter, lease, waiters.head(), passedOn);
+  }
+
+  /** Releases a grant that no waiter can use, which transfers the keys with the head's options. */
+  private void transferToHead(Place granted, Lease lease) {
+    if (lease.isExclusive()) {
+      state.setLocalHolder(lease);
+    } else if (!places.isEmpty()) {
+      // If the store has the head behind this place, it would refuse the transfer every time.
+      places.first().restateEntry();
+    }
+    advance();
+    granted.close();
+  }
+
+  // Refusals and failures
+
+  @Override
+  public void onRefused(Place place, AcquireCommand attempt, Grant.Busy busy) {
+    Duration holderTtl = busy.remaining().orElse(null);
+    state.onBusy(holderTtl);
+    if (place.awaits(attempt)) {
+      if (place.onRefused(attempt, busy, engine.now())) {
+        state.onMoved();
+      }
+      onUnsuccessful(place, attempt, busy, head -> head.onRefused(holderTtl));
+    }
+    advance();
+  }
+
+  @Override
+  public void onFailure(Place place, AcquireCommand attempt, StoreFailure failure) {
+    if (failure.isTransient() && !Failures.isErrorReply(failure)) {
+      if (connectionRetry.tryRetry(failure)) {
+        repeat(place, attempt, true);
+      } else {
+        reportFailure(place, attempt, connectionRetry.toReport(failure));
+      }
+    } else if (strategies
+        .of(attempt.waiter())
+        .onRejected(attempt.queueing(), failure.isTransient())) {
+      if (!failure.isTransient()) {
+        place.leaveStoreQueue();
+      }
+      repeat(place, attempt, false);
+    } else {
+      reportFailure(place, attempt, failure);
+    }
+  }
+
+  /**
+   * Sends an attempt again without telling a waiter about its outcome.
+   *
+   * @param counted whether the repetition counts as another attempt of the waiter
+   */
+  private void repeat(Place place, AcquireCommand attempt, boolean counted) {
+    if (place.awaits(attempt)) {
+      place.schedule().restart(engine.now(), counted);
+      advance();
+    }
+  }
+
+  private void reportFailure(Place place, AcquireCommand attempt, StoreFailure failure) {
+    state.onFailure(failure);
+    if (place.awaits(attempt)) {
+      place.onFailed(engine.now());
+      onUnsuccessful(
+          place,
+          attempt,
+          null,
+          failure.isTransient() ? head -> head.onStoreFailure(failure) : null);
+    }
+    if (!failure.isTransient()) {
+      attempt.waiter().onStoreFailure(failure); // Only this one, as its options may be the cause.
+    }
+    advance();
+  }
+
+  /**
+   * Records the end of an attempt that its place was waiting for.
+   *
+   * @param busy null after a failure
+   * @param report tells the head, if the outcome applies to it; null if it applies to no other
+   *     waiter
+   */
+  private void onUnsuccessful(
+      Place place,
+      AcquireCommand attempt,
+      Grant.@Nullable Busy busy,
+      @Nullable Consumer<Waiter> report) {
+    Waiter head = requireNonNull(waiters.head());
+    WaitStrategy strategy = strategies.of(attempt.waiter());
+    long requestedAt = attempt.requestedAt();
+    place.schedule().attemptBy(strategy.onUnsuccessful(attempt.queueing(), requestedAt, busy));
+    state.onUnsuccessful();
+    waiters.markWaiting();
+    // With a single key, it is clear which key is busy, and all overlapping queues need it.
+    arbiter.onRefused(this, requestedAt, state.lastResponse().isBusy() && keys().size() == 1);
+    if (attempt.wasFirst()) {
+      refusal = report == null ? null : attempt;
+      attendedHead = refusalApplies(head) ? head : null;
+      if (report != null && attendedHead != null) {
+        report.accept(head);
+      }
+    }
+  }
+
   // Taking over from a local holder
 
   /** See {@link io.monolock.engine.lease.LeaseListener#canHandOff}. */
   boolean canHandOff(Hold released) {
-    AcquireRequest head = head();
-    Lease lease = released.lease();
-    long now = engine.now();
+    Waiter head = waiters.head();
     return head != null
-        && HandOffPolicy.allowsLocalHandOff(
-            released.options(), now - lease.grantRequestedAt(), lease.latestExpiry() - now)
-        && HandOffPolicy.isInterchangeable(released.options(), head.options())
-        && (!QueueingPolicy.isOrdered(head.options()) || lease.isFairFor(head.startedAt()))
-        && !timeSlice.isUsedUp(lease.sliceStartedAt(), now)
-        && !yieldToStarvingWaiter();
+        && handOff.mayReuse(released, head, strategies.of(head))
+        && !yieldToStarvingWaiter(head);
   }
 
   /** Gives the lease of a released hold to the head, without a store command. */
   void handOff(Hold released) {
-    AcquireRequest head = requireNonNull(head());
+    Waiter head = requireNonNull(waiters.head());
     Place unneeded = places.first();
     places.remove(unneeded);
-    queueing.reset();
+    strategies.onTurnTaken();
     dequeue(head, released.lease(), true);
     Hold hold = released.handOffTo(head.acquisition());
     arbiter.onGranted(this, head.arrival(), hold);
@@ -525,206 +471,85 @@ final class WaitQueue {
 
   /** See {@link io.monolock.engine.lease.LeaseListener#tryTransfer}. */
   boolean tryTransfer(LeaseCommand<Boolean> release) {
-    AcquireRequest head = head();
-    Lease from = release.lease();
-    if (head == null
-        || yieldToStarvingWaiter()
-        || head.isReader()
-        || head.permits() != from.permits()) {
+    Waiter head = waiters.head();
+    if (head == null || yieldToStarvingWaiter(head)) {
       return false;
     }
-    long now = engine.now();
-    if (from.isExclusive()
-        && timeSlice.isUsedUp(from.sliceStartedAt(), now)
-        && !mustJoinBeforeYield(from, now)) {
-      localHolder = null;
-      queueing.reset();
-      if (!head.options().fair()) {
+    Lease from = release.lease();
+    WaitStrategy strategy = strategies.of(head);
+    LocalHandOff.Decision decision = handOff.decideOnRelease(from, head, strategy, places.first());
+    if (decision == LocalHandOff.Decision.TRANSFER) {
+      startAttempt(places.transferRecipient(from, head), release);
+      advance();
+    } else if (decision == LocalHandOff.Decision.YIELD) {
+      long until = handOff.startYielding(from);
+      strategies.onTurnTaken();
+      if (!strategy.isFifo()) {
         places.first().leaveStoreQueue();
       }
-      places.first().schedule().yieldUntil(timeSlice.startYielding(from.sliceStartedAt(), now));
+      places.first().schedule().yieldUntil(until);
       advance();
+    }
+    return decision == LocalHandOff.Decision.TRANSFER;
+  }
+
+  // Other queues for some of the same keys
+
+  /**
+   * Returns until when to leave the keys to other local queues. Unless an older waiter is starving,
+   * this never delays a first attempt or one that keeps an entry in the store's queue alive.
+   */
+  private long deferToOverlappingQueues(Waiter head, long now) {
+    if (yieldToStarvingWaiter(head)) {
+      return now + AttemptSchedule.POLL_INTERVAL;
+    }
+    boolean retryIsDue = places.first().schedule().isDue(now) && refusalApplies(head);
+    return retryIsDue && !state.isSingleAttempt() && !headNeedsEntry()
+        ? arbiter.requestAttempt(this, head.isBackingOff(), now)
+        : Nanos.PAST;
+  }
+
+  /** A token may always reenter, because the starving waiter is waiting for that very token. */
+  private boolean yieldToStarvingWaiter(Waiter head) {
+    if (!arbiter.isBehindStarvingWaiter(this)
+        || state.context().leases().holdsAny(token(), keys())) {
       return false;
     }
-    startAttempt(places.transferRecipient(from, waiters.values()), release);
-    advance();
+    head.startWaiting();
+    arbiter.standBy(this);
     return true;
   }
 
-  // Outcomes of attempts
-
-  /** Returns whether the queue took the grant. */
-  boolean onGranted(AcquireCommand attempt, Grant.Granted grant) {
-    Place place = attempt.place();
-    if (!place.hasLease(attempt.lease())) {
-      return false;
-    }
-    if (attempt.isExpired()) {
-      reportFailure(attempt, Failures.timeout(engine.commandTimeout()));
-      return false;
-    }
-    AcquireRequest head = requireNonNull(head());
-    AcquireRequest recipient = recipientOf(attempt, head);
-    boolean served = attempt.canServe(recipient, grant);
-    if (!served
-        && place.mayKeepEarlyGrant(attempt)
-        && place.waiter() != head
-        && places.isAwaitingResponse(head)) {
-      // Giving it up would put this waiter's response behind those of all that follow it.
-      long until = engine.now() + SHORT_DELAY;
-      place.keepEarlyGrant(attempt, grant, until);
-      engine.timers().at(until, this::advance);
-      return true;
-    }
-    places.onGranted(attempt);
-    queueing.onGranted(attempt.queueing());
-    lastResponse = lastResponse.withGrant(engine.now());
-    if (place.wasRefused() && queueing.isNotified()) {
-      queues.recentContention().onGrantedAfterRefusal(keys, engine.now());
-    }
-    refusal = null;
-    attendedHead = null;
-    if (!attempt.isTransfer()) {
-      timeSlice.onGranted();
-    }
-    if (served) {
-      dequeue(recipient, attempt.lease(), attempt.isTransfer() && !grant.awaited());
-      serve(recipient, attempt, grant.fencingToken());
-    } else if (attempt.lease().isExclusive()) {
-      localHolder = attempt.lease();
-    } else if (!places.isEmpty()) {
-      // If the store has the head behind this place, it would refuse the transfer every time.
-      places.first().restateEntry();
-    }
-    advance();
-    // A lease that no waiter took now transfers the keys to the head, with the head's options.
-    place.close(!served);
-    return true;
+  @Override
+  public LockKeys keys() {
+    return state.keys();
   }
 
-  private AcquireRequest recipientOf(AcquireCommand attempt, AcquireRequest head) {
-    AcquireRequest requester = attempt.request();
-    if (requester.isBoundToToken() && contains(requester)) {
-      return requester;
-    }
-    return head.isReader() ? attempt.place().waiter() : head;
+  @Override
+  public @Nullable String token() {
+    return state.token();
   }
 
-  /** Removes a waiter that gets the keys. A contended queue remembers it as the local holder. */
-  private void dequeue(AcquireRequest waiter, Lease lease, boolean passedOn) {
-    waiters.remove(waiter.arrival());
-    movedAt = engine.now();
-    AcquireRequest next = head();
-    refusal = null;
-    expectsPermit =
-        passedOn
-            && next != null
-            && next.permits() == lease.permits()
-            && next.needsSameRoomAs(waiter);
-    if (lease.isExclusive()
-        && !isPrivate()
-        && (isContended() || localHolder != null || next != null)) {
-      localHolder = lease;
-      lastResponse = LastResponse.busy(engine.now(), waiter.options().ttl());
-    }
+  @Override
+  public long headArrival() {
+    Waiter head = waiters.head();
+    return head == null ? NO_HEAD : head.arrival();
   }
 
-  private void serve(AcquireRequest waiter, AcquireCommand attempt, OptionalLong fencingToken) {
-    Lease lease = attempt.lease();
-    boolean reentered = token != null && lease.holdsAny(keys);
-    Hold hold = lease.startHold(this, waiter.acquisition(), fencingToken, attempt.requestedAt());
-    if (reentered) {
-      arbiter.onHeadChanged(this); // Reentering overtakes no one.
-    } else {
-      arbiter.onGranted(this, waiter.arrival(), hold);
-    }
-    waiter.onGranted(hold);
+  @Override
+  public @Nullable LockOptions headOptions() {
+    Waiter head = waiters.head();
+    return head == null ? null : head.options();
   }
 
-  void onRefused(AcquireCommand attempt, Grant.Busy busy) {
-    long now = engine.now();
-    Place place = attempt.place();
-    Duration holderTtl = busy.remaining().orElse(null);
-    lastResponse = LastResponse.busy(now, holderTtl);
-    if (place.awaits(attempt)) {
-      movedAt = place.onRefused(attempt, busy, now) ? now : movedAt;
-      if (!QueueingPolicy.isOrdered(attempt.options())) {
-        place
-            .schedule()
-            .attemptBy(queueing.onRefused(attempt.queueing(), busy, rival() != null, now));
-        if (localHolder == null) {
-          timeSlice.onRefused(attempt.requestedAt(), now);
-        }
-      }
-      onUnsuccessful(attempt, head -> head.onRefused(holderTtl));
-    }
-    advance();
+  @Override
+  public boolean headNeedsEntry() {
+    Waiter head = waiters.head();
+    return head != null && strategies.of(head).needsEntry();
   }
 
-  void onFailure(AcquireCommand attempt, StoreFailure failure) {
-    boolean unreachable = failure.isTransient() && !Failures.isErrorReply(failure);
-    if (!unreachable
-        && queueing.onRejected(attempt.queueing(), failure.isTransient(), engine.now())) {
-      if (!failure.isTransient()) {
-        attempt.place().leaveStoreQueue();
-      }
-      repeat(attempt, false);
-    } else if (unreachable && canRetryConnection()) {
-      retriedFailure = failure;
-      repeat(attempt, true);
-    } else if (unreachable && retriedFailure != null && retriedFailure.isInDoubt()) {
-      // The caller must not conclude that nothing was sent.
-      reportFailure(attempt, retriedFailure);
-    } else {
-      reportFailure(attempt, failure);
-    }
-  }
-
-  /**
-   * Sends an attempt again without telling a waiter about its outcome.
-   *
-   * @param counted whether the repetition counts as another attempt of the waiter
-   */
-  void repeat(AcquireCommand attempt, boolean counted) {
-    if (attempt.place().awaits(attempt)) {
-      attempt.place().schedule().restart(engine.now(), counted);
-      advance();
-    }
-  }
-
-  private void reportFailure(AcquireCommand attempt, StoreFailure failure) {
-    Place place = attempt.place();
-    lastResponse = lastResponse.withFailure(engine.now(), failure);
-    if (place.awaits(attempt)) {
-      place.onFailed(engine.now());
-      onUnsuccessful(attempt, failure.isTransient() ? head -> head.onStoreFailure(failure) : null);
-    }
-    if (!failure.isTransient()) {
-      attempt.request().onStoreFailure(failure); // Only this one, as its options may be the cause.
-    }
-    advance();
-  }
-
-  /**
-   * Records the end of an attempt that its place was waiting for.
-   *
-   * @param report tells the head, if the outcome applies to it; null if it applies to no other
-   *     waiter
-   */
-  private void onUnsuccessful(AcquireCommand attempt, @Nullable Consumer<AcquireRequest> report) {
-    AcquireRequest head = requireNonNull(head());
-    places.onUnsuccessful(attempt);
-    if (waiters.size() > 1) {
-      markWaiting(waiters.lastKey());
-    }
-    // With a single key, it is clear which key is busy, and all overlapping queues need it.
-    arbiter.onRefused(this, attempt.requestedAt(), lastResponse.isBusy() && keys.size() == 1);
-    if (attempt.wasFirst()) {
-      refusal = report == null ? null : attempt;
-      attendedHead = refusalApplies(head) ? head : null;
-      if (report != null && attendedHead != null) {
-        report.accept(head);
-      }
-    }
+  @Override
+  public boolean isInStoreQueue() {
+    return !places.isEmpty() && places.first().hasEntry();
   }
 }

@@ -3,6 +3,7 @@ package io.monolock.engine.queue;
 
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.EngineLock;
+import io.monolock.store.LockKeys;
 import io.monolock.store.WaiterToken;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -13,10 +14,17 @@ import reactor.core.Disposables;
 /** A place's subscription to the store's hints that its keys may be free. */
 final class WakeUpSubscription {
 
+  /** Receives the hints, under the engine lock. */
+  interface Listener {
+    /** See {@link AttemptSchedule#onWakeUp}. */
+    void onWakeUp(boolean initial);
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(WakeUpSubscription.class);
 
   private final EngineContext engine;
-  private final Place place;
+  private final LockKeys keys;
+  private final Listener listener;
   private final String token;
   private final Disposable.Swap subscription = Disposables.swap();
 
@@ -29,9 +37,10 @@ final class WakeUpSubscription {
   /** Whether an attempt is sent once the store has the subscription, and so covers its signals. */
   private volatile boolean attemptFollows;
 
-  WakeUpSubscription(EngineContext engine, Place place, String token) {
+  WakeUpSubscription(EngineContext engine, LockKeys keys, String token, Listener listener) {
     this.engine = engine;
-    this.place = place;
+    this.keys = keys;
+    this.listener = listener;
     this.token = token;
   }
 
@@ -67,10 +76,10 @@ final class WakeUpSubscription {
       subscription.replace(
           engine
               .store()
-              .wakeUps(place.queue().keys())
+              .wakeUps(keys)
               .contextWrite(WaiterToken.context(token))
               .subscribe(
-                  keys -> lock.run(this::onSignal),
+                  changed -> lock.run(this::onSignal),
                   error -> lock.run(() -> onTerminated(error)),
                   () -> lock.run(() -> onTerminated(null))));
     } catch (Throwable e) {
@@ -83,7 +92,7 @@ final class WakeUpSubscription {
     boolean initial = awaitingFirstSignal;
     awaitingFirstSignal = false;
     if (!cancelled && !attemptFollows) {
-      place.queue().onWakeUp(place, initial);
+      listener.onWakeUp(initial);
     }
   }
 
@@ -97,7 +106,7 @@ final class WakeUpSubscription {
               () ->
                   LOG.warn(
                       "Wake-ups for {} have stopped; resubscribing after the next attempt",
-                      place.queue().keys(),
+                      keys,
                       error));
     }
   }

@@ -4,10 +4,11 @@
  * API.
  *
  * <p>An {@link AcquireRequest} waits in the {@link WaitQueue} of its key set, whose {@link Place}s
- * send {@link AcquireCommand}s. {@link WaitQueues} owns the queues, and {@link OverlapArbiter}
- * coordinates those that have keys in common. Read them in that order. {@link AttemptSchedule},
- * {@link QueueingPolicy}, {@link TimeSlice}, {@link RecentSlices}, {@link HandOffPolicy} and {@link
- * WaitLimits} are policies: they take values and return decisions.
+ * send {@link AcquireCommand}s. Read them in that order, beside the {@link WaitStrategy} of one
+ * lock type. {@link LocalHandOff} decides what happens when a local holder releases.
+ *
+ * <p>No class refers to one that uses it. A queue's collaborators read its {@link QueueState} and
+ * return decisions, and the store's responses reach it through listeners.
  *
  * <p>All mutable state is guarded by the engine lock, and methods require it unless they say
  * otherwise.

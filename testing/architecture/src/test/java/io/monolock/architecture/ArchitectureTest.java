@@ -112,6 +112,7 @@ class ArchitectureTest {
           ENGINE,
           ENGINE + ".handle",
           ENGINE + ".queue",
+          ENGINE + ".multikey",
           ENGINE + ".lease",
           ENGINE + ".runtime",
           STORE,
@@ -181,7 +182,9 @@ class ArchitectureTest {
   @ArchTest
   static void engineLayersDependOnlyOnLowerOnes(JavaClasses classes) {
     List<String> layers =
-        Stream.of("", ".handle", ".queue", ".lease", ".runtime").map(ENGINE::concat).toList();
+        Stream.of("", ".handle", ".queue", ".multikey", ".lease", ".runtime")
+            .map(ENGINE::concat)
+            .toList();
     for (int i = 1; i < layers.size(); i++) {
       noClasses()
           .that()
@@ -192,6 +195,10 @@ class ArchitectureTest {
           .check(classes);
     }
   }
+
+  @ArchTest
+  static final ArchRule queueClassesAreFreeOfCycles =
+      slices().assignedFrom(eachSourceFileIn(ENGINE + ".queue")).should().beFreeOfCycles();
 
   @ArchTest
   static final ArchRule engineInternalsStayInTheEngine =
@@ -677,6 +684,22 @@ class ArchitectureTest {
       @Override
       public String getDescription() {
         return "packages";
+      }
+    };
+  }
+
+  private static SliceAssignment eachSourceFileIn(String inPackage) {
+    return new SliceAssignment() {
+      @Override
+      public SliceIdentifier getIdentifierOf(JavaClass type) {
+        return type.getPackageName().equals(inPackage)
+            ? SliceIdentifier.of(type.getName().replaceFirst("\\$.*", ""))
+            : SliceIdentifier.ignore();
+      }
+
+      @Override
+      public String getDescription() {
+        return "source files";
       }
     };
   }

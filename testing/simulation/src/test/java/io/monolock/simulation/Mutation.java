@@ -30,16 +30,14 @@ enum Mutation {
   WAITING_TIME_IS_NOT_REPORTED("redis/waiting/FairLocks.java", "waited(turn))", "waited(null))"),
   HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE(
       "engine/queue/WaitQueue.java", "advance();\n    unneeded.close();", "unneeded.close();"),
-  INHERITED_ENTRY_STAYS(
-      "engine/queue/WaitQueue.java", "&& !hasCurrentEntry(place)", "&& !place.hasEntry()"),
+  INHERITED_ENTRY_STAYS("engine/queue/Place.java", "&& !hasCurrentEntry();", "&& !hasEntry();"),
   PARKED_ATTEMPT_NEEDS_NO_ENTRY(
       "redis/request.lua", "isParked = ARGV[ARG.entry] == '3'", "isParked = false"),
   PERMITS_ARE_GRANTED_ONE_BY_ONE(
       "redis/queue.lua",
       "if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then",
       "if false then"),
-  DEFAULT_WAITERS_DO_NOT_QUEUE(
-      "engine/queue/QueueingPolicy.java", "notified = true;", "notified = false;"),
+  DEFAULT_WAITERS_DO_NOT_QUEUE("engine/queue/QueueingPolicy.java", "&& notified &&", "&& false &&"),
   WAKE_UPS_ARE_DEFERRED(
       "engine/queue/AttemptSchedule.java",
       "Math.max(MIN_WAKE_UP_GAP, Math.min(gap",

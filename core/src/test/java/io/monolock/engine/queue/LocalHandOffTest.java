@@ -10,30 +10,29 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class HandOffPolicyTest {
+class LocalHandOffTest {
 
   private static final long TTL = SECONDS.toNanos(2);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofNanos(TTL));
 
   @Test
   void grantIsReusedForOnePercentOfItsTtlAndAtMost100Millis() {
-    assertThat(HandOffPolicy.allowsLocalHandOff(OPTIONS, TTL / 100, TTL)).isTrue();
-    assertThat(HandOffPolicy.allowsLocalHandOff(OPTIONS, TTL / 100 + 1, TTL)).isFalse();
+    assertThat(LocalHandOff.isAsGoodAsNew(OPTIONS, TTL / 100, TTL)).isTrue();
+    assertThat(LocalHandOff.isAsGoodAsNew(OPTIONS, TTL / 100 + 1, TTL)).isFalse();
     LockOptions longLived = OPTIONS.ttl(Duration.ofHours(1));
-    assertThat(HandOffPolicy.allowsLocalHandOff(longLived, MILLISECONDS.toNanos(101), TTL))
-        .isFalse();
+    assertThat(LocalHandOff.isAsGoodAsNew(longLived, MILLISECONDS.toNanos(101), TTL)).isFalse();
   }
 
   @Test
   void extendedFencedAndReadLocksAreNotReused() {
-    assertThat(HandOffPolicy.allowsLocalHandOff(OPTIONS, 0, TTL + 1)).isFalse();
-    assertThat(HandOffPolicy.allowsLocalHandOff(OPTIONS.fenced(true), 0, TTL)).isFalse();
-    assertThat(HandOffPolicy.allowsLocalHandOff(OPTIONS.shared(true), 0, TTL)).isFalse();
+    assertThat(LocalHandOff.isAsGoodAsNew(OPTIONS, 0, TTL + 1)).isFalse();
+    assertThat(LocalHandOff.isAsGoodAsNew(OPTIONS.fenced(true), 0, TTL)).isFalse();
+    assertThat(LocalHandOff.isAsGoodAsNew(OPTIONS.shared(true), 0, TTL)).isFalse();
   }
 
   @Test
   void onlyOptionsThatReachTheStoreMustMatch() {
-    assertThat(HandOffPolicy.isInterchangeable(OPTIONS, OPTIONS.finishOnCancel(true))).isTrue();
+    assertThat(Compatibility.isInterchangeable(OPTIONS, OPTIONS.finishOnCancel(true))).isTrue();
     assertThat(
             List.of(
                 OPTIONS.ttl(Duration.ofSeconds(3)),
@@ -41,6 +40,6 @@ class HandOffPolicyTest {
                 OPTIONS.fenced(true),
                 OPTIONS.fair(true),
                 OPTIONS.permits(2)))
-        .noneMatch(other -> HandOffPolicy.isInterchangeable(OPTIONS, other));
+        .noneMatch(other -> Compatibility.isInterchangeable(OPTIONS, other));
   }
 }

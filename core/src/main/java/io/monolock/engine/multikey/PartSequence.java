@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.engine.queue;
+package io.monolock.engine.multikey;
 
 import static java.util.Objects.requireNonNull;
 
@@ -10,6 +10,7 @@ import io.monolock.engine.lease.Hold;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
+import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,11 +38,46 @@ import org.jspecify.annotations.Nullable;
  * because a delayed release could hit it. To free one part, the caller therefore starts over. A
  * caller-supplied token cannot be replaced, so its caller keeps its parts for the whole wait.
  */
-final class PartSequence {
+public final class PartSequence {
+
+  /** The call that wants the whole lock. */
+  public interface Caller {
+
+    boolean isSingleAttempt();
+
+    long waitDeadline();
+
+    /** Creates a request that reports to the sequence and has the rank of this caller. */
+    Request newRequest(Acquisition part);
+
+    /** Accepts a hold on all keys. */
+    void deliver(Hold whole);
+
+    /** Starts the sequence again or fails, because the acquired parts had to be given back. */
+    void startOver();
+  }
+
+  /** The wait for one part. */
+  public interface Request {
+
+    LockKeys keys();
+
+    /** Returns when the request last came closer to its turn, or its queue was created. */
+    long queueMovedAt();
+
+    void enqueue();
+
+    void withdraw();
+
+    /**
+     * Withdraws in favor of another request of the caller, so that the queue keeps its position.
+     */
+    void replaceWith(Request next);
+  }
 
   private final EngineContext engine;
-  private final WaitQueues queues;
-  private final AcquireSubscription caller;
+  private final OverlapArbiter arbiter;
+  private final Caller caller;
   private final Acquisition acquisition;
 
   /** The parts acquired so far, or the merged hold until it is passed to the caller. */
@@ -56,7 +92,7 @@ final class PartSequence {
   /** The index of the part that is acquired first. */
   private int lead;
 
-  private @Nullable AcquireRequest request;
+  private @Nullable Request request;
 
   /** The patience that has run out for the lead, and when. Null if no part was missing. */
   private @Nullable Patience exhausted;
@@ -72,24 +108,25 @@ final class PartSequence {
   /** Limits the wait for the next part, or for the final renewal. */
   private TimerWheel.@Nullable Timeout timer;
 
-  PartSequence(WaitQueues queues, AcquireSubscription caller, Acquisition acquisition) {
-    this.engine = queues.engine();
-    this.queues = queues;
+  public PartSequence(
+      EngineContext engine, OverlapArbiter arbiter, Caller caller, Acquisition acquisition) {
+    this.engine = engine;
+    this.arbiter = arbiter;
     this.caller = caller;
     this.acquisition = acquisition;
   }
 
   /** Requests the first part. The caller must hold none. */
-  void start() {
+  public void start() {
     lead = 0;
     exhausted = null;
     heldWhileWaiting = false;
     newRequest(lead, acquisition.options()).enqueue();
   }
 
-  private AcquireRequest newRequest(int index, LockOptions options) {
+  private Request newRequest(int index, LockOptions options) {
     waiting = false;
-    request = new AcquireRequest(queues, caller, acquisition.part(index, options));
+    request = caller.newRequest(acquisition.part(index, options));
     return request;
   }
 
@@ -102,7 +139,7 @@ final class PartSequence {
     return nextIndex() < lead ? againstOrder : inOrder;
   }
 
-  void onWaiting() {
+  public void onWaiting() {
     waiting = true;
     if (!holds.isEmpty()) {
       heldWhileWaiting = true;
@@ -110,7 +147,7 @@ final class PartSequence {
     }
   }
 
-  void onGranted(Hold part) {
+  public void onGranted(Hold part) {
     request = null;
     engine.timers().cancel(timer);
     if (holds.isEmpty()) {
@@ -157,7 +194,7 @@ final class PartSequence {
   }
 
   private void checkPatienceAt(long time) {
-    if (caller.suppliedToken() == null) {
+    if (acquisition.options().token().isEmpty()) {
       engine.timers().cancel(timer);
       timer = engine.timers().at(time, this::checkPatience);
     }
@@ -173,7 +210,7 @@ final class PartSequence {
   }
 
   private void leadWithMissingPart() {
-    AcquireRequest replaced = requireNonNull(request);
+    Request replaced = requireNonNull(request);
     exhausted = patience();
     exhaustedAt = engine.now();
     lead = nextIndex();
@@ -189,7 +226,7 @@ final class PartSequence {
   }
 
   /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
-  void onAttemptAbandoned(AcquireRequest displaced) {
+  public void onAttemptAbandoned(Request displaced) {
     Runnable startOverIfWaiting =
         () -> {
           if (displaced == request
@@ -210,7 +247,7 @@ final class PartSequence {
   private void merge() {
     Hold whole = Hold.merge(holds, acquisition);
     whole.lease().removeRequester(this);
-    queues.arbiter().onHeld(whole);
+    arbiter.onHeld(whole);
     holds.clear();
     holds.add(whole);
     if (heldWhileWaiting) {
@@ -231,7 +268,7 @@ final class PartSequence {
   }
 
   /** Stops waiting, and gives up all that was acquired. */
-  void giveBack() {
+  public void giveBack() {
     engine.timers().cancel(timer);
     if (request != null) {
       request.withdraw();

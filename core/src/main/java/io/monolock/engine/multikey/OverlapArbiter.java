@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.engine.queue;
+package io.monolock.engine.multikey;
 
+import static io.monolock.engine.multikey.OverlappingQueue.NO_HEAD;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.monolock.LockOptions;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
@@ -42,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * of queue wants their key. Each key indexes its queues by age, and a scan that does not finish
  * within {@link #MAX_SCAN} queues continues in a later transition.
  */
-final class OverlapArbiter {
+public final class OverlapArbiter {
 
   private static final int MAX_OVERTAKES = 8;
   private static final Duration MAX_PROTECTION = Duration.ofSeconds(1);
@@ -50,25 +53,28 @@ final class OverlapArbiter {
   /** Bounds a reservation in case the attempt that it waits for gets no response. */
   private static final long MAX_RESERVATION = MILLISECONDS.toNanos(100);
 
+  /** Bounds the wait for a local holder, in case its keys are lost unnoticed. */
+  private static final long MAX_DEFERRAL = SECONDS.toNanos(1);
+
   private static final int MAX_SCAN = 64;
-  private static final long NO_HEAD = Long.MAX_VALUE;
 
   private final TimerWheel timers;
-  private final Function<String, @Nullable WaitQueue> singleKeyQueues;
+  private final Function<String, @Nullable OverlappingQueue> singleKeyQueues;
   private final Map<String, KeyState> keyStates = new HashMap<>();
-  private final Map<WaitQueue, Contender> contenders = new HashMap<>();
+  private final Map<OverlappingQueue, Contender> contenders = new HashMap<>();
 
   /** A logical clock that orders refusals and releases. */
   private long eventCount;
 
-  OverlapArbiter(TimerWheel timers, Function<String, @Nullable WaitQueue> singleKeyQueues) {
+  public OverlapArbiter(
+      TimerWheel timers, Function<String, @Nullable OverlappingQueue> singleKeyQueues) {
     this.timers = timers;
     this.singleKeyQueues = singleKeyQueues;
   }
 
   // Membership
 
-  void onWaiterAdded(WaitQueue queue) {
+  public void onWaiterAdded(OverlappingQueue queue) {
     Contender contender = contenderOf(queue);
     if (contender != null) {
       contender.reindex();
@@ -78,7 +84,7 @@ final class OverlapArbiter {
   }
 
   /** Resets the starvation count, which belonged to the previous head. */
-  void onHeadChanged(WaitQueue queue) {
+  public void onHeadChanged(OverlappingQueue queue) {
     Contender contender = contenderOf(queue);
     if (contender != null) {
       contender.refusedEvent = 0;
@@ -87,7 +93,7 @@ final class OverlapArbiter {
   }
 
   /** Forgets a queue that has no waiters. */
-  void remove(WaitQueue queue) {
+  public void remove(OverlappingQueue queue) {
     onHeadChanged(queue);
     Contender contender = contenderOf(queue);
     if (contender != null) {
@@ -99,11 +105,11 @@ final class OverlapArbiter {
     }
   }
 
-  private static boolean causesOverlap(WaitQueue queue) {
-    return queue.isPrivate() || queue.keys().size() > 1;
+  private static boolean causesOverlap(OverlappingQueue queue) {
+    return queue.token() != null || queue.keys().size() > 1;
   }
 
-  private void track(WaitQueue queue) {
+  private void track(OverlappingQueue queue) {
     List<KeyState> keys = queue.keys().asList().stream().map(this::trackKey).toList();
     Contender contender = new Contender(queue, keys);
     contenders.put(queue, contender);
@@ -116,7 +122,7 @@ final class OverlapArbiter {
     if (key == null) {
       key = new KeyState(name);
       keyStates.put(name, key);
-      WaitQueue singleKeyQueue = singleKeyQueues.apply(name);
+      OverlappingQueue singleKeyQueue = singleKeyQueues.apply(name);
       if (singleKeyQueue != null) {
         track(singleKeyQueue);
       }
@@ -137,7 +143,7 @@ final class OverlapArbiter {
     }
   }
 
-  private @Nullable Contender contenderOf(WaitQueue queue) {
+  private @Nullable Contender contenderOf(OverlappingQueue queue) {
     return contenders.isEmpty() ? null : contenders.get(queue);
   }
 
@@ -147,15 +153,34 @@ final class OverlapArbiter {
         : keys.asList().stream().map(keyStates::get).filter(Objects::nonNull).toList();
   }
 
-  /** Returns the oldest queue for the key of a single-key queue, or null if that is this queue. */
-  @Nullable WaitQueue oldestRival(WaitQueue queue) {
-    Contender contender = contenderOf(queue);
+  /**
+   * Returns the older queue that takes the turns of this locker for a caller with its own token, if
+   * there is one. That is the oldest for the same single key, provided it wants a default lock.
+   */
+  public @Nullable OverlappingQueue oldestRival(OverlappingQueue queue) {
+    Contender contender =
+        queue.token() == null || queue.keys().size() > 1 ? null : contenderOf(queue);
     Contender oldest = contender == null ? null : contender.keys.get(0).candidateAfter(0);
-    return oldest == null || oldest == contender ? null : oldest.queue;
+    if (oldest == null || oldest == contender || !oldest.queue.keys().equals(queue.keys())) {
+      return null;
+    }
+    LockOptions options = oldest.queue.headOptions();
+    return options != null && !options.fair() && options.permits() == 1 ? oldest.queue : null;
+  }
+
+  /** Returns whether the store's queue decides the order between the heads of two queues. */
+  private static boolean isOrderedByStore(OverlappingQueue younger, OverlappingQueue older) {
+    LockOptions head = younger.headOptions();
+    LockOptions other = older.headOptions();
+    if (head == null || other == null || !younger.headNeedsEntry() || !older.headNeedsEntry()) {
+      return false;
+    }
+    // In the store, readers wait only for writers, and so could starve a permit waiter.
+    return !head.shared() || other.shared() || other.permits() == 1;
   }
 
   /** Returns whether this many older queues for one of the queue's keys wait in the store. */
-  boolean isBehindQueuesInStore(WaitQueue queue, int count) {
+  public boolean isBehindQueuesInStore(OverlappingQueue queue, int count) {
     Contender contender = contenderOf(queue);
     return contender != null
         && contender.keys.stream()
@@ -169,18 +194,18 @@ final class OverlapArbiter {
 
   // Starvation
 
-  boolean hasStarvingWaiter(LockKeys keys) {
+  public boolean hasStarvingWaiter(LockKeys keys) {
     return !keyStates.isEmpty()
         && trackedKeys(keys).stream().anyMatch(key -> !key.starving.isEmpty());
   }
 
-  boolean isBehindStarvingWaiter(WaitQueue queue) {
+  public boolean isBehindStarvingWaiter(OverlappingQueue queue) {
     Contender contender = contenderOf(queue);
     return contender != null && contender.isBehindStarvingWaiter();
   }
 
   /** Records that the waiter with the given arrival got the queue's keys. */
-  void onGranted(WaitQueue queue, long arrival, Hold hold) {
+  public void onGranted(OverlappingQueue queue, long arrival, Hold hold) {
     for (KeyState key : trackedKeys(queue.keys())) {
       key.setHolder(hold);
       countOvertakes(key, 0, arrival);
@@ -226,7 +251,7 @@ final class OverlapArbiter {
    * @param speculative true if only a hint prompts the attempt, false if the retry spec demands it
    * @return until when to defer the attempt, or a time that has passed to go ahead
    */
-  long requestAttempt(WaitQueue queue, boolean speculative, long now) {
+  public long requestAttempt(OverlappingQueue queue, boolean speculative, long now) {
     Contender contender = contenderOf(queue);
     if (contender == null) {
       return Nanos.PAST;
@@ -241,7 +266,7 @@ final class OverlapArbiter {
   }
 
   /** Records that the queue does not attempt now and wants to be woken when it can. */
-  void standBy(WaitQueue queue) {
+  public void standBy(OverlappingQueue queue) {
     Contender contender = requireNonNull(contenderOf(queue));
     contender.refusedEvent = 0;
     passReservationsOn(contender);
@@ -252,7 +277,7 @@ final class OverlapArbiter {
    *
    * @param conclusive whether the next queue would be refused too, and so need not be woken
    */
-  void onRefused(WaitQueue queue, long requestedAt, boolean conclusive) {
+  public void onRefused(OverlappingQueue queue, long requestedAt, boolean conclusive) {
     Contender contender = contenderOf(queue);
     if (contender == null) {
       return;
@@ -273,7 +298,7 @@ final class OverlapArbiter {
   }
 
   /** Records that keys were freed, and returns the queues that should attempt now. */
-  List<WaitQueue> onKeysFreed(LockKeys keys) {
+  public List<OverlappingQueue> onKeysFreed(LockKeys keys) {
     List<KeyState> freed = trackedKeys(keys);
     for (KeyState key : freed) {
       key.setHolder(null);
@@ -288,11 +313,11 @@ final class OverlapArbiter {
     }
   }
 
-  private List<WaitQueue> chooseNext(List<KeyState> keys) {
+  private List<OverlappingQueue> chooseNext(List<KeyState> keys) {
     if (keys.isEmpty()) {
       return List.of();
     }
-    List<WaitQueue> chosen = new ArrayList<>();
+    List<OverlappingQueue> chosen = new ArrayList<>();
     Set<Contender> visited = new HashSet<>();
     for (KeyState key : keys) {
       reserveForOldest(key, 0, visited).ifPresent(chosen::add);
@@ -305,7 +330,7 @@ final class OverlapArbiter {
    *
    * @param visited the contenders already examined for another key, which are skipped
    */
-  private Optional<WaitQueue> reserveForOldest(
+  private Optional<OverlappingQueue> reserveForOldest(
       KeyState key, long scannedUpTo, Set<Contender> visited) {
     timers.cancel(key.pendingScan);
     long now = timers.now();
@@ -335,20 +360,20 @@ final class OverlapArbiter {
               Duration.ZERO,
               () ->
                   reserveForOldest(key, resumeAfter, new HashSet<>())
-                      .ifPresent(WaitQueue::attemptNow));
+                      .ifPresent(OverlappingQueue::attemptNow));
     }
     return Optional.empty();
   }
 
   /** Uses a new transition, because each queue that stands by would recursively wake the next. */
-  private void wakeLater(List<WaitQueue> queues) {
+  private void wakeLater(List<OverlappingQueue> queues) {
     queues.forEach(queue -> timers.after(Duration.ZERO, queue::attemptNow));
   }
 
   /** The arbiter's view of one queue. */
   private final class Contender {
 
-    private final WaitQueue queue;
+    private final OverlappingQueue queue;
     private final List<KeyState> keys;
 
     /** The arrival of the head, under which this contender is indexed at each of its keys. */
@@ -365,7 +390,7 @@ final class OverlapArbiter {
 
     private TimerWheel.@Nullable Timeout protectionTimer;
 
-    Contender(WaitQueue queue, List<KeyState> keys) {
+    Contender(OverlappingQueue queue, List<KeyState> keys) {
       this.queue = queue;
       this.keys = keys;
     }
@@ -420,7 +445,7 @@ final class OverlapArbiter {
     boolean isBehindStarvingWaiter() {
       for (KeyState key : keys) {
         if (key.oldestStarvingArrival() < arrival
-            && !queue.isOrderedByStoreWith(key.starving.firstEntry().getValue().queue)) {
+            && !isOrderedByStore(queue, key.starving.firstEntry().getValue().queue)) {
           return true;
         }
       }
@@ -534,11 +559,11 @@ final class OverlapArbiter {
 
     long blockedUntil(Contender contender, boolean speculative, long now) {
       Hold hold = exclusiveHolder();
-      WaitQueue queue = contender.queue;
+      OverlappingQueue queue = contender.queue;
       if (hold != null
           && !hold.keys().equals(queue.keys())
           && !hold.lease().token().equals(queue.token())) {
-        return speculative ? now + AttemptSchedule.POLL_INTERVAL : Nanos.PAST;
+        return speculative ? now + MAX_DEFERRAL : Nanos.PAST;
       }
       return contender == reservedFor ? Nanos.PAST : reservedUntil;
     }
