@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.client;
 
+import io.monolock.benchmarks.report.Metric;
+import io.monolock.benchmarks.report.Sample;
+import java.time.Duration;
 import io.monolock.benchmarks.contender.Contender;
 import io.monolock.benchmarks.contender.Contenders;
 import java.util.HashMap;
@@ -17,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * end                      ok
  * sample                   what {@link io.monolock.benchmarks.report.Sample#toLine} writes
  * stop                     ok
+ * acquire KEY              ok
+ * cpu                      a sample with the CPU time since the process started
  * </pre>
  */
 public final class ClientSession implements AutoCloseable {
@@ -62,6 +67,11 @@ public final class ClientSession implements AutoCloseable {
       case "stop" -> {
         running().stop();
         workload = null; // a heap that is measured next is without it
+      }
+      case "acquire" -> client(0).caller(List.of(words.get(1)), 1).acquire().block();
+      case "cpu" -> {
+        Duration used = ProcessHandle.current().info().totalCpuDuration().orElseThrow();
+        return new Sample().with(Metric.TOTAL_CPU, (double) used.toMillis()).toLine();
       }
       default -> throw new IllegalArgumentException("Unknown: " + line);
     }

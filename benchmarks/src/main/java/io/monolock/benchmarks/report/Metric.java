@@ -52,7 +52,11 @@ public enum Metric {
   /** Retained client heap per lock. */
   HEAP("Heap per lock, bytes", 0),
   /** Server memory per lock. */
-  MEMORY("Server memory per lock, bytes", 0);
+  MEMORY("Server memory per lock, bytes", 0),
+  /** The time from starting the client's JVM until it holds a lock. */
+  FIRST_LOCK("Time to the first lock, ms", 0),
+  /** The CPU time of the client since its JVM started. */
+  TOTAL_CPU("Client CPU, ms", 0);
 
   private final String title;
   private final int digits;

@@ -76,10 +76,8 @@ public final class PerformancePage {
             .count();
     double seconds = results.median(first.contender(), first.setting(), Metric.SECONDS);
     String method =
-        "%s of %s s."
-            .formatted(
-                rounds == 1 ? "One round" : "Medians of " + rounds + " rounds",
-                Metric.SECONDS.format(seconds));
+        (rounds == 1 ? "One round" : "Medians of " + rounds + " rounds")
+            + (Double.isNaN(seconds) ? "." : " of " + Metric.SECONDS.format(seconds) + " s.");
     return Stream.of(Metric.FAILURES, Metric.VIOLATIONS, Metric.LOST)
         .filter(problem -> results.total(problem) > 0)
         .map(

@@ -21,6 +21,15 @@ record Client(Contenders contender, ClientChannel channel) implements AutoClosea
             .collect(Collectors.joining(" ")));
   }
 
+  /** Acquires a lock, which is left to expire. */
+  void acquire(String key) {
+    channel.send("acquire " + key);
+  }
+
+  Sample totalCpu() {
+    return Sample.parse(channel.send("cpu"));
+  }
+
   void begin() {
     channel.send("begin");
   }

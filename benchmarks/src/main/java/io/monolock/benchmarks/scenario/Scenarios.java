@@ -13,7 +13,8 @@ public enum Scenarios {
   OVERHEAD,
   REFRESH,
   WAITERS,
-  TOPOLOGIES;
+  TOPOLOGIES,
+  STARTUP;
 
   private Scenario create() {
     return switch (this) {
@@ -22,6 +23,7 @@ public enum Scenarios {
       case REFRESH -> new Refresh();
       case WAITERS -> new IdleWaiters();
       case TOPOLOGIES -> new Topologies();
+      case STARTUP -> new Startup();
     };
   }
 
