@@ -26,7 +26,7 @@ final class Contention implements Scenario {
   private static final Duration ONE_WAY_DELAY = Duration.ofNanos(500_000);
   private static final Duration INITIAL_WARM_UP = Duration.ofSeconds(9);
   private static final Duration WARM_UP_PER_ROW = Duration.ofSeconds(2);
-  private static final Duration WINDOW = Duration.ofMillis(2_500);
+  private static final Duration WINDOW = Duration.ofSeconds(5);
   private static final String ROUND_TRIP = "round trip";
 
   @Override

@@ -25,7 +25,7 @@ final class Overhead implements Scenario {
   private static final String FREE_KEYS = "Free keys, 512 callers";
   private static final String HOT_KEY = "Hot key, 64 callers";
   private static final String CROWDED_KEY = "Hot key, 1,024 callers";
-  private static final Duration WINDOW = Duration.ofSeconds(1);
+  private static final Duration WINDOW = Duration.ofSeconds(5);
 
   @Override
   public void run(Bench bench) {

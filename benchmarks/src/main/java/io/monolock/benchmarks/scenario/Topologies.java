@@ -26,7 +26,7 @@ final class Topologies implements Scenario {
 
   private static final String ONE_CALLER = "1 caller";
   private static final String MANY_CALLERS = "64 callers";
-  private static final Duration WINDOW = Duration.ofSeconds(1);
+  private static final Duration WINDOW = Duration.ofSeconds(5);
 
   @Override
   public void run(Bench bench) {
