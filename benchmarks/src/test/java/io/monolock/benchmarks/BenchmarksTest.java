@@ -43,7 +43,11 @@ class BenchmarksTest {
     assertThat(run("--quick", "--out=" + folder)).as("%s%s", out, err).isZero();
     assertThat(results())
         .doesNotContain("Not measured", "unknown version")
-        .contains("| 2 of 20 keys, 4 x 16 |", "| Monolock shared |", "| Monolock, quorum of 3 |", "| All cores busy |");
+        .contains(
+            "| 2 of 20 keys, 4 x 16 |",
+            "| Monolock shared |",
+            "| Monolock, quorum of 3 |",
+            "| All cores busy |");
     assertThat(names(charts(folder))).containsExactly("contention.svg", "overhead.svg");
     for (Path chart : charts(folder)) {
       Drawing.assertReadable(Files.readString(chart));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.benchmarks.client;
 
+import io.monolock.benchmarks.contender.Contender;
+import io.monolock.benchmarks.contender.Contenders;
 import io.monolock.benchmarks.report.Metric;
 import io.monolock.benchmarks.report.Sample;
 import java.time.Duration;
-import io.monolock.benchmarks.contender.Contender;
-import io.monolock.benchmarks.contender.Contenders;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
