@@ -166,6 +166,27 @@ class BatchingTest extends StoreOnRedis {
     assertThat(server.commandAsLong("PTTL", "lock:199")).isGreaterThan(LONG.toMillis());
   }
 
+  @Test
+  void smallCallsOfExtendAllShareScripts() {
+    together(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
+    together(store, i -> store.acquire(key(CALLS + i), ALICE, "", LONG, false));
+    long before = calls(server, "evalsha");
+
+    List<Object> extended =
+        together(
+            store,
+            i ->
+                store
+                    .extendAll(
+                        List.of(
+                            new Extension(key(i), ALICE, HOUR, Context.empty()),
+                            new Extension(key(CALLS + i), ALICE, HOUR, Context.empty())))
+                    .all(Extension.Result::extended));
+
+    assertThat(extended).containsOnly(true);
+    assertThat(calls(server, "evalsha") - before).isLessThan(CALLS / 4);
+  }
+
   /** Returns results or failure reasons, in the order of the keys. */
   private static List<Object> extendAll(LockStore view, IntFunction<String> token) {
     List<Extension> all =

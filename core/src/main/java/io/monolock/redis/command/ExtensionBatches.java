@@ -41,6 +41,9 @@ public final class ExtensionBatches {
   /** Locks with a shorter TTL have no time to spare for waiting and a second call. */
   private static final Duration MIN_TTL = Duration.ofSeconds(1);
 
+  /** Fewer extensions wait for others as separate calls do, for example those with another TTL. */
+  private static final int MIN_COMPLETE_BATCH = 16;
+
   private static final Duration PAUSE = Duration.ofMinutes(1);
 
   /** The script that extends one lock, and its batch form. */
@@ -119,7 +122,7 @@ public final class ExtensionBatches {
     List<Extension> batch = indexes.stream().map(all::get).toList();
     Extension first = batch.get(0);
     Mono<List<Mono<Boolean>>> outcomes =
-        batch.size() > 1 && canBatch(first.keys())
+        batch.size() >= MIN_COMPLETE_BATCH && canBatch(first.keys())
             ? Mono.defer(() -> sendAll(batch))
                 .contextWrite(first.context())
                 .onErrorResume(e -> Mono.just(Collections.nCopies(batch.size(), Mono.error(e))))
