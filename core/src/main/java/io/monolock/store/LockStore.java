@@ -191,13 +191,14 @@ public interface LockStore {
   Mono<Boolean> extend(LockKeys keys, String token, Duration ttl);
 
   /**
-   * Extends several independent locks, each as {@link #extend} does. The locker refreshes all its
-   * locks through this method, so that a store can combine them into fewer commands.
+   * Extends several independent locks, each as {@link #extend} does. The locker refreshes locks
+   * through this method, so that a store can combine them into fewer commands.
    *
    * <p>The call as a whole is not atomic. Each result is emitted as soon as it is known, and a lock
    * that fails or gets no response must not affect the others. By default, {@code extend} is called
-   * for all locks at once, each in its own context. That is also how the locker refreshes through a
-   * {@linkplain java.lang.reflect.Proxy dynamic proxy}, which may intercept only {@code extend}.
+   * for all locks at once, each in its own context. That is also how the locker refreshes a lock
+   * that spans partitions, and any lock behind a generated proxy or mock, which may intercept only
+   * {@code extend}.
    *
    * @param extensions the locks, which may be in different {@linkplain #partition partitions}
    * @return one result for each lock, in any order; an error applies to all locks without a result

@@ -8,6 +8,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockLostException.Reason;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Extension;
 import io.monolock.store.LockKeys;
@@ -20,6 +21,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -27,8 +31,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 
 /** Locks share their refresh calls, but not their outcomes. */
 class RefreshGroupTest {
@@ -238,6 +244,104 @@ class RefreshGroupTest {
     v.pass(PERIOD.multipliedBy(2));
 
     assertThat(extended).containsExactly(LockKeys.of("key"), LockKeys.of("key"));
+  }
+
+  @Test
+  void generatedSubclassThatInterceptsExtendSeesEveryRefresh() {
+    Store$Generated store = new Store$Generated(v.memory);
+    keep(locker(store), "key", OPTIONS);
+
+    v.pass(PERIOD.multipliedBy(2));
+
+    assertThat(store.extensions).isEqualTo(2);
+  }
+
+  @Test
+  void errorThatCannotBePrintedDoesNotStopRefreshing() {
+    Lock lock = keep(locker, "key", OPTIONS);
+    RuntimeException unprintable =
+        new RuntimeException() {
+          @Override
+          public String getMessage() {
+            throw new IllegalStateException("by test");
+          }
+        };
+    perKey = (key, call) -> Mono.error(unprintable);
+    v.pass(PERIOD);
+    perKey = (key, call) -> call;
+
+    v.pass(TTL);
+
+    assertThat(lock.isValid()).isTrue();
+  }
+
+  @Test
+  void frequentCallsOfRefreshForDoNotPostponeARefreshThatIsDue() {
+    Scheduler lagging =
+        new Scheduler() {
+          @Override
+          public Disposable schedule(Runnable task) {
+            return schedule(task, 0, TimeUnit.NANOSECONDS);
+          }
+
+          @Override
+          public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
+            return v.time.schedule(task, unit.toNanos(delay) + 50_000_000, TimeUnit.NANOSECONDS);
+          }
+
+          @Override
+          public long now(TimeUnit unit) {
+            return v.time.now(unit);
+          }
+
+          @Override
+          public Worker createWorker() {
+            return v.time.createWorker();
+          }
+        };
+    Lock lock =
+        keep(
+            ReactiveLocker.builder(v.memory).timer(lagging).publishOn(v.time).build(),
+            "key",
+            OPTIONS);
+
+    for (int i = 0; i < 1_000; i++) {
+      lock.refreshFor(PERIOD);
+      v.pass(Duration.ofMillis(20));
+    }
+
+    assertThat(lock.isValid()).isTrue();
+  }
+
+  @Test
+  void endOfAGroupDuringItsRefreshDoesNotInterruptTheStoreCall() throws Exception {
+    CountDownLatch refreshing = new CountDownLatch(2);
+    CountDownLatch ended = new CountDownLatch(1);
+    CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
+    LockStore slow =
+        new DelegatingLockStore(InMemoryLockStore.create()) {
+          @Override
+          public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+            refreshing.countDown();
+            if (refreshing.getCount() == 0) { // The second refresh is the interval's first.
+              while (ended.getCount() > 0) {
+                Thread.onSpinWait();
+              }
+              interrupted.complete(Thread.currentThread().isInterrupted());
+            }
+            return super.extend(keys, token, ttl);
+          }
+        };
+    ReactiveLocker real = ReactiveLocker.create(slow);
+    Lock lock = real.acquire("key", Duration.ofSeconds(3)).block();
+    Disposable alive = lock.keepAlive().onErrorComplete().subscribe();
+    assertThat(refreshing.await(10, TimeUnit.SECONDS)).isTrue();
+
+    alive.dispose();
+    ended.countDown();
+
+    assertThat(interrupted.get(10, TimeUnit.SECONDS)).isFalse();
+    real.close().block();
   }
 
   @Test

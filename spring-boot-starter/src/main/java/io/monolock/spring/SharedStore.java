@@ -9,10 +9,8 @@ import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
-import org.springframework.aop.SpringProxy;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -66,10 +64,11 @@ final class SharedStore extends DelegatingLockStore {
     return store.park(keys, token, metadata, ttl, fenced);
   }
 
-  /** A proxy, as for an aspect, may intercept only {@code extend}. */
+  /** A generated class, as for an aspect or a mock, may intercept only {@code extend}. */
   @Override
   public Flux<Extension.Result> extendAll(List<Extension> extensions) {
-    return store instanceof SpringProxy || Proxy.isProxyClass(store.getClass())
+    Class<?> type = store.getClass();
+    return type.getName().contains("$") && type.getEnclosingClass() == null
         ? super.extendAll(extensions)
         : store.extendAll(extensions);
   }

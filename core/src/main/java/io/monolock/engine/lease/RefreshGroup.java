@@ -47,6 +47,10 @@ final class RefreshGroup {
     return members.size() == MAX_MEMBERS;
   }
 
+  boolean isDue() {
+    return key.dueAt() <= engine.now();
+  }
+
   /** Returns the time by which the next tick has come, unless it is off schedule. */
   long latestTick() {
     return key.dueAt() + RefreshPolicy.tolerance(key.ttl());

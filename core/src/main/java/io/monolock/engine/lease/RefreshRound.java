@@ -9,13 +9,13 @@ import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Extension;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
@@ -66,7 +66,12 @@ final class RefreshRound extends StoreCommand<Boolean> {
   protected Mono<Boolean> call() {
     return store()
         .extendAll(Collections.unmodifiableList(extensions))
-        .doOnNext(result -> engine.lock().run(() -> onResult(result)))
+        .doOnNext(
+            result -> {
+              Throwable error = result.failure();
+              StoreFailure failure = error == null ? null : Failures.fromStore(error);
+              engine.lock().run(() -> onResult(result, failure));
+            })
         .then(Mono.just(true));
   }
 
@@ -75,15 +80,15 @@ final class RefreshRound extends StoreCommand<Boolean> {
     if (hasSeveralParts) {
       return new PartitionedStore(view);
     }
-    return isProxy(view.getClass()) ? new DelegatingLockStore(view) {} : view;
+    return isGenerated(view.getClass()) ? new DelegatingLockStore(view) {} : view;
   }
 
   /**
-   * A proxy forwards even methods that its author did not know, past its advice for {@code extend}.
-   * The subclasses that Spring, Guice and Weld generate have two dollar signs in their names.
+   * A proxy or a mock forwards even methods that its author did not know, past its advice for
+   * {@code extend}. Such a class has a dollar sign in its name although it is not nested.
    */
-  private static boolean isProxy(Class<?> type) {
-    return Proxy.isProxyClass(type) || type.getName().contains("$$");
+  private static boolean isGenerated(Class<?> type) {
+    return type.getName().contains("$") && type.getEnclosingClass() == null;
   }
 
   @Override
@@ -91,16 +96,15 @@ final class RefreshRound extends StoreCommand<Boolean> {
     engine.lock().run(() -> forEachPending(Renewal::onSubscribed));
   }
 
-  private void onResult(Extension.Result result) {
+  private void onResult(Extension.Result result, @Nullable StoreFailure failure) {
     int index = result.index();
     Renewal member = members.get(index);
     boolean wasPending = pending.get(index);
     pending.clear(index);
-    Throwable error = result.failure();
-    if (error == null) {
+    if (failure == null) {
       member.onResponse(requestedAt, extensions.get(index).ttl(), result.extended(), wasPending);
     } else if (wasPending) {
-      member.onFailure(rootCause(Failures.fromStore(error)));
+      member.onFailure(rootCause(failure));
     }
   }
 

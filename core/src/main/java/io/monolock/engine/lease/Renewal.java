@@ -92,7 +92,7 @@ final class Renewal implements KeyedSet.Element {
     // If the last refresh was shortened, its lease may end before the next one is due.
     if (limitedByMaxHold && inFlight) {
       outdated = true;
-    } else if (limitedByMaxHold) {
+    } else if (limitedByMaxHold && (group == null || !group.isDue())) {
       scheduleAt(engine.now());
     }
   }

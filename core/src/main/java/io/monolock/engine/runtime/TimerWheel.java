@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.Disposable;
-import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -90,16 +89,15 @@ public final class TimerWheel {
    * more.
    */
   public Disposable every(long period, long firstTime, Runnable task) {
-    Disposable.Swap subscription = Disposables.swap();
+    Interval interval = new Interval(() -> lock.call(() -> runUnlessStopped(task)));
     lock.afterUnlock(
-        () -> {
-          Duration delay = Duration.ofNanos(Math.max(0, firstTime - now()));
-          subscription.update(
-              Flux.interval(delay, Duration.ofNanos(period), scheduler)
-                  .takeWhile(count -> lock.call(() -> runUnlessStopped(task)))
-                  .subscribe(null, TimerWheel::logSchedulerFailure));
-        });
-    return subscription;
+        () ->
+            interval.start(
+                Math.max(0, firstTime - now()),
+                period,
+                scheduler,
+                TimerWheel::logSchedulerFailure));
+    return interval;
   }
 
   private boolean runUnlessStopped(Runnable task) {
