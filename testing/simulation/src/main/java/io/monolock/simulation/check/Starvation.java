@@ -178,8 +178,17 @@ final class Starvation extends Rule {
     Call call = waiter.call;
     if (call.isInLine()
         && !call.isTooShort()
+        && !isTooShortForTroubledQuorum(waiter)
         && checker.isAwakeSince(call.instance, waiter.since)) {
       broken("the oldest waiter is overtaken again and again", call.keys.asList().get(0), detail);
     }
+  }
+
+  /** An attempt that waits for a silent member takes up to the member timeout. */
+  private boolean isTooShortForTroubledQuorum(Waiter waiter) {
+    Call call = waiter.call;
+    return checker.servers.size() > 1
+        && call.options.ttl().compareTo(call.instance.memberTimeout()) < 0
+        && !checker.isUntroubled(call.instance, waiter.since);
   }
 }
