@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
@@ -35,6 +36,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
 
 /** Locks share their refresh calls, but not their outcomes. */
 class RefreshGroupTest {
@@ -324,15 +326,18 @@ class RefreshGroupTest {
           public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
             refreshing.countDown();
             if (refreshing.getCount() == 0) { // The second refresh is the interval's first.
-              while (ended.getCount() > 0) {
-                Thread.onSpinWait();
+              try {
+                ended.await();
+                interrupted.complete(Thread.currentThread().isInterrupted());
+              } catch (InterruptedException e) {
+                interrupted.complete(true);
               }
-              interrupted.complete(Thread.currentThread().isInterrupted());
             }
             return super.extend(keys, token, ttl);
           }
         };
-    ReactiveLocker real = ReactiveLocker.create(slow);
+    Scheduler mayBlock = Schedulers.newSingle(Executors.defaultThreadFactory());
+    ReactiveLocker real = ReactiveLocker.builder(slow).timer(mayBlock).build();
     Lock lock = real.acquire("key", Duration.ofSeconds(3)).block();
     Disposable alive = lock.keepAlive().onErrorComplete().subscribe();
     assertThat(refreshing.await(10, TimeUnit.SECONDS)).isTrue();
@@ -342,6 +347,7 @@ class RefreshGroupTest {
 
     assertThat(interrupted.get(10, TimeUnit.SECONDS)).isFalse();
     real.close().block();
+    mayBlock.dispose();
   }
 
   @Test
