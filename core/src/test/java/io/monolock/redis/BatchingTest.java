@@ -223,12 +223,18 @@ class BatchingTest extends StoreOnRedis {
       RedisLockStore proxied = storeOn(RedisURI.create(proxy.uri()));
       together(proxied, i -> Mono.empty());
       for (int round = 0; round < 2; round++) {
+        batches.set(0);
         assertThat(
                 inOneCall
                     ? extendAll(proxied, i -> ALICE)
                     : together(proxied, i -> proxied.extend(key(i), ALICE, HOUR)))
             .containsOnly(true);
-        assertThat(batches).hasValue(2);
+        if (round == 0) {
+          // Within one call, the reply to the first batch may arrive before the second is sent.
+          assertThat(batches).hasValueBetween(inOneCall ? 1 : 2, 2);
+        } else {
+          assertThat(batches).hasValue(0);
+        }
       }
     }
   }
