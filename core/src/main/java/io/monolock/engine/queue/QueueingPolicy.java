@@ -19,7 +19,8 @@ import java.util.SplittableRandom;
  *   <li>A locker whose time slice is over respects the queue in its next attempt.
  * </ul>
  *
- * <p>Earlier waiters may have crashed or lack another key. If its position stalls, a default waiter
+ * <p>Earlier waiters may have crashed or lack another key, and a backlog of older fair waiters can
+ * keep the front of the queue to itself. If its position stalls or gets worse, a default waiter
  * therefore makes a plain attempt.
  */
 final class QueueingPolicy {
@@ -111,7 +112,9 @@ final class QueueingPolicy {
       return queueing.promoted() && !hasRival ? now + RecentSlices.MAX_PAUSE : Nanos.NEVER;
     }
     int ahead = busy.ahead();
-    if (ahead < waitersAhead || bypassAt == Nanos.NEVER) {
+    if (ahead > waitersAhead) {
+      bypassAt = now;
+    } else if (ahead < waitersAhead || bypassAt == Nanos.NEVER) {
       // Without jitter, the attempt could hit the switch between two holders in every cycle.
       long jitter = new SplittableRandom(now).nextLong(MAX_STALL / 2);
       bypassAt = ahead == 0 ? Nanos.NEVER : now + ahead * MAX_STALL - jitter;

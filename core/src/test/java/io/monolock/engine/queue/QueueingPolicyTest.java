@@ -74,6 +74,13 @@ class QueueingPolicyTest {
   }
 
   @Test
+  void waiterThatIsOvertakenInTheQueueBypassesItAtOnce() {
+    assertThat(policy.onRefused(JOINED, busy(0, false), false, 0)).isEqualTo(Nanos.NEVER);
+
+    assertThat(policy.onRefused(JOINED, busy(1, false), false, 7)).isEqualTo(7);
+  }
+
+  @Test
   void rejectionSuspendsQueueingForAllKeysUnlessTheStoreHasAcceptedIt() {
     assertThat(policy.onRejected(JOINED, false, 0)).isTrue();
     policy.onRefused(Queueing.PLAIN, busy(0, true), false, 0);
