@@ -4,8 +4,12 @@ package io.monolock.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.Mockito.mock;
 
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Extension;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -13,13 +17,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.mockito.Mockito;
 import org.mockito.invocation.Invocation;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
 
 class SharedStoreTest {
 
   static List<Method> calls() {
     return Arrays.stream(LockStore.class.getDeclaredMethods())
         .filter(method -> !method.isSynthetic() && !method.getName().equals("close"))
+        .filter(method -> !method.getName().equals("extendAll"))
         .toList();
   }
 
@@ -36,6 +43,30 @@ class SharedStoreTest {
     assertThat(Mockito.mockingDetails(store).getInvocations())
         .extracting(Invocation::getMethod)
         .containsExactly(call);
+  }
+
+  @Test
+  void extendAllIsPassedOnToAnOrdinaryStore() {
+    Flux<Extension.Result> results = Flux.never();
+    LockStore store =
+        new DelegatingLockStore(mock(LockStore.class)) {
+          @Override
+          public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+            return results;
+          }
+        };
+
+    assertThat(new SharedStore(store).extendAll(List.of())).isSameAs(results);
+  }
+
+  @Test
+  void extendAllReachesAMockThroughExtend() {
+    LockStore store = mock(LockStore.class);
+    Extension one =
+        new Extension(LockKeys.of("a"), "token", Duration.ofSeconds(1), Context.empty());
+    Mockito.when(store.extend(one.keys(), one.token(), one.ttl())).thenReturn(Mono.just(true));
+
+    assertThat(new SharedStore(store).extendAll(List.of(one)).blockLast().extended()).isTrue();
   }
 
   @Test
