@@ -142,9 +142,11 @@ class DelayedTriggerTest {
     time.advanceTimeBy(Duration.ofSeconds(10));
     FutureTask<Boolean> delayed = triggerInOutage(15);
 
-    recoverAfter(55);
+    // The job's thread stops waiting for the record now. The clock must stand while it unlocks.
+    time.advanceTimeBy(Duration.ofSeconds(50));
+    assertThat(punctual.get(1, TimeUnit.MINUTES)).isTrue();
+    recoverAfter(5);
 
-    assertThat(punctual.get()).isTrue();
     assertThat(delayed.get()).isFalse();
     time.advanceTimeBy(Duration.ofSeconds(70));
     assertThat(runs(healthy, 15)).as("runs once a record would have expired").isTrue();
