@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.springframework.web.reactive.function.server.RequestPredicates.GET;
 import static org.springframework.web.reactive.function.server.RouterFunctions.route;
@@ -139,6 +140,10 @@ class ClientDisconnectTest {
       throws IOException {
     Socket client = app.request(path);
     await().atMost(LIMIT).until(() -> isHeld(server));
+    if (path.endsWith("/stream")) {
+      // WebFlux can lose the cancellation if the client leaves just before the first element.
+      assertThat(client.getInputStream().read()).isPositive();
+    }
     client.close();
     await().atMost(LIMIT).until(() -> !isHeld(server));
   }
