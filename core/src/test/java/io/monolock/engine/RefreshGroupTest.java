@@ -25,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -348,6 +349,65 @@ class RefreshGroupTest {
     assertThat(interrupted.get(10, TimeUnit.SECONDS)).isFalse();
     real.close().block();
     mayBlock.dispose();
+  }
+
+  /**
+   * Cancelling a scheduled task takes the scheduler's lock, for which an event loop must not wait.
+   */
+  @Test
+  void releaseLeavesItToTheIntervalToEndItself() {
+    AtomicInteger disposed = new AtomicInteger();
+    Scheduler counting =
+        new Scheduler() {
+          @Override
+          public Disposable schedule(Runnable task) {
+            return v.time.schedule(task);
+          }
+
+          @Override
+          public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
+            return v.time.schedule(task, delay, unit);
+          }
+
+          @Override
+          public long now(TimeUnit unit) {
+            return v.time.now(unit);
+          }
+
+          @Override
+          public Worker createWorker() {
+            Worker worker = v.time.createWorker();
+            return new Worker() {
+              @Override
+              public Disposable schedule(Runnable task) {
+                return worker.schedule(task);
+              }
+
+              @Override
+              public Disposable schedulePeriodically(
+                  Runnable task, long delay, long period, TimeUnit unit) {
+                return worker.schedulePeriodically(task, delay, period, unit);
+              }
+
+              @Override
+              public void dispose() {
+                disposed.incrementAndGet();
+                worker.dispose();
+              }
+            };
+          }
+        };
+    ReactiveLocker owner =
+        ReactiveLocker.builder(v.memory).timer(counting).publishOn(v.time).build();
+    Lock lock = keep(owner, "key", OPTIONS);
+    v.pass(TTL);
+    disposed.set(0);
+
+    v.get(lock.release());
+    assertThat(disposed).hasValue(0);
+
+    v.pass(PERIOD);
+    assertThat(disposed).as("the group's interval and the timer wheel's").hasValue(2);
   }
 
   @Test

@@ -6,8 +6,6 @@ import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.TimerWheel;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
-import reactor.core.Disposable;
 
 /**
  * Holds that are refreshed together: one {@code Flux.interval} starts a {@link RefreshRound} for
@@ -31,7 +29,7 @@ final class RefreshGroup {
   private final TimerWheel.Timeout firstTick;
 
   private RefreshGroups.Key key;
-  private @Nullable Disposable interval;
+  private boolean hasInterval;
 
   /** Creates an empty group, given the options of any future member. */
   RefreshGroup(
@@ -65,16 +63,10 @@ final class RefreshGroup {
     if (members.isEmpty()) {
       groups.remove(key, this);
       engine.timers().cancel(firstTick);
-      if (interval != null) {
-        engine.lock().afterUnlock(interval::dispose);
-      }
     }
   }
 
   private void tick() {
-    if (members.isEmpty()) {
-      return;
-    }
     List<Renewal> due = List.copyOf(members);
     if (RefreshPolicy.isSlotStart(key.dueAt(), key.ttl()) && engine.now() <= latestTick()) {
       scheduleNextTick();
@@ -93,8 +85,9 @@ final class RefreshGroup {
     groups.remove(key, this);
     key = key.dueAt(key.dueAt() + period);
     groups.add(key, this);
-    if (interval == null) {
-      interval = engine.timers().every(period, key.dueAt(), this::tick);
+    if (!hasInterval) {
+      hasInterval = true;
+      engine.timers().every(period, key.dueAt(), this::tick, () -> !members.isEmpty());
     }
   }
 }

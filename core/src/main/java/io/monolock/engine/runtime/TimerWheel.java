@@ -12,11 +12,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -84,20 +84,19 @@ public final class TimerWheel {
   }
 
   /**
-   * Runs a task at a fixed rate on its own {@code Flux.interval}, until the wheel stops or the
-   * result is disposed. Disposing must happen without the engine lock, so the task may run once
-   * more.
+   * Runs a task at a fixed rate on its own {@code Flux.interval}, until the wheel stops or the task
+   * is no longer needed. The interval ends itself at its next tick. Cancelling it from another
+   * thread would contend for the scheduler's lock, and interrupt a running task.
    */
-  public Disposable every(long period, long firstTime, Runnable task) {
-    Interval interval = new Interval(() -> lock.call(() -> runUnlessStopped(task)));
+  public void every(long period, long firstTime, Runnable task, BooleanSupplier isNeeded) {
     lock.afterUnlock(
-        () ->
-            interval.start(
-                Math.max(0, firstTime - now()),
-                period,
-                scheduler,
-                TimerWheel::logSchedulerFailure));
-    return interval;
+        () -> {
+          Duration delay = Duration.ofNanos(Math.max(0, firstTime - now()));
+          Flux.interval(delay, Duration.ofNanos(period), scheduler)
+              .takeWhile(
+                  count -> lock.call(() -> isNeeded.getAsBoolean() && runUnlessStopped(task)))
+              .subscribe(null, TimerWheel::logSchedulerFailure);
+        });
   }
 
   private boolean runUnlessStopped(Runnable task) {
