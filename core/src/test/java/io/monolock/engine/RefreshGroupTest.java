@@ -281,25 +281,10 @@ class RefreshGroupTest {
   @Test
   void frequentCallsOfRefreshForDoNotPostponeARefreshThatIsDue() {
     Scheduler lagging =
-        new Scheduler() {
-          @Override
-          public Disposable schedule(Runnable task) {
-            return schedule(task, 0, TimeUnit.NANOSECONDS);
-          }
-
+        new ForwardingScheduler(v.time) {
           @Override
           public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-            return v.time.schedule(task, unit.toNanos(delay) + 50_000_000, TimeUnit.NANOSECONDS);
-          }
-
-          @Override
-          public long now(TimeUnit unit) {
-            return v.time.now(unit);
-          }
-
-          @Override
-          public Worker createWorker() {
-            return v.time.createWorker();
+            return super.schedule(task, unit.toNanos(delay) + 50_000_000, TimeUnit.NANOSECONDS);
           }
         };
     Lock lock =
@@ -358,22 +343,7 @@ class RefreshGroupTest {
   void releaseLeavesItToTheIntervalToEndItself() {
     AtomicInteger disposed = new AtomicInteger();
     Scheduler counting =
-        new Scheduler() {
-          @Override
-          public Disposable schedule(Runnable task) {
-            return v.time.schedule(task);
-          }
-
-          @Override
-          public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-            return v.time.schedule(task, delay, unit);
-          }
-
-          @Override
-          public long now(TimeUnit unit) {
-            return v.time.now(unit);
-          }
-
+        new ForwardingScheduler(v.time) {
           @Override
           public Worker createWorker() {
             Worker worker = v.time.createWorker();

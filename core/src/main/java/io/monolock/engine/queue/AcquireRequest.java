@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class AcquireRequest implements Waiter, PartSequence.Request {
 
-  /** Receives what becomes of a request, under the engine lock. */
+  /** Receives the outcome of a request, under the engine lock. */
   interface Listener {
 
     /** Reports that the request cannot be served at once. */

@@ -7,15 +7,15 @@ import org.jspecify.annotations.Nullable;
 /** Sends a single attempt once more if it gets no response, as an idle connection may be dead. */
 final class ConnectionRetry {
 
-  private final boolean singleAttempt;
+  private final QueueState state;
   private @Nullable StoreFailure firstFailure;
 
-  ConnectionRetry(boolean singleAttempt) {
-    this.singleAttempt = singleAttempt;
+  ConnectionRetry(QueueState state) {
+    this.state = state;
   }
 
   boolean isAvailable() {
-    return singleAttempt && firstFailure == null;
+    return state.isSingleAttempt() && firstFailure == null;
   }
 
   /** Returns whether to send the attempt again, which uses up the retry. */

@@ -75,7 +75,7 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
     this.strategies = new WaitStrategies(state, timeSlice);
     this.places = new Places(waiters, state, strategies, this);
     this.handOff = new LocalHandOff(state, timeSlice);
-    this.connectionRetry = new ConnectionRetry(state.isSingleAttempt());
+    this.connectionRetry = new ConnectionRetry(state);
   }
 
   QueueState state() {
