@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
+import java.util.Collections;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
@@ -43,6 +44,13 @@ final class Departures {
             call ->
                 call.askedAt <= askedBy
                     && call.instance.equals(handle.instance())
-                    && call.keys.equals(handle.keys));
+                    && sharesQueue(call, handle));
+  }
+
+  /** A lock across slots waits in the queue of each of its keys, like a lock on that key alone. */
+  private boolean sharesQueue(Call call, Handle handle) {
+    return checker.settings.abilities().partitions()
+        ? !Collections.disjoint(call.keys.asSet(), handle.keys.asSet())
+        : call.keys.equals(handle.keys);
   }
 }
