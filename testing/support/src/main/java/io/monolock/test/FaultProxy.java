@@ -310,6 +310,7 @@ public final class FaultProxy implements AutoCloseable {
     isClosed = true;
     refuse();
     cut();
+    PortReservations.release(port);
   }
 
   private HeldReplies hold(ReplyHold hold) {

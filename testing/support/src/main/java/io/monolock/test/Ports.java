@@ -41,17 +41,14 @@ final class Ports {
     return ports;
   }
 
-  /** A port that was free a moment ago. */
+  /** Reserves a port that was free a moment ago; see {@link PortReservations}. */
   static int free() {
-    return find(Ports::isFree);
+    return find(port -> isFree(port) && PortReservations.tryReserve(port));
   }
 
-  /**
-   * A port whose {@linkplain #ofBus port of the bus} was free, too, as a node of a cluster needs
-   * it.
-   */
+  /** Reserves a free port and its {@linkplain #ofBus bus port} for a cluster node. */
   static int freeWithBus() {
-    return find(Ports::isFreeWithBus);
+    return find(port -> isFreeWithBus(port) && PortReservations.tryReserve(port, ofBus(port)));
   }
 
   static boolean isFreeWithBus(int port) {

@@ -336,6 +336,7 @@ public final class RedisServer implements AutoCloseable {
       closed = true;
       kill();
       files.delete();
+      PortReservations.release(port());
     }
   }
 

@@ -101,4 +101,30 @@ class PortRaceTest {
     assertThat(node.server().command("PING")).isEqualTo("PONG");
     node.close();
   }
+
+  @Test
+  void portsOfAStoppedServerStayReservedUntilItIsClosed() {
+    int port = Ports.freeWithBus();
+    try (RedisServer server = RedisServer.builder().port(port).start()) {
+      server.kill();
+
+      assertThat(PortReservations.tryReserve(port)).isFalse();
+      assertThat(PortReservations.tryReserve(Ports.ofBus(port))).isFalse();
+    }
+
+    assertThat(PortReservations.tryReserve(port, Ports.ofBus(port))).isTrue();
+    PortReservations.release(port);
+  }
+
+  @Test
+  void portOfARefusingProxyStaysReservedUntilItIsClosed() {
+    FaultProxy proxy = FaultProxy.before(faster);
+    proxy.refuse();
+    assertThat(PortReservations.tryReserve(proxy.port())).isFalse();
+
+    proxy.close();
+
+    assertThat(PortReservations.tryReserve(proxy.port())).isTrue();
+    PortReservations.release(proxy.port());
+  }
 }
