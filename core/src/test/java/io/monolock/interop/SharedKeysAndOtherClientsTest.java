@@ -103,7 +103,7 @@ class SharedKeysAndOtherClientsTest {
   }
 
   private static String before(String script) {
-    String name = "before/" + script + ".lua";
+    String name = "format1/" + script + ".lua";
     try (InputStream resource = SharedKeysAndOtherClientsTest.class.getResourceAsStream(name)) {
       return new String(resource.readAllBytes(), UTF_8);
     } catch (IOException e) {

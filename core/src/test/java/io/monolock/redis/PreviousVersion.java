@@ -15,19 +15,20 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the scripts of commit a7b90cdd on the key {@code lock:a}, as that version calls them. */
+/** Runs the scripts of data format 2 on the key {@code lock:a}, as that version calls them. */
 record PreviousVersion(RedisServer server) {
 
   private static final Pattern INCLUDE = Pattern.compile("(?m)^ *-- include (.+)$");
   private static final String TTL = Long.toString(StoreOnRedis.LONG.toMillis());
 
   static String resource(String name) {
-    return resource("a7b90cdd", name);
+    return resource(2, name);
   }
 
-  private static String resource(String commit, String name) {
+  private static String resource(int format, String name) {
     try (InputStream in =
-        PreviousVersion.class.getResourceAsStream("/io/monolock/interop/" + commit + "/" + name)) {
+        PreviousVersion.class.getResourceAsStream(
+            "/io/monolock/interop/format" + format + "/" + name)) {
       return new String(in.readAllBytes(), UTF_8);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -44,20 +45,20 @@ record PreviousVersion(RedisServer server) {
         .orElseThrow();
   }
 
-  /** Returns a script of a released commit, with its modules. */
-  static String script(String commit, String script) {
+  /** Returns a released script of a data format, with its modules. */
+  static String script(int format, String script) {
     return INCLUDE
-        .matcher(resource(commit, script + ".lua"))
+        .matcher(resource(format, script + ".lua"))
         .replaceAll(
             line ->
                 Matcher.quoteReplacement(
                     Stream.of(line.group(1).split(" "))
-                        .map(name -> resource(commit, name + ".lua"))
+                        .map(name -> resource(format, name + ".lua"))
                         .collect(Collectors.joining())));
   }
 
   private boolean run(String script, String suffixes, String... args) {
-    String text = script("a7b90cdd", script);
+    String text = script(2, script);
     List<String> keys = Stream.of(suffixes.split(" ")).map(suffix -> "lock:a" + suffix).toList();
     return server.commandAsLong(
             Stream.of(List.of("EVAL", text, "" + keys.size()), keys, List.of(args))

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.Disposable;
 
-/** Pins the data layout, and runs this version beside the scripts of commit a7b90cdd. */
+/** Pins the data layout, and runs this version beside the scripts of data format 2. */
 @ExtendWith(RedisExtension.class)
 class PreviousVersionTest extends StoreOnRedis {
 

@@ -45,7 +45,7 @@ class WeightsOnRedisTest extends StoreOnRedis {
         (List<?>)
             server.command(
                 "EVAL",
-                PreviousVersion.script("846e7d9c", "acquire_shared"),
+                PreviousVersion.script(3, "acquire_shared"),
                 "5",
                 "lock:a",
                 "lock:a:shared",
@@ -66,7 +66,7 @@ class WeightsOnRedisTest extends StoreOnRedis {
   private void format3Releases(String token) {
     server.command(
         "EVAL",
-        PreviousVersion.script("846e7d9c", "release_shared"),
+        PreviousVersion.script(3, "release_shared"),
         "3",
         "lock:a",
         "lock:a:shared",
