@@ -3,20 +3,15 @@ package io.monolock.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
-import io.monolock.store.ListingContract;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
 import io.monolock.store.Mode;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
 import io.monolock.store.Turn;
-import io.monolock.store.TurnsContract;
 import io.monolock.store.WaiterToken;
-import io.monolock.store.WeightsContract;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,13 +21,7 @@ import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-class InMemoryLockStoreTest
-    implements LockStoreContract,
-        SharingContract,
-        PermitsContract,
-        TurnsContract,
-        WeightsContract,
-        ListingContract {
+class InMemoryLockStoreTest implements AllStoreContracts {
 
   private final InMemoryLockStore store = InMemoryLockStore.create();
 

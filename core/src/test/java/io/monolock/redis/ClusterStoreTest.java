@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.ListingContract;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
-import io.monolock.store.TurnsContract;
-import io.monolock.store.WeightsContract;
 import io.monolock.test.RedisCluster;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -15,13 +10,7 @@ import org.junit.jupiter.api.Tag;
 
 /** The contract of a store, on a cluster. */
 @Tag("thorough")
-class ClusterStoreTest extends OnCluster
-    implements LockStoreContract,
-        SharingContract,
-        PermitsContract,
-        TurnsContract,
-        WeightsContract,
-        ListingContract {
+class ClusterStoreTest extends OnCluster implements AllStoreContracts {
 
   private RedisLockStore store;
 

@@ -9,13 +9,9 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.ListingContract;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
 import io.monolock.store.StoreProblem.Reason;
-import io.monolock.store.TurnsContract;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.SlotMigration;
 import java.time.Duration;
@@ -30,8 +26,7 @@ import reactor.core.publisher.Mono;
 
 /** The documented user of a cluster passes the contract, and follows keys that move. */
 @Tag("thorough")
-class LeastPrivilegeOnClusterTest extends OnCluster
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts {
 
   private static final String KEY = "lock:a";
 

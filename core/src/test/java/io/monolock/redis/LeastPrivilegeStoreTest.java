@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.ListingContract;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
-import io.monolock.store.TurnsContract;
-import io.monolock.store.WeightsContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.BeforeEach;
@@ -17,13 +12,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** The contract of a store, for the documented user with all rights. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class LeastPrivilegeStoreTest extends StoreOnRedis
-    implements LockStoreContract,
-        SharingContract,
-        PermitsContract,
-        TurnsContract,
-        WeightsContract,
-        ListingContract {
+class LeastPrivilegeStoreTest extends StoreOnRedis implements AllStoreContracts {
 
   private RedisLockStore store;
 

@@ -4,11 +4,8 @@ package io.monolock.redis;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
-import io.monolock.store.TurnsContract;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -51,8 +48,7 @@ abstract class OnContainer {
   }
 
   @Nested
-  class Contract extends StoreOnRedis
-      implements LockStoreContract, SharingContract, PermitsContract, TurnsContract {
+  class Contract extends StoreOnRedis implements AllStoreContracts {
 
     private RedisLockStore store;
 

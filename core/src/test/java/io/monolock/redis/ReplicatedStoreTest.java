@@ -2,13 +2,8 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
-import io.monolock.store.ListingContract;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
-import io.monolock.store.TurnsContract;
-import io.monolock.store.WeightsContract;
 import io.monolock.test.ReplicaPair;
 import java.time.Duration;
 import java.util.stream.Stream;
@@ -19,13 +14,7 @@ import org.junit.jupiter.api.Tag;
 
 /** The contract of a store whose grants wait for a replica. */
 @Tag("thorough")
-class ReplicatedStoreTest extends StoreOnRedis
-    implements LockStoreContract,
-        SharingContract,
-        PermitsContract,
-        TurnsContract,
-        WeightsContract,
-        ListingContract {
+class ReplicatedStoreTest extends StoreOnRedis implements AllStoreContracts {
 
   private static ReplicaPair pair;
 

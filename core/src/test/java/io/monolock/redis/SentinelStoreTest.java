@@ -2,12 +2,8 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
-import io.monolock.store.ListingContract;
+import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
-import io.monolock.store.LockStoreContract;
-import io.monolock.store.PermitsContract;
-import io.monolock.store.SharingContract;
-import io.monolock.store.TurnsContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import org.junit.jupiter.api.BeforeEach;
@@ -17,8 +13,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** The contract of a store, on the master that Sentinels name. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class SentinelStoreTest extends StoreOnRedis
-    implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, ListingContract {
+class SentinelStoreTest extends StoreOnRedis implements AllStoreContracts {
 
   private RedisLockStore store;
 
