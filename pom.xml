@@ -83,6 +83,7 @@
     <errorprone.version>2.42.0</errorprone.version>
     <google-java-format.version>1.28.0</google-java-format.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <jackson.version>3.1.8</jackson.version>
     <jetbrains-annotations.version>23.0.0</jetbrains-annotations.version>
     <junit.version>6.1.3</junit.version>
     <ktlint.version>1.8.0</ktlint.version>

@@ -2,15 +2,12 @@
 package io.monolock.micrometer;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.store.StoreProblem;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -24,8 +21,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The dashboard asks for what Prometheus gets. */
 class DashboardTest {
@@ -60,20 +60,20 @@ class DashboardTest {
     scrape = prometheus.scrape().lines().filter(line -> !line.startsWith("#")).toList();
   }
 
-  private static Object dashboard() {
-    try {
-      return Json.read(Files.readString(DASHBOARD));
-    } catch (IOException e) {
-      throw new IllegalStateException(e);
-    }
+  private static JsonNode dashboard() {
+    return JsonMapper.builder()
+        .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+        .build()
+        .readTree(DASHBOARD);
   }
 
-  private static Stream<Object> targets() {
-    return Json.all("targets", dashboard()).flatMap(list -> ((List<?>) list).stream());
+  private static Stream<JsonNode> targets() {
+    return dashboard().findValues("targets").stream().flatMap(JsonNode::valueStream);
   }
 
   static Stream<String> expressions() {
-    return Json.all("expr", dashboard()).map(String.class::cast);
+    return dashboard().findValuesAsString("expr").stream();
   }
 
   private static List<MatchResult> found(Pattern pattern, String text) {
@@ -123,8 +123,8 @@ class DashboardTest {
     targets()
         .forEach(
             target -> {
-              String expression = (String) Json.all("expr", target).findFirst().orElseThrow();
-              String legend = (String) Json.all("legendFormat", target).findFirst().orElseThrow();
+              String expression = target.required("expr").stringValue();
+              String legend = target.required("legendFormat").stringValue();
               Set<String> left =
                   found(GROUPING, expression).stream()
                       .map(grouping -> grouping.group(1))
@@ -138,9 +138,9 @@ class DashboardTest {
   @Test
   void valuesToChooseFromAreInTheScrape() {
     List<MatchResult> queries =
-        Json.all("query", dashboard())
-            .filter(String.class::isInstance)
-            .flatMap(query -> found(LABEL_VALUES, (String) query).stream())
+        dashboard().findValues("query").stream()
+            .map(query -> query.isObject() ? query.required("query") : query)
+            .flatMap(query -> found(LABEL_VALUES, query.stringValue()).stream())
             .toList();
 
     assertThat(queries).hasSize(1);
@@ -165,14 +165,8 @@ class DashboardTest {
 
   @Test
   void dataSourceIsAlwaysTheOneThatIsChosen() {
-    assertThat(Json.all("uid", dashboard()).distinct())
+    assertThat(dashboard().findValuesAsString("uid").stream().distinct())
         .containsExactlyInAnyOrder("monolock", "${datasource}");
-    assertThat(Json.all("datasource", dashboard())).hasSizeGreaterThan(20);
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"", "{", "{\"a\":1,\"a\":2}", "[1 2]", "{\"a\" 1}", "[1] x", "'a'"})
-  void whatIsNoJsonIsNotRead(String text) {
-    assertThatIllegalArgumentException().isThrownBy(() -> Json.read(text));
+    assertThat(dashboard().findValues("datasource")).hasSizeGreaterThan(20);
   }
 }
