@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.runtime;
 
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /** Prepares a subscriber's context for publishers that the engine subscribes to on its behalf. */
 public final class Contexts {
 
-  /** What {@code onErrorStop} writes. Reactor does not publish the entry's key. */
-  private static final ContextView ERROR_STOP = contextOfOnErrorStop();
-
-  private static final Object ERROR_STRATEGY = ERROR_STOP.stream().findAny().orElseThrow().getKey();
+  // A method reference would fail to link here, outside the try block, if the method were gone.
+  private static final UnaryOperator<Context> ERROR_STOP =
+      errorStopOf(mono -> mono.onErrorStop(), LoggerFactory.getLogger(Contexts.class)::warn);
 
   private Contexts() {}
 
@@ -19,13 +22,35 @@ public final class Contexts {
    * the error that the engine is waiting for.
    */
   public static Context withErrorStop(Context context) {
-    return context.hasKey(ERROR_STRATEGY) ? context.putAll(ERROR_STOP) : context;
+    return ERROR_STOP.apply(context);
   }
 
-  private static ContextView contextOfOnErrorStop() {
+  /** Reactor does not publish the key that {@code onErrorStop} writes, so this observes it. */
+  static UnaryOperator<Context> errorStopOf(
+      UnaryOperator<Mono<Object>> onErrorStop, Consumer<String> warn) {
+    String cause = "it writes no context entry";
+    try {
+      ContextView entry = contextAbove(onErrorStop);
+      if (!entry.isEmpty()) {
+        Object key = entry.stream().findAny().orElseThrow().getKey();
+        return context -> context.hasKey(key) ? context.putAll(entry) : context;
+      }
+    } catch (RuntimeException | LinkageError e) {
+      cause = e.toString();
+    }
+    warn.accept(
+        "Cannot use onErrorStop in this version of Reactor ("
+            + cause
+            + "). A downstream onErrorContinue may hide store errors and delay lock calls until"
+            + " they time out. Avoid onErrorContinue after lock calls, or use a Reactor version"
+            + " that this Monolock release supports.");
+    return UnaryOperator.identity();
+  }
+
+  private static ContextView contextAbove(UnaryOperator<Mono<Object>> operator) {
     ContextView[] seen = {Context.empty()};
-    new DirectMono<>(subscriber -> seen[0] = subscriber.currentContext())
-        .onErrorStop()
+    operator
+        .apply(new DirectMono<>(subscriber -> seen[0] = subscriber.currentContext()))
         .subscribe(null, neverSignalled -> {});
     return seen[0];
   }
