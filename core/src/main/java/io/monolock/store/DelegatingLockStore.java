@@ -7,7 +7,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * A base class for store decorators, for example to measure calls or inject faults in tests.
+ * A base class for decorators that must see each acquisition, extension and release in one method,
+ * for example to inject faults. Other decorators should extend {@link ForwardingLockStore}.
  *
  * <p>Methods that would bypass a subclass's overrides are not forwarded and keep the defaults of
  * {@link LockStore}: {@code transfer} calls this object's {@code release} and {@code acquire}, the

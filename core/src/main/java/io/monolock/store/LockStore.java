@@ -9,6 +9,9 @@ import reactor.core.publisher.Mono;
 /**
  * A storage backend for locks. Implementations must be thread-safe.
  *
+ * <p>The seven abstract methods are enough for exclusive locks. Each default method adds a lock
+ * type, a feature or an optimization. To wrap a store, extend {@link ForwardingLockStore}.
+ *
  * <p>Unless its documentation says otherwise, each operation:
  *
  * <ul>
@@ -34,6 +37,95 @@ public interface LockStore {
   /** The maximum number of elements that {@link #holders} emits: {@value}. */
   int MOST_HOLDERS = 1_000;
 
+  // Required operations
+
+  /**
+   * Acquires all keys or none. Keys that the token already owns count as free: their metadata is
+   * replaced, and their TTL is never shortened.
+   *
+   * @param keys the keys
+   * @param token the owner token of the new holder
+   * @param metadata text stored with the token; may be empty
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @param fenced whether to issue a fencing token, which must exceed all earlier ones for any of
+   *     the keys; a repeat of the same acquisition returns the same fencing token
+   * @return granted or busy
+   */
+  Mono<Grant> acquire(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced);
+
+  /**
+   * Extends the TTL of all keys if the token owns all of them. A longer TTL is left unchanged.
+   *
+   * @param keys the keys
+   * @param token the owner token of the holder
+   * @param ttl the minimum remaining TTL, 1 ms or more
+   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
+   *     every key
+   */
+  Mono<Boolean> extend(LockKeys keys, String token, Duration ttl);
+
+  /**
+   * Releases all keys if the token owns all of them.
+   *
+   * @param keys the keys
+   * @param token the owner token of the holder
+   * @param keepFor zero to delete the keys; otherwise their new TTL, which may be shorter or longer
+   *     than the current one
+   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
+   *     every key
+   */
+  Mono<Boolean> release(LockKeys keys, String token, Duration keepFor);
+
+  /**
+   * Reads the remaining TTL of a lock.
+   *
+   * @param keys the keys
+   * @param token the owner token of the holder
+   * @return the shortest TTL among the keys, or zero if the token does not own every key
+   */
+  Mono<Duration> remaining(LockKeys keys, String token);
+
+  /**
+   * Reads the holder of a key. For a shared key, this is the holder whose lease expires last.
+   *
+   * @param key the key
+   * @return the holder, or an empty {@code Mono} if the key is free
+   */
+  Mono<Holder> inspect(String key);
+
+  /**
+   * Releases a key for all its holders, regardless of their tokens. Application data must be left
+   * unchanged and reported with reason {@code MISUSE}. In Redis, that is any value that is not a
+   * string, and any string that neither has a TTL nor starts with a token. Another library's
+   * hash-based lock is also left unchanged.
+   *
+   * @param key the key
+   * @return {@code true} if the key was held
+   */
+  Mono<Boolean> forceRelease(String key);
+
+  /**
+   * Closes connections and other resources without releasing locks. Later operations fail. Closing
+   * is idempotent.
+   *
+   * @return a {@code Mono} that completes when the store is closed
+   */
+  Mono<Void> close();
+
+  // Validation and lock types
+
+  /**
+   * Rejects a request that this store can never grant, such as a reserved key. It is called at
+   * assembly time and must not perform I/O. By default all requests are accepted.
+   *
+   * @param keys the keys of one lock
+   * @param longest the longer of the TTL and the minimum hold time
+   * @param fenced whether a fencing token will be requested
+   * @throws IllegalArgumentException if the request is unsupported; the message names the limit and
+   *     the value
+   */
+  default void check(LockKeys keys, Duration longest, boolean fenced) {}
+
   /**
    * Splits the keys of a lock into the parts that one operation can cover, such as the keys of one
    * hash slot. It must not perform I/O. By default all keys form one part.
@@ -48,18 +140,6 @@ public interface LockStore {
   default List<LockKeys> partition(LockKeys keys) {
     return List.of(keys);
   }
-
-  /**
-   * Rejects a request that this store can never grant, such as a reserved key. It is called at
-   * assembly time and must not perform I/O. By default all requests are accepted.
-   *
-   * @param keys the keys of one lock
-   * @param longest the longer of the TTL and the minimum hold time
-   * @param fenced whether a fencing token will be requested
-   * @throws IllegalArgumentException if the request is unsupported; the message names the limit and
-   *     the value
-   */
-  default void check(LockKeys keys, Duration longest, boolean fenced) {}
 
   /**
    * Returns a view of this store for a lock mode. The view's {@code acquire}, {@code transfer},
@@ -105,19 +185,7 @@ public interface LockStore {
             + "); take one permit at a time or implement LockStore.weighted");
   }
 
-  /**
-   * Acquires all keys or none. Keys that the token already owns count as free: their metadata is
-   * replaced, and their TTL is never shortened.
-   *
-   * @param keys the keys
-   * @param token the owner token of the new holder
-   * @param metadata text stored with the token; may be empty
-   * @param ttl the minimum remaining TTL, 1 ms or more
-   * @param fenced whether to issue a fencing token, which must exceed all earlier ones for any of
-   *     the keys; a repeat of the same acquisition returns the same fencing token
-   * @return granted or busy
-   */
-  Mono<Grant> acquire(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced);
+  // Waiting
 
   /**
    * Acquires all keys, or queues the token for them in FIFO order across processes. The queue
@@ -148,6 +216,37 @@ public interface LockStore {
   }
 
   /**
+   * Removes a token from the wait queues of the keys. Locks that it holds are unaffected.
+   *
+   * @param keys the keys
+   * @param token the waiter's owner token
+   * @return a {@code Mono} that completes after the removal; by default immediately
+   */
+  default Mono<Void> leave(LockKeys keys, String token) {
+    return Mono.empty();
+  }
+
+  /**
+   * Notifies a waiter that the keys may have become free. Notifications only reduce latency: they
+   * can be missed or spurious without affecting correctness.
+   *
+   * <p>A waiter subscribes once it has found the keys busy, which can be before the first attempt
+   * with its current token, and stays subscribed while it retries. The store may use those retries
+   * to register for changes. It emits once as soon as it is ready to do so, to cover releases that
+   * happened earlier. A {@link WaiterToken} in the subscriber's context lets the store wake one
+   * waiter selectively, and only once until that token's next attempt.
+   *
+   * <p>Elements can arrive on any thread, which must not be blocked, and may be dropped if there is
+   * no demand.
+   *
+   * @param keys the awaited keys
+   * @return an unending stream that emits the keys for each notification; by default never emits
+   */
+  default Flux<LockKeys> wakeUps(LockKeys keys) {
+    return Flux.never();
+  }
+
+  /**
    * Leaves an attempt with the store, to be made as soon as a holder releases the key. This saves a
    * queued waiter the round trip between a notification and its next attempt.
    *
@@ -168,67 +267,7 @@ public interface LockStore {
     return Mono.empty();
   }
 
-  /**
-   * Removes a token from the wait queues of the keys. Locks that it holds are unaffected.
-   *
-   * @param keys the keys
-   * @param token the waiter's owner token
-   * @return a {@code Mono} that completes after the removal; by default immediately
-   */
-  default Mono<Void> leave(LockKeys keys, String token) {
-    return Mono.empty();
-  }
-
-  /**
-   * Extends the TTL of all keys if the token owns all of them. A longer TTL is left unchanged.
-   *
-   * @param keys the keys
-   * @param token the owner token of the holder
-   * @param ttl the minimum remaining TTL, 1 ms or more
-   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
-   *     every key
-   */
-  Mono<Boolean> extend(LockKeys keys, String token, Duration ttl);
-
-  /**
-   * Extends several independent locks, each as {@link #extend} does. The locker refreshes locks
-   * through this method, so that a store can combine them into fewer commands.
-   *
-   * <p>The call as a whole is not atomic. Each result is emitted as soon as it is known, and a lock
-   * that fails or gets no response must not affect the others. By default, {@code extend} is called
-   * for all locks at once, each in its own context. That is also how the locker refreshes a lock
-   * that spans partitions, and any lock behind a generated proxy or mock, which may intercept only
-   * {@code extend}.
-   *
-   * @param extensions the locks, which may be in different {@linkplain #partition partitions}
-   * @return one result for each lock, in any order; an error applies to all locks without a result
-   */
-  default Flux<Extension.Result> extendAll(List<Extension> extensions) {
-    return Flux.range(0, extensions.size())
-        .flatMap(
-            index -> extensions.get(index).applyTo(this, index), Math.max(1, extensions.size()));
-  }
-
-  /**
-   * Releases all keys if the token owns all of them.
-   *
-   * @param keys the keys
-   * @param token the owner token of the holder
-   * @param keepFor zero to delete the keys; otherwise their new TTL, which may be shorter or longer
-   *     than the current one
-   * @return {@code true} on success; {@code false}, with nothing changed, if the token does not own
-   *     every key
-   */
-  Mono<Boolean> release(LockKeys keys, String token, Duration keepFor);
-
-  /**
-   * Reads the remaining TTL of a lock.
-   *
-   * @param keys the keys
-   * @param token the owner token of the holder
-   * @return the shortest TTL among the keys, or zero if the token does not own every key
-   */
-  Mono<Duration> remaining(LockKeys keys, String token);
+  // Fewer round trips
 
   /**
    * Releases the keys of one token and acquires them for another. The default implementation makes
@@ -279,55 +318,25 @@ public interface LockStore {
   }
 
   /**
-   * Raises the fencing counters of the keys so that later fencing tokens exceed a value. Only
-   * quorum members need this operation.
+   * Extends several independent locks, each as {@link #extend} does. The locker refreshes locks
+   * through this method, so that a store can combine them into fewer commands.
    *
-   * @param keys the keys
-   * @param token the owner token of the holder
-   * @param number the fencing token that another member issued
-   * @return {@code true} if every counter is now at least that value; {@code false}, with nothing
-   *     changed, if the token does not own every key; by default {@code false}
+   * <p>The call as a whole is not atomic. Each result is emitted as soon as it is known, and a lock
+   * that fails or gets no response must not affect the others. By default, {@code extend} is called
+   * for all locks at once, each in its own context. That is also how the locker refreshes a lock
+   * that spans partitions, and any lock behind a generated proxy or mock, which may intercept only
+   * {@code extend}.
+   *
+   * @param extensions the locks, which may be in different {@linkplain #partition partitions}
+   * @return one result for each lock, in any order; an error applies to all locks without a result
    */
-  default Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return Mono.just(false);
+  default Flux<Extension.Result> extendAll(List<Extension> extensions) {
+    return Flux.range(0, extensions.size())
+        .flatMap(
+            index -> extensions.get(index).applyTo(this, index), Math.max(1, extensions.size()));
   }
 
-  /**
-   * Configures this store as a quorum member. Every later grant must include the server's {@link
-   * Incarnation}, read atomically with the grant, so that a server that lost locks cannot vote to
-   * grant them again. It is called when the quorum is built and must not perform I/O.
-   *
-   * @throws IllegalArgumentException if the store cannot detect data loss, which is the default
-   */
-  default void becomeMember() {
-    throw new IllegalArgumentException(
-        getClass().getName()
-            + " cannot be a quorum member because it cannot detect data loss; use RedisLockStore or implement LockStore.becomeMember");
-  }
-
-  /**
-   * Marks a quorum member as having lost no data, so that it can vote immediately. This is safe
-   * only while no process holds a lock in the quorum.
-   *
-   * @return a {@code Mono} that completes once the member is marked; by default a {@link
-   *     StoreFailure} with reason {@code MISUSE}
-   */
-  default Mono<Void> declareNew() {
-    return Mono.error(
-        new StoreFailure(
-            StoreProblem.Reason.MISUSE,
-            false,
-            "Cannot declare this store new: it is not a quorum member",
-            null));
-  }
-
-  /**
-   * Reads the holder of a key. For a shared key, this is the holder whose lease expires last.
-   *
-   * @param key the key
-   * @return the holder, or an empty {@code Mono} if the key is free
-   */
-  Mono<Holder> inspect(String key);
+  // Listing
 
   /**
    * Reads all holders of a key. The default implementation returns the result of {@link #inspect}.
@@ -362,36 +371,7 @@ public interface LockStore {
             null));
   }
 
-  /**
-   * Releases a key for all its holders, regardless of their tokens. Application data must be left
-   * unchanged and reported with reason {@code MISUSE}. In Redis, that is any value that is not a
-   * string, and any string that neither has a TTL nor starts with a token. Another library's
-   * hash-based lock is also left unchanged.
-   *
-   * @param key the key
-   * @return {@code true} if the key was held
-   */
-  Mono<Boolean> forceRelease(String key);
-
-  /**
-   * Notifies a waiter that the keys may have become free. Notifications only reduce latency: they
-   * can be missed or spurious without affecting correctness.
-   *
-   * <p>A waiter subscribes once it has found the keys busy, which can be before the first attempt
-   * with its current token, and stays subscribed while it retries. The store may use those retries
-   * to register for changes. It emits once as soon as it is ready to do so, to cover releases that
-   * happened earlier. A {@link WaiterToken} in the subscriber's context lets the store wake one
-   * waiter selectively, and only once until that token's next attempt.
-   *
-   * <p>Elements can arrive on any thread, which must not be blocked, and may be dropped if there is
-   * no demand.
-   *
-   * @param keys the awaited keys
-   * @return an unending stream that emits the keys for each notification; by default never emits
-   */
-  default Flux<LockKeys> wakeUps(LockKeys keys) {
-    return Flux.never();
-  }
+  // Connections and health
 
   /**
    * Signals that the store has switched to another primary server, which may lack recently granted
@@ -405,6 +385,22 @@ public interface LockStore {
    */
   default Flux<String> primaryChanges() {
     return Flux.never();
+  }
+
+  /**
+   * Notifies the store that a call has exceeded the command timeout. By default it does nothing.
+   *
+   * <p>If a connection has answered none of its in-flight calls for that long, the store should
+   * fail those calls and reconnect. A single slow response is not enough. Calls that have waited
+   * that long for a connection fail as {@code UNAVAILABLE} and must never be sent, although the
+   * connection attempt may continue.
+   *
+   * @param timeout the locker's command timeout
+   * @return the part of the timeout spent without a connection, which the locker adds to the call's
+   *     time limit; by default zero
+   */
+  default Duration overdue(Duration timeout) {
+    return Duration.ZERO;
   }
 
   /**
@@ -429,27 +425,48 @@ public interface LockStore {
     return Mono.empty();
   }
 
+  // Quorum membership
+
   /**
-   * Notifies the store that a call has exceeded the command timeout. By default it does nothing.
+   * Configures this store as a quorum member. Every later grant must include the server's {@link
+   * Incarnation}, read atomically with the grant, so that a server that lost locks cannot vote to
+   * grant them again. It is called when the quorum is built and must not perform I/O.
    *
-   * <p>If a connection has answered none of its in-flight calls for that long, the store should
-   * fail those calls and reconnect. A single slow response is not enough. Calls that have waited
-   * that long for a connection fail as {@code UNAVAILABLE} and must never be sent, although the
-   * connection attempt may continue.
-   *
-   * @param timeout the locker's command timeout
-   * @return the part of the timeout spent without a connection, which the locker adds to the call's
-   *     time limit; by default zero
+   * @throws IllegalArgumentException if the store cannot detect data loss, which is the default
    */
-  default Duration overdue(Duration timeout) {
-    return Duration.ZERO;
+  default void becomeMember() {
+    throw new IllegalArgumentException(
+        getClass().getName()
+            + " cannot be a quorum member because it cannot detect data loss; use RedisLockStore or implement LockStore.becomeMember");
   }
 
   /**
-   * Closes connections and other resources without releasing locks. Later operations fail. Closing
-   * is idempotent.
+   * Marks a quorum member as having lost no data, so that it can vote immediately. This is safe
+   * only while no process holds a lock in the quorum.
    *
-   * @return a {@code Mono} that completes when the store is closed
+   * @return a {@code Mono} that completes once the member is marked; by default a {@link
+   *     StoreFailure} with reason {@code MISUSE}
    */
-  Mono<Void> close();
+  default Mono<Void> declareNew() {
+    return Mono.error(
+        new StoreFailure(
+            StoreProblem.Reason.MISUSE,
+            false,
+            "Cannot declare this store new: it is not a quorum member",
+            null));
+  }
+
+  /**
+   * Raises the fencing counters of the keys so that later fencing tokens exceed a value. Only
+   * quorum members need this operation.
+   *
+   * @param keys the keys
+   * @param token the owner token of the holder
+   * @param number the fencing token that another member issued
+   * @return {@code true} if every counter is now at least that value; {@code false}, with nothing
+   *     changed, if the token does not own every key; by default {@code false}
+   */
+  default Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
+    return Mono.just(false);
+  }
 }

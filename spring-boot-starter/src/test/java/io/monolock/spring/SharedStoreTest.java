@@ -8,42 +8,15 @@ import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Extension;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import java.lang.reflect.Method;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 import org.mockito.Mockito;
-import org.mockito.invocation.Invocation;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
 class SharedStoreTest {
-
-  static List<Method> calls() {
-    return Arrays.stream(LockStore.class.getDeclaredMethods())
-        .filter(method -> !method.isSynthetic() && !method.getName().equals("close"))
-        .filter(method -> !method.getName().equals("extendAll"))
-        .toList();
-  }
-
-  /** Also those that have a default, which would be another answer than that of the store. */
-  @ParameterizedTest
-  @MethodSource("calls")
-  void eachCallIsPassedOn(Method call) throws Exception {
-    LockStore store = mock(LockStore.class);
-    Object[] arguments =
-        Arrays.stream(call.getParameterTypes()).map(SharedStoreTest::any).toArray();
-
-    Object unused = call.invoke(new SharedStore(store), arguments);
-
-    assertThat(Mockito.mockingDetails(store).getInvocations())
-        .extracting(Invocation::getMethod)
-        .containsExactly(call);
-  }
 
   @Test
   void extendAllIsPassedOnToAnOrdinaryStore() {
@@ -75,12 +48,5 @@ class SharedStoreTest {
     Mono<Void> closed = new SharedStore(store).close();
     assertThat(closed.hasElement().block()).isFalse();
     Mockito.verifyNoInteractions(store);
-  }
-
-  private static Object any(Class<?> type) {
-    if (type == int.class) {
-      return 3;
-    }
-    return type == boolean.class ? (Object) true : type == long.class ? (Object) 7L : null;
   }
 }

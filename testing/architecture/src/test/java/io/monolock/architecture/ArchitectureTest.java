@@ -495,8 +495,10 @@ class ArchitectureTest {
           .and()
           .resideOutsideOfPackages(ENGINE_INTERNALS, REDIS_INTERNALS)
           .and()
-          // which is there to be extended
+          // These two are there to be extended.
           .doNotHaveSimpleName("DelegatingLockStore")
+          .and()
+          .doNotHaveSimpleName("ForwardingLockStore")
           .should(
               have(
                   describe(
@@ -566,6 +568,7 @@ class ArchitectureTest {
             "DelegatingLockStore",
             "Extension",
             "Extension$Result",
+            "ForwardingLockStore",
             "Grant",
             "Grant$Busy",
             "Grant$Granted",

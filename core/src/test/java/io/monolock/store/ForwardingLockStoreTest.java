@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.memory.InMemoryLockStore;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
+
+class ForwardingLockStoreTest {
+
+  private static final List<Extension> BATCH =
+      List.of(new Extension(LockKeys.of("a"), "token", Duration.ofSeconds(1), Context.empty()));
+  private static final Flux<Extension.Result> BATCH_RESULTS = Flux.empty();
+
+  private static class Decorator extends ForwardingLockStore {
+
+    Decorator(LockStore store) {
+      super(store);
+    }
+
+    @Override
+    protected LockStore wrap(LockStore view) {
+      return new Decorator(view);
+    }
+  }
+
+  private static final class BatchingStore extends Decorator {
+
+    BatchingStore() {
+      super(InMemoryLockStore.create());
+    }
+
+    @Override
+    public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+      return BATCH_RESULTS;
+    }
+  }
+
+  /** {@code extendAll} has its own tests, because it treats the recording proxy specially. */
+  static Stream<Method> methodsExceptExtendAll() {
+    return Arrays.stream(LockStore.class.getDeclaredMethods())
+        .filter(method -> !method.isSynthetic() && !method.getName().equals("extendAll"));
+  }
+
+  @ParameterizedTest
+  @MethodSource("methodsExceptExtendAll")
+  void forwardsToTheSameMethodWithTheSameArguments(Method method) throws Exception {
+    List<Object> received = new ArrayList<>();
+    LockStore recorder =
+        (LockStore)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {LockStore.class},
+                (proxy, called, arguments) -> {
+                  received.add(called);
+                  received.addAll(arguments == null ? List.of() : Arrays.asList(arguments));
+                  return called.getReturnType() == LockStore.class ? proxy : null;
+                });
+    List<Object> arguments = new ArrayList<>();
+    for (Class<?> type : method.getParameterTypes()) {
+      arguments.add(argument(type, arguments.size() + 1));
+    }
+
+    method.invoke(new Decorator(recorder), arguments.toArray());
+
+    assertThat(received).first().isEqualTo(method);
+    assertThat(received.subList(1, received.size())).isEqualTo(arguments);
+  }
+
+  private static Object argument(Class<?> type, int position) {
+    return Map.of(
+            String.class,
+            "text " + position,
+            Duration.class,
+            Duration.ofSeconds(position),
+            LockKeys.class,
+            LockKeys.of("a"),
+            Mode.class,
+            new Mode(3, false),
+            boolean.class,
+            true,
+            int.class,
+            position,
+            long.class,
+            (long) position)
+        .get(type);
+  }
+
+  @Test
+  void wrapsViews() {
+    LockStore permits = new Decorator(InMemoryLockStore.create()).in(new Mode(3, false));
+
+    assertThat(permits).isInstanceOf(Decorator.class);
+    assertThat(permits.weighted(2)).isInstanceOf(Decorator.class);
+  }
+
+  @Test
+  void forwardsExtendAllAsOneCall() {
+    assertThat(new Decorator(new BatchingStore()).extendAll(BATCH)).isSameAs(BATCH_RESULTS);
+  }
+
+  @Test
+  void extendAllCallsAnOverriddenExtend() {
+    LockStore decorator =
+        new Decorator(new BatchingStore()) {
+          @Override
+          public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+            return Mono.just(true);
+          }
+        };
+
+    assertThat(decorator.extendAll(BATCH).toIterable())
+        .containsExactly(new Extension.Result(0, true, null));
+  }
+
+  @Nested
+  class Contracts implements AllStoreContracts {
+
+    private final LockStore store = new Decorator(InMemoryLockStore.create());
+
+    @Override
+    public LockStore store() {
+      return store;
+    }
+  }
+}
