@@ -34,7 +34,7 @@ import reactor.core.publisher.Mono;
  */
 final class ClusterMonitor {
 
-  /** A master, with the connections to it. */
+  /** A primary and the connections to it. */
   record Master(Address address, RedisNode node) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
@@ -60,7 +60,7 @@ final class ClusterMonitor {
 
   /**
    * @param views starts a refresh, given the current map
-   * @param nodes makes the connections to a server, which are opened when they are needed
+   * @param nodes creates the node for an address, whose connections open on first use
    * @param wakeAll wakes the waiters, whose keys may be tracked by a former owner
    */
   ClusterMonitor(
@@ -86,18 +86,18 @@ final class ClusterMonitor {
     return owner == null ? null : master(owner);
   }
 
-  /** A server has said that another one has a slot. */
+  /** Records a {@code MOVED} reply, and starts a refresh. */
   void moved(int slot, Master to) {
     slots.updateAndGet(map -> map.moved(slot, to.address));
     renew();
   }
 
-  /** All that have slots. */
+  /** Returns the primaries that own slots. */
   Stream<Master> owners() {
     return currentSlots().owners().stream().map(this::master);
   }
 
-  /** All that have slots, or may be getting some, and were needed. */
+  /** Returns the primaries in use, including those that may be importing slots. */
   Stream<Master> masters() {
     return masters.values().stream();
   }
@@ -110,7 +110,7 @@ final class ClusterMonitor {
     Master master =
         masters.computeIfAbsent(address, any -> new Master(address, nodes.apply(address)));
     if (closed) {
-      // a server that was named too late opens no connections either
+      // A node that is created after close must not open connections.
       close(master);
     }
     return master;
@@ -129,7 +129,7 @@ final class ClusterMonitor {
         return Awaited.failed(ErrorMapping.closed());
       }
       long now = System.nanoTime();
-      // what comes while calls get it waits behind them
+      // Calls that arrive during delivery queue behind the earlier calls.
       if (!renewal.isDone() || renewal.isWaitedFor()) {
         return renewal;
       }
@@ -174,7 +174,7 @@ final class ClusterMonitor {
         .forEach(changes::publish);
   }
 
-  /** Gives up a server that is no longer a master of the cluster, after its last calls. */
+  /** Removes a server that is no longer a primary, and closes it after its last calls. */
   private void dismiss(Master master) {
     masters.remove(master.address, master);
     master.node.replaced();
@@ -191,7 +191,7 @@ final class ClusterMonitor {
             e -> LOG.warn("Could not close the connections to {}", master.address, e));
   }
 
-  /** As {@code Topology.overdue}. */
+  /** See {@code Topology.onTimeout}. */
   Duration overdue(Duration timeout) {
     Awaited<Boolean> renewal;
     synchronized (this) {
@@ -202,7 +202,7 @@ final class ClusterMonitor {
         masters()
             .map(master -> master.node.overdue(timeout))
             .reduce(Duration.ZERO, RedisNode::longer);
-    // A node that does not answer may have been replaced.
+    // A node that does not reply may have been replaced.
     renew();
     return missed;
   }
@@ -215,7 +215,7 @@ final class ClusterMonitor {
     }
     last.fail(ErrorMapping.closed());
     refresh.dispose();
-    // what is left of dismissed ones ends with the client
+    // Connections to removed nodes close with the client.
     return Flux.fromStream(this::masters)
         .flatMapDelayError(master -> master.node.close(), Integer.MAX_VALUE, 1)
         .then();

@@ -39,7 +39,7 @@ import reactor.core.publisher.Mono;
 
 /**
  * Connects to the nodes of a cluster with the settings of the application's cluster client, and
- * asks them for the topology.
+ * queries them for the topology.
  */
 final class ClusterNodes {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterNodes.class);

@@ -26,20 +26,20 @@ import reactor.core.publisher.FluxSink;
 import reactor.core.publisher.Mono;
 
 /**
- * One refresh of a cluster's topology. It asks a few nodes at a time until one of them knows slots,
- * so that no unresponsive node delays it. Confined to the thread of {@link SharedTimer}.
+ * One refresh of a cluster's topology. It queries a few nodes at a time until one reports slots, so
+ * that no unresponsive node delays it. Confined to the thread of {@link SharedTimer}.
  *
- * <p>An address can pass to a node of another cluster. Such a view counts only if it comes from a
- * seed and no node of the known cluster answers, which means that the cluster was replaced.
+ * <p>An address can pass to a node of another cluster. Such a view is accepted only if it comes
+ * from a seed and no node of the known cluster replies, which means that the cluster was replaced.
  */
 final class ClusterRefresh {
   private static final int NODES_AT_A_TIME = 3;
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
-  /** How long a node may take before it is asked again, or its late answer is dropped. */
+  /** How long a node may take before it is queried again, or its late reply is dropped. */
   private static final Duration PATIENCE = Duration.ofSeconds(3);
 
-  /** How long the known cluster may take to answer after a seed has shown another one. */
+  /** How long the known cluster may take to reply after a seed has reported another cluster. */
   private static final Duration REPLACEMENT_DELAY = Duration.ofSeconds(2);
 
   private final SlotMap current;
@@ -50,7 +50,7 @@ final class ClusterRefresh {
   private final Deque<Address> rotation;
   private final Disposable.Composite queries = Disposables.composite();
 
-  /** When each node was last asked, unless it has answered or failed since. */
+  /** When each node with a query in flight was last queried. */
   private final Map<Address, Long> pendingSince = new HashMap<>();
 
   private final Map<Address, StoreFailure> failures = new LinkedHashMap<>();
@@ -73,10 +73,10 @@ final class ClusterRefresh {
   }
 
   /**
-   * Emits the first view with slots, and then those of the nodes that were already asked. Completes
-   * empty if the nodes know no slots, and fails if none answers.
+   * Emits the first view with slots, and then the views of the nodes that were already queried.
+   * Completes empty if the nodes report no slots, and fails if none replies.
    *
-   * @param known the nodes to ask besides the seeds
+   * @param known the nodes to query besides the seeds
    * @param seeds not empty
    * @param query fails with a {@link StoreFailure}, at the latest after its timeout
    */
@@ -93,7 +93,7 @@ final class ClusterRefresh {
         });
   }
 
-  /** Returns the seeds and the known nodes, arranged so that each step asks one seed. */
+  /** Returns the seeds and the known nodes, ordered so that each round queries one seed. */
   private static List<Address> order(List<Address> known, List<Address> seeds) {
     Deque<Address> others = new ArrayDeque<>(known);
     others.removeAll(seeds);
@@ -193,7 +193,7 @@ final class ClusterRefresh {
     sink.complete();
   }
 
-  /** An error that retries cannot cure says more than a refused connection to another node. */
+  /** Prefers a permanent error, which is more useful than a refused connection to another node. */
   private StoreFailure mostTelling() {
     return failures.values().stream()
         .min(Comparator.comparing(StoreFailure::isTransient))

@@ -23,13 +23,13 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * The masters of a cluster, each with its connections.
+ * The primaries of a cluster, each with its connections.
  *
- * <p>The connections of Lettuce's cluster client send a command again whose caller has given up:
- * after a reconnect, to another server, or after a redirection. An acquisition would take effect
- * long after its caller had gone. So there is a {@link RedisNode} for each master, which treats a
- * lost connection as it does for a lone server, and only redirections are followed, by {@link
- * SlotRoute}. Lettuce's client provides the seed nodes, its options and its threads.
+ * <p>Lettuce's cluster connections resend a command even if its caller has given up: after a
+ * reconnect, to another server, or after a redirection. An acquisition could then take effect long
+ * after its caller has gone. Each primary therefore has a {@link RedisNode}, which handles a lost
+ * connection as for a standalone server, and only {@link SlotRoute} resends a call, after a
+ * redirection. Lettuce's client provides the seed nodes, its options and its threads.
  */
 public final class ClusterTopology implements Topology {
   private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(3);
@@ -144,7 +144,7 @@ public final class ClusterTopology implements Topology {
           .whenComplete(
               (connection, e) -> {
                 if (e != null) {
-                  // another server may have taken its place, which waiters learn from the view only
+                  // Another node may have taken over, which waiters learn only from a refresh.
                   view.renew();
                 }
               });

@@ -8,17 +8,17 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a server of a cluster answers to a call for keys that it does not have.
+ * A {@code MOVED} or {@code ASK} reply.
  *
- * @param asking whether the other server has the keys but not yet the slot, so that {@code ASKING}
- *     must precede the call
- * @param host of the other server, null if it is that of the answering server
+ * @param asking whether the target has the keys but not yet the slot, so that {@code ASKING} must
+ * precede the call
+ * @param host the target's host, or null if it is the host of the replying node
  */
 record Redirection(boolean asking, @Nullable String host, int port) {
 
   private static final Pattern ANSWER = Pattern.compile("(MOVED|ASK) \\d+ (.*):(\\d{1,5})");
 
-  /** The redirection in an error, null if it is something else. */
+  /** Returns the redirection in an error, or null if it is another error. */
   static @Nullable Redirection in(Throwable error) {
     if (!(error instanceof RedisCommandExecutionException) || error.getMessage() == null) {
       return null;
@@ -34,12 +34,12 @@ record Redirection(boolean asking, @Nullable String host, int port) {
         Integer.parseInt(answer.group(3)));
   }
 
-  /** Whether the answering server knows how to reach the other one. */
+  /** Whether the replying node knows the target's address. */
   boolean hasAddress() {
     return !"?".equals(host) && port > 0 && port < 65_536;
   }
 
-  /** The address of the other server, given that of the answering one. */
+  /** Returns the target's address, given the address of the replying node. */
   Address from(Address answering) {
     return new Address(host == null ? answering.host() : host, port);
   }

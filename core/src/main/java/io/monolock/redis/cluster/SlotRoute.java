@@ -18,9 +18,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The route to the master of a hash slot, whichever that is at the moment. A server that does not
- * have the slot, or no longer, has not run the call and names the one that has. When a server
- * cannot be reached, another one is asked, which names the one that has taken its place.
+ * The route to the current primary of a hash slot. A node that does not own the slot redirects the
+ * call without running it. If the primary is unreachable, the call goes to another primary, which
+ * redirects it to the successor.
  */
 final class SlotRoute implements Route {
 
@@ -123,7 +123,7 @@ final class SlotRoute implements Route {
     }
     Master other = view.master(redirection.from(asked.address()));
     if (other.equals(asked)) {
-      // a server is not its address: another one has got this one's
+      // A redirection to the node's own address means that the address now leads to another server.
       asked.node().leave(connection);
     }
     SlotRoute again = new SlotRoute(view, slot, purpose, redirections + 1);
@@ -142,7 +142,7 @@ final class SlotRoute implements Route {
         null);
   }
 
-  /** The route by way of another master or, without one, of a new view. */
+  /** The fallback route: through another primary or, if there is none, after a topology refresh. */
   private final class Detour implements Route {
 
     private final Master asked;
@@ -194,9 +194,8 @@ final class SlotRoute implements Route {
   }
 
   /**
-   * The route to a master that is taking over a slot and has the keys already. It redirects back
-   * every call without {@code ASKING} in front, which holds for the next call on the connection; so
-   * the connection is for such calls only.
+   * The route to a primary that is importing a slot and already has the keys. It redirects any call
+   * that does not directly follow {@code ASKING}, so these calls have a connection of their own.
    */
   private record AskingRoute(ReconnectingConnection asking, SlotRoute origin) implements Route {
 
@@ -212,7 +211,7 @@ final class SlotRoute implements Route {
 
     @Override
     public void precede(PipelinedConnection connection) {
-      // the answer to the call behind it says all that its own one does
+      // Its reply is ignored, because any error also fails the following call.
       CompletableFuture<?> unused = connection.send(redis -> redis.asking());
     }
 

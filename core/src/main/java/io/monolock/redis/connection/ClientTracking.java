@@ -19,12 +19,13 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the server push a message when a key changes that was read over a connection: released,
- * expired, deleted or overwritten, by any client. After one push the key must be read again.
+ * Enables {@code CLIENT TRACKING}, so that the server pushes an invalidation when a key that was
+ * read on the connection is released, expired, deleted or overwritten by any client. After one
+ * invalidation, the key must be read again.
  *
- * <p>Redis calls this client-side caching. It needs RESP3: over RESP2 the server says that it
- * tracks, but pushes nothing. Where it is not available, the connection is used without it, and
- * waiters only try again by themselves.
+ * <p>Redis calls this client-side caching. It needs RESP3: with RESP2 the server accepts the
+ * command, but pushes nothing. If tracking is unavailable, the connection is used without it and
+ * waiters poll.
  */
 public final class ClientTracking implements ReconnectingConnection.SetUp {
 
@@ -63,7 +64,7 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
     return new StoreFailure(Reason.MISUSE, false, "The connection uses RESP2", null);
   }
 
-  /** A transient failure fails the connection, so that another one tries again. */
+  /** Rethrows a transient failure, so that the next connection tries to enable tracking again. */
   private @Nullable Void missing(Throwable e) {
     StoreFailure failure = ErrorMapping.ofCall(e);
     if (failure.isTransient()) {
@@ -74,7 +75,7 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
     return null;
   }
 
-  /** Whether waiters are woken now; null when there is no tracked connection. */
+  /** Returns whether tracking is active, or null if there is no tracked connection. */
   @Nullable Boolean works() {
     return works;
   }
@@ -86,7 +87,7 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
     if (message.getContent().get(1) instanceof List<?> keys) {
       keys.forEach(key -> listener.onInvalidated(StringCodec.UTF8.decodeKey((ByteBuffer) key)));
     } else {
-      // the server was emptied
+      // The database was flushed.
       listener.onAllInvalidated();
     }
   }

@@ -14,12 +14,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
-/** Answers that come whether or not a subscriber still waits; unseen after its cancellation. */
+/** Sends commands that run to completion even if their subscriber cancels. */
 public final class Commands {
 
   private Commands() {}
 
-  /** Whether the server answers; opens the connection if necessary. */
+  /** Pings the server, opening the connection if necessary. */
   public static Mono<String> ping(ReconnectingConnection reconnecting) {
     return exchange(
         reconnecting,
@@ -48,12 +48,12 @@ public final class Commands {
         .onErrorMap(ErrorMapping::ofCall);
   }
 
-  /** The connection as soon as calls can be made over it. */
+  /** Emits the connection as soon as it is ready for calls. */
   public static Mono<PipelinedConnection> opened(ReconnectingConnection reconnecting) {
     return result(reconnecting::awaited);
   }
 
-  /** A result of opening connections, waited for as long as that takes. */
+  /** Adapts the result of a connection attempt to a {@code Mono}, without a timeout. */
   public static <T> Mono<T> result(Supplier<Awaited<T>> awaited) {
     return Mono.defer(
             () -> {
@@ -74,10 +74,10 @@ public final class Commands {
   }
 
   /**
-   * A call that changes nothing, and fails when there is no answer for that long. Before it fails,
-   * connections that may be dead are given up, and they are even if it was cancelled meanwhile.
+   * Applies a timeout to a read-only call. On timeout, connections that may be dead are closed
+   * first, even if the call was cancelled meanwhile.
    *
-   * @param overdue gives up connections that have been silent for that long
+   * @param overdue closes connections that have been silent for the given time
    */
   public static <T> Mono<T> within(Duration limit, Mono<T> call, Consumer<Duration> overdue) {
     Mono<T> noAnswer =
@@ -86,7 +86,9 @@ public final class Commands {
     return Mono.defer(() -> of(call.timeout(SharedTimer.over(limit), noAnswer).toFuture()));
   }
 
-  /** After a cancellation a failure is dropped; Reactor would report it as a dropped error. */
+  /**
+   * Adapts a future. Ignores a failure after cancellation, which Reactor would report as dropped.
+   */
   public static <T> Mono<T> of(CompletableFuture<? extends @Nullable T> future) {
     return Mono.fromFuture(
             () ->

@@ -9,7 +9,9 @@ import java.util.concurrent.CompletionStage;
 @FunctionalInterface
 public interface ConnectionFactory {
 
-  /** One attempt to open a connection. Several may be in progress, and the first to end is used. */
+  /**
+   * One attempt to open a connection. Several may be in flight, and the first to succeed is used.
+   */
   interface Attempt {
 
     /** Takes ownership of a connection, which is closed unless it becomes the one that is used. */
@@ -22,7 +24,7 @@ public interface ConnectionFactory {
   /** Starts to open a connection. Does not block. */
   CompletionStage<PipelinedConnection> open(Attempt attempt);
 
-  /** Returns how long that may take, until the connection is ready for calls. */
+  /** Returns the time limit for opening and preparing a connection. */
   default Duration timeout() {
     return RedisURI.DEFAULT_TIMEOUT_DURATION;
   }

@@ -54,10 +54,10 @@ public final class Connector {
   }
 
   /**
-   * Opens a connection once the credentials provider has answered. Lettuce asks it again and keeps
-   * a thread until then, so a provider that hangs would take ever more threads.
+   * Opens a connection once the credentials provider has responded. Lettuce queries it again and
+   * blocks a thread meanwhile, so a provider that hangs would otherwise leak threads.
    *
-   * @param start tells the client to connect; may block
+   * @param start makes the client connect; may block
    */
   public CompletionStage<PipelinedConnection> connect(
       RedisClient client,
@@ -82,7 +82,7 @@ public final class Connector {
             });
   }
 
-  /** A provider that does not answer at once is assumed to have other credentials. */
+  /** A provider that does not respond immediately is assumed to have new credentials. */
   private static boolean isOutdated(@Nullable RedisCredentials login, RedisURI uri) {
     CompletableFuture<Boolean> differs =
         CompletableFuture.completedFuture(uri.getCredentialsProvider())
@@ -110,7 +110,7 @@ public final class Connector {
     }
   }
 
-  /** Runs a task that may block on a thread of its own; a slow one would exhaust a pool. */
+  /** Runs a task that may block on a dedicated thread, because slow tasks would exhaust a pool. */
   public <T> CompletableFuture<T> apart(Supplier<? extends CompletionStage<T>> task) {
     return CompletableFuture.supplyAsync(task, this::start).thenCompose(Function.identity());
   }

@@ -11,13 +11,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Refuses a server that is too old, or has commands disabled, before the first call.
+ * Rejects a server that is too old or has required commands disabled, before the first call.
  *
  * <p>Such a server would grant a free key, which needs only {@code SET}, and then be unable to
- * release or extend it. So over each connection a script first calls what that takes without
- * arguments: a server that knows the command answers that they are missing, before it looks at the
- * user and the keys, and does nothing. A proxy, or a service that looks into scripts, may refuse
- * this script and no other one; that says nothing of the server.
+ * release or extend it. On each new connection, a script therefore calls the required commands
+ * without arguments. A server that knows a command reports the missing arguments before it checks
+ * the ACL user or the keys, and changes nothing. A proxy or a service that inspects scripts may
+ * reject this script alone, which is no reason to reject the server.
  */
 public final class Handshake {
 
@@ -31,7 +31,7 @@ public final class Handshake {
   /** Loads the script on the calling thread, because an event loop must not read a file. */
   public static void load() {}
 
-  /** Returns the {@code run_id} of the server if it is revealed. Fails if the server is refused. */
+  /** Returns the server's {@code run_id}, if it reveals it. Fails if the server is unsupported. */
   public static CompletableFuture<Optional<String>> of(PipelinedConnection connection) {
     return connection
         .<String>send(

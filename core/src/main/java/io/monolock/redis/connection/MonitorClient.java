@@ -130,7 +130,7 @@ public final class MonitorClient {
         .build();
   }
 
-  /** Closes all connections, and gives back the application's event loops. */
+  /** Closes all connections, and releases the reference to the application's event loops. */
   public CompletableFuture<Void> close() {
     return connector.apart(
         () -> {

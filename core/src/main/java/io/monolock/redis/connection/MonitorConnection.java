@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import reactor.core.publisher.Mono;
 
-/** A connection for questions about the topology. It carries no lock calls. */
+/** A connection for topology queries. It carries no lock calls. */
 public final class MonitorConnection {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(3);

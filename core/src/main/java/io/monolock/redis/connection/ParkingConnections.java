@@ -22,7 +22,8 @@ import reactor.core.publisher.Mono;
  * The connections to one server on which scripts wait behind {@code BLPOP}, one script each.
  *
  * <p>A call never waits for a connection and follows no redirection. If no connection is free, the
- * call is not made, and one is opened for later calls. Idle and silent connections are closed.
+ * call is skipped and a connection is opened for later calls. Idle and silent connections are
+ * closed.
  */
 public final class ParkingConnections {
 
@@ -172,9 +173,7 @@ public final class ParkingConnections {
       call.answered(null, new RedisException("Connection closed"));
     }
 
-    /**
-     * A script that the server did not know has had its signal, and is sent again without a pop.
-     */
+    /** Pops only once: a script that is resent after {@code NOSCRIPT} has consumed its signal. */
     @Override
     public void precede(PipelinedConnection connection) {
       if (!wasSent) {

@@ -30,28 +30,28 @@ import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscriber;
 
 /**
- * A Lettuce connection that many calls share at the same time. It is closed once, because it is
- * lost or no longer wanted, and it counts its unanswered calls.
+ * A Lettuce connection that concurrent calls share. It counts the calls in flight, and is closed
+ * once, when it is lost or no longer needed.
  *
- * <h2>When calls are sent</h2>
+ * <h2>Flushing</h2>
  *
- * <p>Commands stay in the buffer of Lettuce until it is flushed: half of what a call costs a busy
- * server is the reading and writing of packets, so calls that are made together are sent together.
- * Only a task on the event loop of the connection flushes, or calls would be written in another
- * order than they were made. There is at most one such task; it clears its flag before it flushes,
- * so a call that finds the flag set is in the buffer in time.
+ * <p>Commands stay in Lettuce's buffer until it is flushed. Reading and writing packets is half of
+ * a call's cost on a busy server, so concurrent calls are sent together. Only a task on the
+ * connection's event loop flushes; otherwise calls could be written out of order. At most one such
+ * task is pending. It clears its flag before it flushes, so a call that finds the flag set is
+ * included in that flush.
  *
- * <p>With tracing each call is sent by itself: Lettuce may have to wait for the trace before it
- * writes the command, and does not flush it then.
+ * <p>With tracing, each call is flushed separately: Lettuce may have to wait for the trace before
+ * it writes the command, and does not flush it afterwards.
  */
 public final class PipelinedConnection implements RedisConnectionStateListener {
 
   /**
-   * How a connection was opened.
+   * Describes how a connection was opened.
    *
    * @param remote the server's address, if known
    * @param loop the event loop; in rare cases another thread, but always the same one
-   * @param hasOutdatedLogin whether the credentials provider may have moved on since
+   * @param hasOutdatedLogin whether the credentials may have changed since
    */
   public record Link(
       @Nullable SocketAddress remote, Executor loop, BooleanSupplier hasOutdatedLogin) {}
@@ -71,7 +71,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   private final AtomicBoolean flushing = new AtomicBoolean();
   private final Runnable flushAll = this::flushAll;
 
-  /** When the last answer came or, if later, the first call after all others had been answered. */
+  /** When the last reply arrived or, if later, when the idle connection was last given a call. */
   private volatile long aliveAt = System.nanoTime();
 
   private volatile long readyAt = aliveAt;
@@ -96,7 +96,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   /** Makes the connection ready for calls. Until then, Lettuce sends each command at once. */
   public void ready() {
     readyAt = System.nanoTime();
-    // time limits are the engine's, so Lettuce needs no timer for each command
+    // The engine enforces timeouts, so Lettuce needs no timer per command.
     lettuce.setTimeout(Duration.ZERO);
     lettuce.setAutoFlushCommands(!coalesces);
     if (coalesces && renewsCredentials()) {
@@ -104,7 +104,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /** For how long calls have been made over it. */
+  /** Returns the time since the connection became ready. */
   Duration age() {
     return Duration.ofNanos(System.nanoTime() - readyAt);
   }
@@ -114,7 +114,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
         == ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS;
   }
 
-  /** Lettuce does not flush new credentials itself, which concern an idle connection, too. */
+  /**
+   * Lettuce does not flush the command that renews credentials, and an idle connection needs it
+   * too.
+   */
   private void flushAgain() {
     if (isOpen()) {
       flush();
@@ -123,10 +126,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /**
-   * Makes a call and flushes it, now or together with others.
+   * Sends a reactive command, which may be flushed together with others.
    *
-   * @param command a command of {@link #commands}, written when its answer is requested
-   * @param subscriber requests the answer at once, and calls {@link #answered} when it has come
+   * @param command a command of {@link #commands}, written when its reply is requested
+   * @param subscriber requests the reply immediately, and calls {@link #answered} when it arrives
    */
   public <A> void ask(Publisher<A> command, Subscriber<? super A> subscriber) {
     begin();
@@ -136,7 +139,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /** Sends a command that is no script, now. */
+  /** Sends a command other than a lock script. */
   public <A> CompletableFuture<A> send(
       Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
     begin();
@@ -145,7 +148,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
       flush();
     }
     if (!isOpen()) {
-      // Lettuce may have accepted the command just after it had failed all others
+      // Lettuce may have accepted the command just after it failed all others.
       answer.completeExceptionally(new RedisException("Connection closed"));
     }
     return answer.whenComplete(
@@ -214,14 +217,12 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     return isIdle() && aliveAt - time <= 0;
   }
 
-  /**
-   * Whether this side has closed it, as happens when the primary changes. Replies are void then.
-   */
+  /** Whether the client has closed the connection, as on a failover. Later replies are invalid. */
   public boolean isClosed() {
     return lettuce instanceof RedisChannelHandler<?, ?> handler && handler.isClosed();
   }
 
-  /** One of the calls was answered, or has failed. */
+  /** Records that a call has received its reply or has failed. */
   public void answered() {
     boolean isIdle = unanswered.decrementAndGet() == 0;
     aliveAt = System.nanoTime();
@@ -233,10 +234,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /**
-   * The command just sent blocks the connection for that long, so its silence means nothing until
-   * then.
-   */
+  /** Tolerates silence for the given time, during which the last command blocks the connection. */
   void expectSilence(Duration most) {
     aliveAt = System.nanoTime() + most.toNanos();
   }
@@ -247,12 +245,12 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /** Does something in the event loop, after what it is doing now. */
+  /** Runs a task on the event loop, after its current work. */
   public void inLoop(Runnable task) {
     try {
       link.loop.execute(task);
     } catch (RejectedExecutionException e) {
-      // the client is being shut down
+      // The client is shutting down.
       task.run();
     }
   }
@@ -262,17 +260,17 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     lettuce.flushCommands();
   }
 
-  /** Whether all calls are answered. */
+  /** Whether no call is in flight. */
   boolean isIdle() {
     return unanswered.get() == 0;
   }
 
-  /** Whether calls may be made over it. */
+  /** Whether the connection accepts calls. */
   public boolean isOpen() {
     return !ended.isDone() && lettuce.isOpen();
   }
 
-  /** Whether calls are unanswered and none was answered since. */
+  /** Whether calls are in flight and no reply has arrived since the given time. */
   public boolean isSilent(long since) {
     return unanswered.get() > 0 && aliveAt - since <= 0;
   }
@@ -280,7 +278,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   @Override
   public void onRedisDisconnected(RedisChannelHandler<?, ?> lost) {
     if (lost.isClosed()) {
-      // by us, or by the client because it is shut down
+      // Closed by this class, or by the client's shutdown.
       if (!closing.getAndSet(true)) {
         observers.forEach(ConnectionEvents::onClosedExternally);
       }
@@ -294,7 +292,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     CompletableFuture<Void> unused = ended.thenRun(action);
   }
 
-  /** Closes it when the calls that are under way are answered; there will be no more. */
+  /** Stops accepting calls, and closes the connection once the calls in flight have completed. */
   public void retire() {
     if (ended.complete(null)) {
       Future<?> unused = SharedTimer.after(LONGEST_RETIREMENT, this::end);

@@ -16,21 +16,20 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
- * A connection that many calls share. It is opened when it is first needed, and replaced by a new
- * one after it was lost.
+ * A shared connection that is opened on first use and replaced after it is lost.
  *
- * <p>By default Lettuce keeps the commands of a lost connection, reconnects, and sends them again:
- * an acquisition may then take effect long after its caller has given up. So a lost connection is
- * closed at once. That fails the commands that were under way, whose outcome is unknown, and keeps
- * Lettuce from reconnecting. It is closed in Lettuce's own thread, between the events of the
- * channel, so that no command is missed.
+ * <p>By default, Lettuce keeps the commands of a lost connection, reconnects and resends them. An
+ * acquisition could then take effect long after its caller has given up. A lost connection is
+ * therefore closed immediately, which fails the commands in flight with an unknown outcome and
+ * stops Lettuce from reconnecting. It is closed on Lettuce's thread, between channel events, so
+ * that no command is missed.
  *
- * <p>While the server is down, all calls wait for the same connection and fail with it. Attempts to
- * open it begin at least a pause apart, or many callers that try again would connect without end.
+ * <p>While the server is down, all calls wait for the same connection attempt and fail with it.
+ * Attempts start at least a pause apart, so that retrying callers do not flood the server.
  *
- * <p>An attempt may take as long as the settings of the client allow, however short a call is. When
- * callers have given up meanwhile, another one begins beside it, as another server may have got the
- * address; the first connection that is ready is used, and all others are closed.
+ * <p>An attempt may take as long as the client's settings allow, however short a call's timeout is.
+ * If callers time out meanwhile, another attempt starts in parallel, because the address may now
+ * lead to another server. The first connection that is ready is used, and the others are closed.
  */
 public final class ReconnectingConnection implements Route {
 
@@ -48,16 +47,16 @@ public final class ReconnectingConnection implements Route {
   /** Why the last login was rejected, until the next attempt starts. */
   private volatile @Nullable StoreFailure rejection;
 
-  /** What a connection needs between its opening and its first call. */
+  /** Prepares each new connection, and observes its lifecycle. */
   public interface SetUp {
 
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
     CompletionStage<?> prepare(PipelinedConnection connection);
 
-    /** From now on, calls go over the connection that was prepared. */
+    /** Reports that calls now use the prepared connection. */
     default void usable() {}
 
-    /** A connection that calls went over is closed. */
+    /** Reports that a connection that was in use has been closed. */
     default void lost() {}
 
     /** See {@link ConnectionEvents#onDead}. */
@@ -101,7 +100,10 @@ public final class ReconnectingConnection implements Route {
             });
   }
 
-  /** The connection that is open, or being opened from now on. */
+  /**
+   * Returns the open connection or the attempt in flight, and starts an attempt if there is
+   * neither.
+   */
   public Awaited<PipelinedConnection> awaited() {
     Awaited<PipelinedConnection> awaited;
     synchronized (this) {
@@ -117,16 +119,16 @@ public final class ReconnectingConnection implements Route {
   }
 
   private static boolean isOver(Awaited<PipelinedConnection> awaited) {
-    // asked first, as it may be opened right now
+    // Read first, because the attempt may complete between the two reads.
     boolean isDone = awaited.isDone();
     PipelinedConnection connection = awaited.value();
     return isDone && (connection == null || !connection.isOpen());
   }
 
   /**
-   * Called when a call got no answer for that long. A connection is given up if it may be dead, as
-   * calls are unanswered and none was answered for about that long; calls under way fail. Calls
-   * that have waited for the connection for about that long fail, too, and are never sent.
+   * Handles a call's timeout. Closes the connection, failing its calls in flight, if it has been
+   * silent for about that long. Calls that have waited that long for the connection also fail, and
+   * are never sent.
    */
   public void overdue(Duration timeout) {
     long latest = latest(timeout);
@@ -161,19 +163,19 @@ public final class ReconnectingConnection implements Route {
     }
   }
 
-  /** For how much of the last time that is so long the present connection was not open yet. */
+  /** Returns how much of the given past period elapsed before the current connection was ready. */
   Duration missing(Duration time) {
     PipelinedConnection connection = usable();
     Duration missing = connection == null ? Duration.ZERO : time.minus(connection.age());
     return missing.isNegative() ? Duration.ZERO : missing;
   }
 
-  /** Whether callers have given up on a connection that has not been opened since. */
+  /** Whether callers have timed out waiting for a connection, and none has been opened since. */
   public boolean isOverdue() {
     return overdue;
   }
 
-  /** Calls that are made from now on go over a new connection. */
+  /** Makes later calls use a new connection. */
   void retire() {
     Awaited<PipelinedConnection> awaited = current;
     PipelinedConnection connection = awaited == null ? null : awaited.value();
@@ -182,15 +184,16 @@ public final class ReconnectingConnection implements Route {
     }
   }
 
-  /** When a call began whose timeout is over; the caller began to count a little earlier. */
+  /**
+   * Returns the latest start time of a timed-out call. The caller's timer started slightly earlier.
+   */
   public static long latest(Duration timeout) {
     return System.nanoTime() - timeout.minus(timeout.dividedBy(8)).toNanos();
   }
 
   /**
-   * Closes the connection; later calls fail. Completes when it is closed. A connection that is
-   * still being opened is not waited for, as that may never end; it is closed as soon as it is
-   * open.
+   * Closes the connection, and fails later calls. It does not wait for an attempt in flight, which
+   * may never end; that connection is closed as soon as it opens.
    */
   public Mono<Void> close() {
     return Mono.defer(
@@ -246,7 +249,7 @@ public final class ReconnectingConnection implements Route {
                     e == null ? ready(connection, awaited) : failed(awaited, begun, e));
   }
 
-  /** The failure of an attempt does not count if another one was begun after it. */
+  /** Ignores the failure if a later attempt has started. */
   private boolean failed(Awaited<PipelinedConnection> awaited, long begun, Throwable e) {
     synchronized (this) {
       if (begun != begunAt && !closed) {
@@ -267,7 +270,7 @@ public final class ReconnectingConnection implements Route {
 
   private boolean ready(PipelinedConnection connection, Awaited<PipelinedConnection> awaited) {
     if (!connection.isOpen()) {
-      // lost before there was a listener, or while it was prepared
+      // It was lost before a listener was registered, or while it was being prepared.
       return awaited.fail(new RedisException("Connection lost as soon as it was opened"));
     }
     overdue = false;

@@ -18,14 +18,13 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * One server, which has all keys or is a master of a cluster, and the connections to it: one for
- * all calls; a tracked one for the attempts of waiters; one for grants that wait for replicas; a
- * few for parked attempts; and two for calls, and such grants, that a cluster redirected with
- * {@code ASK}.
+ * A standalone server or a cluster primary, and the connections to it: the main connection, a
+ * tracked one for waiters' attempts, one for grants that wait for replicas, a few for parked
+ * attempts, and two for the calls and grants that a cluster redirects with {@code ASK}.
  */
 public final class RedisNode implements Topology {
 
-  /** Between attempts to have a tracked connection while the server cannot be reached. */
+  /** The pause between attempts to open the tracked connection while the server is unreachable. */
   private static final Duration PAUSE = Duration.ofMillis(500);
 
   private final ConnectionFactory factory;
@@ -41,7 +40,7 @@ public final class RedisNode implements Topology {
 
   private final AtomicBoolean isOpeningWait = new AtomicBoolean();
 
-  /** Whether waiters are to be woken from here no more. */
+  /** Whether this node has been replaced or closed, and so no longer notifies waiters. */
   private volatile boolean isOver;
 
   /** Creates a node that has all keys. */
@@ -57,8 +56,8 @@ public final class RedisNode implements Topology {
     this.listener = listener;
     this.work = connection(CompletableFuture::completedFuture);
     this.wait = connection(tracking);
-    // tracked as well: nothing else tells a waiter of a release after the slot has moved
-    // Only prepared: the tracking state follows the connection of waiters.
+    // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
+    // It is only prepared: the tracking state follows the tracked connection.
     this.asking = connection(opened -> tracking.prepare(opened));
     this.grants = connection(ReplicaRequirement::permitted);
     this.askingGrants = connection(ReplicaRequirement::permitted);
@@ -107,7 +106,9 @@ public final class RedisNode implements Topology {
     };
   }
 
-  /** For calls that another master redirected here while it hands a slot over. */
+  /**
+   * Returns the connection for calls that another primary redirected here during a slot migration.
+   */
   public ReconnectingConnection asking(Purpose purpose) {
     return purpose == Purpose.GRANT ? askingGrants : asking;
   }
@@ -121,7 +122,9 @@ public final class RedisNode implements Topology {
     return false;
   }
 
-  /** As long as there are waiters for its keys: one may try again by itself only after hours. */
+  /**
+   * Retries while this node's keys have waiters, because a waiter's next poll may be hours away.
+   */
   private void openWaitAgain() {
     if (!isOver
         && wait.usable() == null
@@ -170,8 +173,10 @@ public final class RedisNode implements Topology {
   }
 
   /**
-   * Whether the server answers, as part of a topology of that name. It is asked over each
-   * connection that is open: an idle one may have died unnoticed while another one is in use.
+   * Pings the server on every open connection, because an idle one may have died unnoticed while
+   * another is in use.
+   *
+   * @param topology the topology name to report
    */
   public Mono<StoreHealth> health(String topology) {
     return Flux.just(work, wait, grants)
@@ -183,8 +188,8 @@ public final class RedisNode implements Topology {
   }
 
   /**
-   * Leaves a server that no longer is the one to be found at its address, unless that was done
-   * since the connection was opened.
+   * Retires all connections after the address has passed to another server. Does nothing if that
+   * has already happened since the given connection was opened.
    */
   public void leave(PipelinedConnection connection) {
     if (connection.isOpen()) {
@@ -193,7 +198,7 @@ public final class RedisNode implements Topology {
     }
   }
 
-  /** Another server has got the keys of this one, which waiters now ask, to be woken from there. */
+  /** Wakes the waiters after another server has taken over the keys, so that it tracks them. */
   public void replaced() {
     isOver = true;
     listener.onAllInvalidated();

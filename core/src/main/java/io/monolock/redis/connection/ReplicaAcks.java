@@ -11,12 +11,12 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
- * The grants over one connection that wait until replicas have them.
+ * The grants on one connection that wait for replica acknowledgements.
  *
- * <p>{@code WAIT} covers what was run over its connection before, and blocks the connection
- * meanwhile. So one stands for many grants: as soon as one waits, further calls are held back; when
- * those under way are answered, {@code WAIT} is sent; and when that is answered, the calls that
- * were held back are sent.
+ * <p>{@code WAIT} covers all earlier commands on its connection, and blocks the connection
+ * meanwhile. One {@code WAIT} therefore serves a batch of grants. As soon as a grant waits, further
+ * calls are held back. {@code WAIT} is sent when the calls in flight have completed, and the held
+ * calls are sent after its reply.
  */
 public final class ReplicaAcks {
 
@@ -24,10 +24,10 @@ public final class ReplicaAcks {
 
   private final PipelinedConnection connection;
 
-  /** The grants for which {@code WAIT} is to be sent; written under this. */
+  /** The grants that the next {@code WAIT} covers; written under this. */
   private volatile @Nullable Batch next;
 
-  /** The connection for the calls that may be sent afterwards; written under this. */
+  /** Completes when held calls may be sent; written under this. */
   private volatile Awaited<PipelinedConnection> heldBack = new Awaited<>();
 
   private boolean isAsked; // guarded by this
@@ -48,12 +48,14 @@ public final class ReplicaAcks {
     heldBack.then(since, call);
   }
 
-  /** Fails the calls that began before and are still held back. */
+  /** Fails the held calls that started before the given time. */
   void expire(long before) {
     heldBack.expire(before, ErrorMapping.notReadyYet());
   }
 
-  /** Completes when replicas have what was granted to a call that was just answered, or fails. */
+  /**
+   * Completes when enough replicas have acknowledged the grant that was just received, or fails.
+   */
   public Mono<Void> of(ReplicaRequirement replicas) {
     Batch batch;
     synchronized (this) {
@@ -67,10 +69,10 @@ public final class ReplicaAcks {
     return Mono.fromFuture(batch.outcome, true).flatMap(Function.identity());
   }
 
-  /** Called when all calls are answered, too. */
+  /** Sends {@code WAIT} if a batch is pending and no call is in flight. */
   void askWhenIdle() {
     if (next != null && isIdle()) {
-      // behind all answers that came together with the last one
+      // Runs after the other replies of the same read, so that their grants join the batch.
       connection.inLoop(this::ask);
     }
   }

@@ -9,10 +9,11 @@ import java.util.concurrent.CompletionStage;
 import reactor.core.publisher.Mono;
 
 /**
- * How many replicas must have a grant before it counts.
+ * The number of replicas that must acknowledge a grant before it is valid.
  *
- * <p>Redis is asked with {@code WAIT}, see {@link ReplicaAcks}. A grant that does not count stays
- * in Redis: its locker asks for it again, or releases it, as it does whenever a call is in doubt.
+ * <p>It is checked with {@code WAIT}; see {@link ReplicaAcks}. An unacknowledged grant stays in
+ * Redis. The locker repeats the attempt or releases the key, as after any call with an unknown
+ * outcome.
  */
 public final class ReplicaRequirement {
 
@@ -22,7 +23,7 @@ public final class ReplicaRequirement {
   private final Duration timeout;
 
   /**
-   * @param count how many, 1 or more
+   * @param count the number of replicas, 1 or more
    * @param timeout how long to wait for them, 1 ms to 24 hours
    */
   public ReplicaRequirement(int count, Duration timeout) {
@@ -41,9 +42,9 @@ public final class ReplicaRequirement {
   }
 
   /**
-   * What becomes of the grants that were run over a connection before: completes, or fails with
-   * {@link StoreFailure}. The connection is blocked until enough replicas have them or the time is
-   * over.
+   * Sends {@code WAIT} for the earlier grants on a connection, which blocks it until enough
+   * replicas have acknowledged them or the timeout elapses. The inner {@code Mono} completes or
+   * fails with {@link StoreFailure}.
    */
   CompletionStage<Mono<Void>> outcome(PipelinedConnection connection) {
     CompletionStage<Mono<Void>> outcome =
@@ -52,7 +53,7 @@ public final class ReplicaRequirement {
             .handle(
                 (number, e) -> {
                   if (e != null) {
-                    // it may have become a replica
+                    // The server may have become a replica.
                     connection.retire();
                     return Mono.error(unknown(e));
                   }
@@ -62,7 +63,7 @@ public final class ReplicaRequirement {
     return outcome;
   }
 
-  /** Fails if the user may not ask, so that nothing is granted then. */
+  /** Fails if the ACL user may not run {@code WAIT}, before any lock is granted. */
   static CompletionStage<?> permitted(PipelinedConnection connection) {
     return connection
         .lettuce

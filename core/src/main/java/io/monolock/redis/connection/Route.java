@@ -5,40 +5,38 @@ import io.monolock.redis.support.Awaited;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of one call to the server that has its keys, one after the other until it is
- * answered.
+ * Supplies the connections on which one call is tried, until it reaches the server that has its
+ * keys.
  */
 public interface Route {
 
-  /** The connection if it can be used at once. */
+  /** Returns the connection if it is ready now, otherwise null. */
   @Nullable PipelinedConnection usable();
 
   /**
-   * Waits for the connection; opens it if necessary. Calls that wait for the same connection get it
-   * in the order in which they asked for it.
+   * Waits for the connection, and opens it if necessary. Calls that wait for the same connection
+   * receive it in FIFO order.
    *
-   * @param since when the call began to wait, here or on another route
-   * @param call gets the connection, or why there is none
+   * @param since when the call started to wait, on this or an earlier route
+   * @param call receives the connection or the failure
    */
   void open(long since, Awaited.Listener<PipelinedConnection> call);
 
-  /** Sends what the server has to get before the call. */
+  /** Sends the commands that must directly precede the call. */
   default void precede(PipelinedConnection connection) {}
 
   /**
-   * Where to try after the connection could not be opened.
-   *
-   * @return another route, null if there is none
+   * Returns the route to try after the connection could not be opened, or null if there is none.
    */
   default @Nullable Route afterOpening(Throwable failure) {
     return null;
   }
 
   /**
-   * Where to try after the call has failed.
+   * Returns the route to try after the call has failed.
    *
-   * @param connection the connection that it was sent over
-   * @return the route to the server that the error names, null if the call has failed for good
+   * @param connection the connection on which the call was sent
+   * @return the route to the server that the error names, or null if the failure is final
    */
   default @Nullable Route after(PipelinedConnection connection, Throwable failure) {
     return null;

@@ -21,8 +21,8 @@ import reactor.core.publisher.Operators;
 import reactor.util.context.Context;
 
 /**
- * One run of a script on the server that has its keys. It is sent when its answer is requested, and
- * takes effect even if the subscriber cancels afterwards, who only does not get the answer.
+ * One run of a script on the server that has its keys. It is sent when its reply is requested, and
+ * takes effect even if the subscriber cancels afterwards.
  *
  * @param <T> the decoded reply
  */
@@ -33,7 +33,8 @@ public final class ScriptCall<T> extends Mono<T> {
   private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> meaning;
 
   /**
-   * @param meaning what an answer means that came over this connection, null for nothing
+   * @param meaning decodes a reply, given the connection on which it arrived; returns null for an
+   * empty result
    */
   public ScriptCall(
       Route route,
@@ -47,7 +48,7 @@ public final class ScriptCall<T> extends Mono<T> {
   /**
    * Creates the Lettuce command for a request.
    *
-   * @param byText whether to send the script itself, after which the server knows its hash
+   * @param byText whether to use {@code EVAL}, which also caches the script, or {@code EVALSHA}
    */
   private static Publisher<Object> command(
       RedisScriptingReactiveCommands<String, String> redis, ScriptRequest request, boolean byText) {
@@ -66,10 +67,7 @@ public final class ScriptCall<T> extends Mono<T> {
     subscriber.onSubscribe(new Exchange<>(this, subscriber));
   }
 
-  /**
-   * The call of one subscriber: first by the hash of the script, then by its text if the server
-   * does not know it.
-   */
+  /** The call of one subscriber: {@code EVALSHA}, then {@code EVAL} if the script is not cached. */
   private static final class Exchange<T> implements Subscription, CoreSubscriber<Object> {
 
     private static final int NEW = 0;
@@ -125,7 +123,7 @@ public final class ScriptCall<T> extends Mono<T> {
 
     private void opened(@Nullable PipelinedConnection connection, @Nullable Throwable e) {
       if (e != null) {
-        // our own failures say that the caller has given up, or that the store is closed
+        // A StoreFailure means that the caller has timed out or that the store is closed.
         Route other = e instanceof StoreFailure ? null : route.afterOpening(e);
         if (other != null) {
           begin(other);
@@ -146,7 +144,7 @@ public final class ScriptCall<T> extends Mono<T> {
       connection.ask(command, this);
       // The reply may already have arrived and closed the connection; then it decides the outcome.
       if (!connection.lettuce.isOpen() && command.equals(pending)) {
-        // Lettuce may have accepted the command just after it had failed all others
+        // Lettuce may have accepted the command just after it failed all others.
         fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
       }
     }
@@ -166,7 +164,7 @@ public final class ScriptCall<T> extends Mono<T> {
       pending = null;
       hasAnswer = true;
       PipelinedConnection connection =
-          Objects.requireNonNull(this.connection, "what was answered was sent");
+          Objects.requireNonNull(this.connection, "a reply implies a connection");
       boolean late = connection.isClosed();
       connection.answered();
       if (late) {
@@ -193,7 +191,7 @@ public final class ScriptCall<T> extends Mono<T> {
     public void onError(Throwable e) {
       pending = null;
       PipelinedConnection connection =
-          Objects.requireNonNull(this.connection, "what has failed was sent");
+          Objects.requireNonNull(this.connection, "a failed command implies a connection");
       connection.failed(e);
       connection.requiredCommandFailed(e);
       if (!byText && e instanceof RedisNoScriptException) {

@@ -7,26 +7,26 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** The servers of a store, and the connections to the one that has a key. */
+/** The servers of a store, and the routing of keys to their connections. */
 public interface Topology {
 
-  /** What a call is for, which decides on its connection. */
+  /** The kind of call, which selects its connection. */
   enum Purpose {
     ANY,
-    /** A waiter's attempt, which goes over the tracked connection if that is open. */
+    /** A waiter's attempt, which uses the tracked connection if it is open. */
     ATTEMPT,
     /** A call whose grant waits for replicas. */
     GRANT
   }
 
   /**
-   * The route of a call.
+   * Returns the route for a call.
    *
    * @param key one of the keys, which are all on one server
    */
   Route route(String key, Purpose purpose);
 
-  /** Whether the tracked connection to the server of a key is open; starts to open it if not. */
+  /** Returns whether the tracked connection for a key is open, and starts to open it if not. */
   boolean openWait(String key);
 
   /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
@@ -50,12 +50,12 @@ public interface Topology {
     return primaries().flatMap(EvictionCheck::warning).distinct().onErrorComplete();
   }
 
-  /** That all servers answer, or a failure. */
+  /** Pings all primaries, and fails if one does not reply. */
   Mono<StoreHealth> health();
 
   /**
-   * Gives up connections that may be dead, as a call got no answer for that long; gives for how
-   * much of that time there was none.
+   * Handles a call's timeout by closing connections that may be dead. Returns how much of that time
+   * was spent connecting.
    */
   Duration overdue(Duration timeout);
 

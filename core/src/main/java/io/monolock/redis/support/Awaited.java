@@ -7,12 +7,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A result that calls wait for. They get it in the order in which they began to wait, which a
- * future does not promise; a call that comes while they get it waits behind them.
+ * A future that notifies its listeners in FIFO order, which {@code CompletableFuture} does not
+ * guarantee. A listener that is added during delivery is queued behind the others.
  */
 public final class Awaited<T> {
 
-  /** Gets the result: a value or a failure. */
+  /** Receives the value or the failure. */
   public interface Listener<T> {
     void answered(@Nullable T value, @Nullable Throwable failure);
   }
@@ -20,14 +20,14 @@ public final class Awaited<T> {
   private record Waiting<T>(long since, Listener<T> call) {}
 
   private final ArrayDeque<Waiting<T>> queue = new ArrayDeque<>(); // guarded by this
-  private @Nullable T value; // guarded by this, as is what follows
+  private @Nullable T value; // guarded by this, as are the next two fields
   private @Nullable Throwable failure;
   private boolean delivering;
 
-  /** The value, once no call waits for it any more. */
+  /** The value, once all listeners have received it. */
   private volatile @Nullable T settled;
 
-  /** A result that is there already, and is a failure. */
+  /** Returns a future that has already failed. */
   public static <T> Awaited<T> failed(Throwable failure) {
     Awaited<T> awaited = new Awaited<>();
     awaited.failure = failure;
@@ -35,9 +35,9 @@ public final class Awaited<T> {
   }
 
   /**
-   * Waits for the result, a value or a failure.
+   * Adds a listener that {@link #expire} can time out.
    *
-   * @param since when the call began, for {@link #expire}
+   * @param since when the call started
    */
   public void then(long since, Listener<T> call) {
     synchronized (this) {
@@ -47,17 +47,17 @@ public final class Awaited<T> {
     deliver();
   }
 
-  /** Waits for the result, however long that takes. */
+  /** Adds a listener that never times out. */
   public void whenDone(Listener<T> call) {
     then(System.nanoTime() + Long.MAX_VALUE / 2, call);
   }
 
-  /** False if the result is there already. */
+  /** Sets the value. Returns false if the future is already done. */
   public boolean complete(T value) {
     return complete(value, null);
   }
 
-  /** False if the result is there already. */
+  /** Sets the failure. Returns false if the future is already done. */
   public boolean fail(Throwable failure) {
     return complete(null, failure);
   }
@@ -96,7 +96,7 @@ public final class Awaited<T> {
     return next;
   }
 
-  /** Fails the calls that began before, as their callers have given up. */
+  /** Fails the listeners whose calls started before the given time, and have timed out. */
   public void expire(long before, Throwable failure) {
     List<Waiting<T>> late = new ArrayList<>();
     synchronized (this) {
@@ -109,12 +109,12 @@ public final class Awaited<T> {
     return value != null || failure != null;
   }
 
-  /** The value if it is there, whether or not calls still wait for it. */
+  /** Returns the value, if it is set, even if listeners are still queued. */
   public synchronized @Nullable T value() {
     return value;
   }
 
-  /** The value if it is there and every call has it that has waited for it. */
+  /** Returns the value, if it is set and all listeners have received it. */
   public @Nullable T settled() {
     return settled;
   }

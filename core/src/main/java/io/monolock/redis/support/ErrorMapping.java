@@ -13,12 +13,12 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Maps error answers of the server and exceptions of Lettuce to {@link StoreFailure}. */
+/** Maps the server's error replies and Lettuce's exceptions to {@link StoreFailure}. */
 public final class ErrorMapping {
 
   /**
-   * Of the reasons why a TLS handshake fails, those that are about certificates. A server that
-   * misses that of the client may say only that the handshake failed.
+   * Matches TLS handshake failures that concern certificates. A server that requires a client
+   * certificate may report only that the handshake failed.
    */
   private static final Pattern REFUSED_CERTIFICATE =
       Pattern.compile(
@@ -31,9 +31,9 @@ public final class ErrorMapping {
   private ErrorMapping() {}
 
   /**
-   * The failure of a call that had a connection.
+   * Maps the error of a call that had a connection.
    *
-   * @param args what was sent, which a server may repeat in its answer; tokens are not shown
+   * @param args the call's arguments, which a server may echo in its reply; tokens are redacted
    */
   public static StoreFailure ofCall(Throwable thrown, String... args) {
     Throwable error = unwrapped(thrown);
@@ -67,7 +67,7 @@ public final class ErrorMapping {
             shown);
   }
 
-  /** The failure of a call whose answer has another shape than Redis gives it. */
+  /** Maps the error from decoding a reply that has an unexpected type or format. */
   public static StoreFailure ofStrangeAnswer(Throwable error) {
     Throwable shown = RedactedError.of(error);
     return new StoreFailure(
@@ -80,9 +80,9 @@ public final class ErrorMapping {
   }
 
   /**
-   * The failure of a call of a script.
+   * Maps the error of a script call.
    *
-   * @param keys the keys that it was called with, among them those that the user did not name
+   * @param keys the script's keys, including auxiliary keys
    * @param args its other arguments
    */
   public static StoreFailure ofScript(Throwable thrown, String[] keys, String[] args) {
@@ -91,7 +91,7 @@ public final class ErrorMapping {
     if (isUnknown
         || ErrorReply.isSlotUnavailable(thrown)
         || (failure.reason() == Reason.PERMISSION && isIn(unwrapped(thrown), "script"))) {
-      return failure.halfDone(); // Redis takes nothing back that a script has done
+      return failure.halfDone(); // Redis does not roll back a script's writes.
     }
     return failure.reason() == Reason.MISUSE && keys.length > 1
         ? new StoreFailure(
@@ -102,15 +102,14 @@ public final class ErrorMapping {
         : failure;
   }
 
-  /** The failure of a call for which no connection could be opened. */
+  /** Maps the error of a connection attempt. */
   public static StoreFailure ofConnecting(Throwable thrown) {
     Throwable error = unwrapped(thrown);
     if (error instanceof StoreFailure failure) {
       return failure;
     }
     Throwable shown = RedactedError.of(error);
-    // If the seeds are unreadable, Lettuce's refresh has the answers of the servers only in its
-    // message
+    // If the seeds are unreadable, Lettuce's refresh has the servers' replies only in its message.
     ErrorReply answer =
         isIn(error, "Cannot retrieve cluster partitions")
             ? ErrorReply.of(error.getMessage())
@@ -136,7 +135,7 @@ public final class ErrorMapping {
               + " RedisLockStore.create(client, uri)",
           shown);
     }
-    // a provider of credentials may fail with the same exceptions
+    // A credentials provider may fail with the same exceptions.
     boolean isShutDown =
         (error instanceof RejectedExecutionException || error instanceof IllegalStateException)
             && (isIn(error, "terminated") || isIn(error, "shut down"));
@@ -155,7 +154,9 @@ public final class ErrorMapping {
         Reason.UNAVAILABLE, isTransient, what + " (" + withRoot(shown) + ")", shown);
   }
 
-  /** The failure of a token that asks for a key for itself that it shares. */
+  /**
+   * Returns the failure for a token that requests an exclusive lock on a key that it holds shared.
+   */
   public static StoreFailure otherMode() {
     return new StoreFailure(
         Reason.MISUSE,
@@ -185,7 +186,7 @@ public final class ErrorMapping {
     return new StoreFailure(Reason.UNAVAILABLE, false, "The store is closed", null);
   }
 
-  /** The failure of a call whose caller has given up before a connection could take it. */
+  /** Returns the failure for a call that timed out before a connection was ready. */
   public static StoreFailure notReadyYet() {
     return new StoreFailure(
         Reason.UNAVAILABLE,
@@ -194,7 +195,7 @@ public final class ErrorMapping {
         null);
   }
 
-  /** The failure of a call that changes nothing and was not answered for that long. */
+  /** Returns the failure for a read-only call that timed out. */
   public static StoreFailure noAnswer(Duration limit) {
     return new StoreFailure(
         Reason.TIMEOUT,
@@ -203,7 +204,7 @@ public final class ErrorMapping {
         null);
   }
 
-  /** The error of a TLS handshake in which one side refused a certificate, if there is one. */
+  /** Returns the cause that reports a rejected TLS certificate, or null if there is none. */
   private static @Nullable Throwable refusedCertificate(Throwable error) {
     for (Throwable t = error; t != null; t = t.getCause()) {
       if (t instanceof CertificateException
@@ -214,7 +215,7 @@ public final class ErrorMapping {
     return null;
   }
 
-  /** The exception itself, without the wrapper of a later stage of a future. */
+  /** Removes the {@link CompletionException} that a dependent stage adds. */
   private static Throwable unwrapped(Throwable error) {
     return error instanceof CompletionException e && e.getCause() != null ? e.getCause() : error;
   }
@@ -223,7 +224,7 @@ public final class ErrorMapping {
     return String.valueOf(error.getMessage()).contains(text);
   }
 
-  /** What an error says, and what the one says that it began with. */
+  /** Returns the first message in the chain of causes, followed by the root cause. */
   private static String withRoot(Throwable error) {
     Throwable told = error;
     while (told.getMessage() == null && told.getCause() != null) {

@@ -14,10 +14,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an error answer of the server means for a lock: the first row whose text is found counts.
+ * A row in the table that classifies the server's error replies. The first matching row applies.
  *
- * <p>The code is the first word. Only if that says nothing, as for an error inside a script of
- * Redis 6, the whole answer is searched: it may contain the name of a key, which can be any text.
+ * <p>The error code, which is the first word, is matched first. The whole reply is searched only if
+ * the code is generic, as for a script error in Redis 6, because the reply may contain a key, which
+ * can be any text.
  */
 public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pattern text) {
 
@@ -141,7 +142,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
     return "(?:^|-|: |ERR )(?:" + codes + ")\\b";
   }
 
-  /** The row of the answer that an error is or was caused by, null if there is none. */
+  /** Returns the row for the error reply that caused a failure, or null if there is none. */
   public static @Nullable ErrorReply in(Throwable error) {
     String text = textIn(error);
     return text == null ? null : of(text);
@@ -157,7 +158,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
     return null;
   }
 
-  /** The row of a text in which there is an answer. */
+  /** Returns the row for a text that contains an error reply. */
   public static ErrorReply of(@Nullable String text) {
     String answer = String.valueOf(text);
     ErrorReply byCode = find(answer.replaceFirst("(?s) .*", ""));
@@ -178,7 +179,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
     return SLOT_UNAVAILABLE.equals(in(error));
   }
 
-  /** Whether it is the answer of a server that is a replica, or is just becoming one. */
+  /** Whether the server replied that it is a replica or is becoming one. */
   public static boolean isOfReplica(Throwable error) {
     return OF_A_REPLICA.equals(in(error));
   }

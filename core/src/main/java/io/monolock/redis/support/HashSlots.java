@@ -11,23 +11,22 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
- * The hash slots of a cluster. The slot of a key with a hash tag, the text between its first brace
- * and the next closing one, is that of the tag; the slot of any other key is that of its whole
- * text.
+ * The hash slots of a cluster. If a key has a hash tag, the text between its first opening brace
+ * and the next closing brace, only the tag is hashed. Otherwise the whole key is.
  */
 public final class HashSlots {
 
   private HashSlots() {}
 
   public static int of(String key) {
-    // whatever the default charset is
+    // Lettuce's overload for strings would use the default charset.
     return SlotHash.getSlot(key.getBytes(StandardCharsets.UTF_8));
   }
 
   /**
-   * Groups keys by slot, in ascending order of the slots.
+   * Groups keys by slot, in ascending slot order.
    *
-   * @param name the key as it is in Redis
+   * @param name maps a lock key to its Redis key
    */
   public static List<LockKeys> partition(LockKeys keys, UnaryOperator<String> name) {
     Map<Integer, List<String>> bySlot =
@@ -39,10 +38,10 @@ public final class HashSlots {
   }
 
   /**
-   * Throws {@link IllegalArgumentException} unless all keys, and their companions if they have
-   * some, are in one slot.
+   * Throws {@link IllegalArgumentException} unless all keys, including any auxiliary keys, are in
+   * one slot.
    *
-   * @param name the key as it is in Redis
+   * @param name maps a lock key to its Redis key
    */
   public static void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {
     if (keys.asList().stream().map(name).mapToInt(HashSlots::of).distinct().count() > 1) {

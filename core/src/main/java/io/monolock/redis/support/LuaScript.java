@@ -17,11 +17,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A script that runs on the server, in one step.
+ * A script that runs atomically on the server.
  *
- * <p>It is called by its hash. To a server that does not know it, because it is new or was
- * restarted or its scripts were flushed, the whole text is sent over the same connection; from then
- * on it knows the hash.
+ * <p>It is called with {@code EVALSHA}. If the server has not cached it, after a restart or {@code
+ * SCRIPT FLUSH}, the source is sent on the same connection with {@code EVAL}, which caches it.
  *
  * <p>A script declares its arguments in order, with one line {@code -- arg NAME description} each.
  * Its code reads them as {@code ARGV[ARG.NAME]}, and {@code #ARG} is their number. Callers set them

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Errors of servers and of Lettuce as messages and logs may show them. A server may repeat the
- * arguments of a command, and so passwords, tokens, and keys that break the line.
+ * Makes errors from Redis and Lettuce safe for messages and logs. A server may echo a command's
+ * arguments, which can contain passwords, tokens and line breaks.
  */
 public final class RedactedError {
 
@@ -21,9 +21,9 @@ public final class RedactedError {
   private RedactedError() {}
 
   /**
-   * The error itself if it tells no secret and breaks no line, else one that says the rest of it.
+   * Returns the error if it contains no secret or line break, otherwise a redacted copy.
    *
-   * @param args what the server was sent, of which tokens are not shown
+   * @param args the command's arguments, of which tokens are redacted
    */
   public static Throwable of(Throwable error, String... args) {
     return isHarmless(error, args) ? error : copy(error, args);

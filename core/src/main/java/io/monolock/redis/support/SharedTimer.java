@@ -10,8 +10,9 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * The pauses and time limits of this package. They have one thread for all stores, so that no other
- * work delays them; it ends when it has nothing to wait for. Tasks are short and do not block.
+ * The timer for the delays and timeouts of the Redis store. All stores share its dedicated thread,
+ * so that no other work delays them, and the thread ends when it is idle. Tasks must be short and
+ * must not block.
  */
 public final class SharedTimer {
 
@@ -37,7 +38,7 @@ public final class SharedTimer {
   private static Thread thread(Runnable work) {
     Thread thread = new Thread(work, "monolock-redis-delays");
     thread.setDaemon(true);
-    // or it would keep an application loaded
+    // An inherited class loader would keep an undeployed application in memory.
     thread.setContextClassLoader(null);
     return thread;
   }
@@ -50,7 +51,7 @@ public final class SharedTimer {
     return EXECUTOR.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
-  /** Completes after the delay, which begins with the subscription. */
+  /** Completes after the delay, measured from subscription. */
   public static Mono<Void> over(Duration delay) {
     return Mono.create(
         sink -> {
@@ -59,7 +60,9 @@ public final class SharedTimer {
         });
   }
 
-  /** Takes a task back, in the thread of the tasks: to remove one may take waiting for a lock. */
+  /**
+   * Cancels a task on the timer's thread, because removing it from the queue may block on a lock.
+   */
   public static void cancel(Future<?> task) {
     EXECUTOR.execute(() -> task.cancel(false));
   }
