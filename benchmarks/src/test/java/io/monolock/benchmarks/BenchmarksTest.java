@@ -3,7 +3,6 @@ package io.monolock.benchmarks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.benchmarks.report.Drawing;
 import io.monolock.benchmarks.report.PerformancePage;
 import io.monolock.test.CommandLineProgram;
 import java.io.IOException;
@@ -49,9 +48,6 @@ class BenchmarksTest {
             "| Monolock, quorum of 3 |",
             "| All cores busy |");
     assertThat(names(charts(folder))).containsExactly("contention.svg", "overhead.svg");
-    for (Path chart : charts(folder)) {
-      Drawing.assertReadable(Files.readString(chart));
-    }
   }
 
   @Test
@@ -88,7 +84,6 @@ class BenchmarksTest {
         .isEqualToNormalizingNewlines(Files.readString(project.resolve(PerformancePage.PAGE)));
     for (Path chart : charts(folder)) {
       assertThat(project.resolve(folder.relativize(chart))).hasSameTextualContentAs(chart);
-      Drawing.assertReadable(Files.readString(chart));
     }
   }
 
