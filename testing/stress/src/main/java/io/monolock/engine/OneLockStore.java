@@ -21,9 +21,9 @@ import reactor.core.publisher.MonoSink;
 import reactor.core.publisher.Sinks;
 
 /**
- * Keeps one lock, which never expires, in one atomic word, so that no monitor of its own orders the
- * threads. Calls take effect when they are subscribed and are answered on that thread, unless they
- * are held back.
+ * Stores one lock, which never expires, in one atomic reference, so that the store adds no monitor
+ * that orders the threads. A call takes effect and replies on the subscribing thread, unless it is
+ * held back.
  */
 final class OneLockStore implements LockStore {
 
@@ -35,7 +35,7 @@ final class OneLockStore implements LockStore {
   private final Sinks.Many<LockKeys> wakeUpSink = Sinks.many().multicast().directBestEffort();
   private final Queue<Runnable> heldBack = new ConcurrentLinkedQueue<>();
   private volatile boolean holdsCalls;
-  private volatile boolean holdsAnswers;
+  private volatile boolean holdsReplies;
 
   void takeForAnotherProcess() {
     holder.set(ANOTHER_PROCESS);
@@ -45,7 +45,7 @@ final class OneLockStore implements LockStore {
     holder.set(FREE);
   }
 
-  /** The lock may be free. */
+  /** Notifies the waiters that the lock may be free. */
   void wakeUp() {
     wakeUpSink.emitNext(StressLocker.KEYS, Sinks.EmitFailureHandler.FAIL_FAST);
   }
@@ -58,34 +58,33 @@ final class OneLockStore implements LockStore {
     return lock.token().equals(holder.get());
   }
 
-  /** The token that has the lock. */
+  /** Returns the holder's token. */
   String holder() {
     return String.valueOf(holder.get());
   }
 
-  /** How many attempts were made. */
   int attempts() {
     return attempts.get();
   }
 
-  /** From now on calls are on their way to the store until they are let go. */
+  /** Holds back later calls before they take effect. */
   void holdCalls() {
     holdsCalls = true;
   }
 
-  /** From now on calls take effect, but their answers are on their way until they are let go. */
-  void holdAnswers() {
+  /** Lets later calls take effect, but holds back their replies. */
+  void holdReplies() {
     holdsCalls = false;
-    holdsAnswers = true;
+    holdsReplies = true;
   }
 
   void holdNothing() {
     holdsCalls = false;
-    holdsAnswers = false;
+    holdsReplies = false;
   }
 
-  /** Takes out the oldest of what is on its way; running it lets it arrive. */
-  Runnable nextHeldBack() {
+  /** Removes the oldest held call or reply. Running the result delivers it. */
+  Runnable nextHeld() {
     return heldBack.remove();
   }
 
@@ -102,7 +101,7 @@ final class OneLockStore implements LockStore {
 
   private <T> void perform(Supplier<T> step, MonoSink<T> sink) {
     T result = step.get();
-    if (holdsAnswers) {
+    if (holdsReplies) {
       heldBack.add(() -> sink.success(result));
     } else {
       sink.success(result);

@@ -7,7 +7,7 @@ import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Operators;
 
-/** A subscriber that counts all signals, also those that break the rules of Reactive Streams. */
+/** Counts all signals, including those that violate the Reactive Streams specification. */
 final class RecordingSubscriber<T> implements CoreSubscriber<T> {
 
   private final AtomicInteger values = new AtomicInteger();

@@ -12,22 +12,22 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
 /**
- * A locker for one race. Everything in it runs on the threads of the race, so that nothing is under
- * way any more when they have ended. No waiter tries again by itself, so that nothing makes up for
- * a lost wake-up or hand-over.
+ * A locker for one race. All its work runs on the actors' threads, so nothing is in flight once
+ * they have finished. Its waiters never retry, so that nothing compensates for a lost wake-up or
+ * handoff.
  */
 final class StressLocker {
 
   static final Duration TTL = Duration.ofSeconds(60);
   static final LockKeys KEYS = LockKeys.of("a");
 
-  private static final Duration MOMENT = Duration.ofMillis(50);
+  private static final Duration SETTLE_TIME = Duration.ofMillis(50);
   private static final LockOptions WAITING =
       LockOptions.of(TTL)
           .retry(Retry.from(failures -> Flux.never()))
           .waitAtMost(Duration.ofSeconds(50));
 
-  final HandTimer timer = new HandTimer();
+  final ManualScheduler timer = new ManualScheduler();
   final OneLockStore store = new OneLockStore();
   private final StoreLocker tested =
       (StoreLocker)
@@ -37,8 +37,8 @@ final class StressLocker {
     return waiter(WAITING);
   }
 
-  /** Of another ttl, so that the keys go to it by a command. */
-  RecordingSubscriber<Lock> otherWaiter() {
+  /** Has another TTL, which rules out a local handoff. */
+  RecordingSubscriber<Lock> waiterNeedingTransfer() {
     return waiter(WAITING.ttl(TTL.multipliedBy(2)));
   }
 
@@ -50,8 +50,8 @@ final class StressLocker {
     return subscribed(tested.acquire("a", options));
   }
 
-  /** As {@link #waiter}, with a subscriber that another thread may know already. */
-  void waits(RecordingSubscriber<Lock> subscriber) {
+  /** Like {@link #waiter}, with a subscriber that another thread may already know. */
+  void acquire(RecordingSubscriber<Lock> subscriber) {
     tested.acquire("a", WAITING).subscribe(subscriber);
   }
 
@@ -69,65 +69,59 @@ final class StressLocker {
     return subscriber;
   }
 
-  /** Passes time for what is to follow soon. */
+  /** Advances the time enough for pending follow-up work to run. */
   void settle() {
-    timer.pass(MOMENT);
+    timer.advance(SETTLE_TIME);
   }
 
-  /** Whether this waiter has the lock, and got it once. */
-  boolean isServed(RecordingSubscriber<Lock> waiter) {
-    return waiter.gotOneValue() && waiter.value().isValid() && store.isHeldBy(waiter.value());
-  }
-
-  /** Adds a waiter and releases the lock; true if the waiter gets it, and nothing is left then. */
-  boolean isFollowed(RecordingSubscriber<Lock> holder) {
-    RecordingSubscriber<Lock> next = waiter();
-    release(holder);
+  /** Returns "served" if the waiter holds the lock and its release leaves nothing behind. */
+  String outcome(RecordingSubscriber<Lock> waiter) {
     settle();
-    return isServed(next) && endsWith(next);
-  }
-
-  /** Releases the lock; true if nothing at all is left then. */
-  boolean endsWith(RecordingSubscriber<Lock> holder) {
-    release(holder);
-    return isLeftEmpty();
-  }
-
-  /** Whether there is no holder, no waiter and no line, and the locker can be closed. */
-  boolean isLeftEmpty() {
-    settle();
-    return store.isFree() && tested.queues().size() == 0 && close().gotCompletion();
-  }
-
-  /** What became of two waiters of which the first one cancels as the lock comes to it. */
-  String outcomeOfCancel(RecordingSubscriber<Lock> first, RecordingSubscriber<Lock> next) {
-    settle();
-    if (first.gotNothing()) {
-      return outcomeOfLast(next, "next");
+    if (!isServed(waiter)) {
+      return "not served exactly once";
     }
-    if (!next.gotNothing()) {
-      return "both";
-    }
+    release(waiter);
+    return ifNothingLeaked("served");
+  }
+
+  /** Returns "served" if the two waiters get the lock one after the other, and nothing is left. */
+  String outcome(RecordingSubscriber<Lock> first, RecordingSubscriber<Lock> second) {
+    settle();
     if (!isServed(first)) {
-      return "not served";
+      return "not served exactly once";
+    }
+    if (!second.gotNothing()) {
+      return "two holders";
     }
     release(first);
+    return outcome(second);
+  }
+
+  /** Checks that the waiter holds the lock, and that its queue still serves a later waiter. */
+  String outcomeWithLaterWaiter(RecordingSubscriber<Lock> waiter) {
     settle();
-    return outcomeOfLast(next, "first and then next");
-  }
-
-  private String outcomeOfLast(RecordingSubscriber<Lock> last, String served) {
-    if (!isServed(last)) {
-      return "not served";
+    if (!isServed(waiter)) {
+      return "not served exactly once";
     }
-    return endsWith(last) ? served : "left behind";
+    RecordingSubscriber<Lock> later = waiter();
+    release(waiter);
+    return outcome(later);
   }
 
-  /** Acquires the lock and starts its release, whose response the store holds back. */
-  Mono<Boolean> pendingRelease() {
-    RecordingSubscriber<Lock> holder = waiter();
-    store.holdAnswers();
-    release(holder);
-    return holder.value().release();
+  /** Checks two waiters, of which the first has cancelled before or after getting the lock. */
+  String outcomeAfterCancel(RecordingSubscriber<Lock> first, RecordingSubscriber<Lock> next) {
+    settle();
+    return first.gotNothing() ? "cancelled, then " + outcome(next) : outcome(first, next);
+  }
+
+  /** Returns the outcome if the key is free, no queue is left and the locker can be closed. */
+  String ifNothingLeaked(String outcome) {
+    settle();
+    boolean isClean = store.isFree() && tested.queues().size() == 0 && close().gotCompletion();
+    return isClean ? outcome : "leaked";
+  }
+
+  private boolean isServed(RecordingSubscriber<Lock> waiter) {
+    return waiter.gotOneValue() && waiter.value().isValid() && store.isHeldBy(waiter.value());
   }
 }

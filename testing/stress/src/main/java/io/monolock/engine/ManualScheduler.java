@@ -14,10 +14,10 @@ import reactor.core.Exceptions;
 import reactor.core.scheduler.Scheduler;
 
 /**
- * A clock that is moved by hand, by one thread at a time, which runs what is due. Other threads may
- * schedule and cancel meanwhile: it has no locks that would order them.
+ * A scheduler whose clock one thread at a time advances, running the tasks that are due. Other
+ * threads may schedule and cancel meanwhile; there are no locks that would order them.
  */
-final class HandTimer implements Scheduler {
+final class ManualScheduler implements Scheduler {
 
   private final ConcurrentSkipListSet<TimerTask> tasks =
       new ConcurrentSkipListSet<>(
@@ -26,19 +26,19 @@ final class HandTimer implements Scheduler {
   private final AtomicLong ids = new AtomicLong();
   private volatile long now;
   private volatile boolean disposed;
-  private volatile boolean full;
+  private volatile boolean saturated;
 
-  /** Whether it has room for no task. */
-  void full(boolean full) {
-    this.full = full;
+  /** Sets whether new tasks are rejected. */
+  void setSaturated(boolean saturated) {
+    this.saturated = saturated;
   }
 
-  /** Runs everything at its time. */
-  void pass(Duration duration) {
+  /** Advances the clock, running each task at its due time. */
+  void advance(Duration duration) {
     runUntil(now + duration.toNanos());
   }
 
-  /** Runs everything at once, late, after that time in which nothing ran. */
+  /** Advances the clock first and runs the due tasks late, as after a pause. */
   void jump(Duration duration) {
     long end = now + duration.toNanos();
     now = end;
@@ -78,7 +78,7 @@ final class HandTimer implements Scheduler {
   }
 
   private TimerTask add(Runnable action, long delay, long period) {
-    if (disposed || full) {
+    if (disposed || saturated) {
       throw Exceptions.failWithRejected();
     }
     TimerTask task = new TimerTask(now + delay, ids.incrementAndGet(), period, action);
@@ -92,18 +92,18 @@ final class HandTimer implements Scheduler {
     return new Worker() {
       @Override
       public Disposable schedule(Runnable task) {
-        return added(HandTimer.this.schedule(task));
+        return added(ManualScheduler.this.schedule(task));
       }
 
       @Override
       public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-        return added(HandTimer.this.schedule(task, delay, unit));
+        return added(ManualScheduler.this.schedule(task, delay, unit));
       }
 
       @Override
       public Disposable schedulePeriodically(
           Runnable task, long initialDelay, long period, TimeUnit unit) {
-        return added(HandTimer.this.schedulePeriodically(task, initialDelay, period, unit));
+        return added(ManualScheduler.this.schedulePeriodically(task, initialDelay, period, unit));
       }
 
       private Disposable added(Disposable task) {
@@ -118,7 +118,7 @@ final class HandTimer implements Scheduler {
     };
   }
 
-  /** From now on it takes no task. */
+  /** Rejects all later tasks. */
   @Override
   public void dispose() {
     disposed = true;
@@ -129,7 +129,7 @@ final class HandTimer implements Scheduler {
     private final long id;
     private final long period;
     private final Runnable action;
-    private volatile long time; // changes only while it is not among the tasks
+    private volatile long time; // changes only while the task is not in the set
     private volatile boolean disposed;
 
     TimerTask(long time, long id, long period, Runnable action) {
