@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** Short runs of the program. They say nothing about speed. */
+/** Short runs of the program, which check its output and not the speed. */
 class BenchmarksTest {
 
   private final StringWriter out = new StringWriter();
@@ -38,7 +38,7 @@ class BenchmarksTest {
 
   @Test
   @Tag("thorough")
-  void eachScenarioRunsAndIsWrittenToTheResults() throws Exception {
+  void allScenariosRunAndAreReported() throws Exception {
     assertThat(run("--quick", "--out=" + folder)).as("%s%s", out, err).isZero();
     assertThat(results())
         .doesNotContain("Not measured", "unknown version")
@@ -51,7 +51,7 @@ class BenchmarksTest {
   }
 
   @Test
-  void aChosenScenarioRunsAndIsWrittenDown() throws Exception {
+  void onlySelectedScenarioAndRowsAreReported() throws Exception {
     assertThat(
             run(
                 "--quick",
@@ -75,7 +75,7 @@ class BenchmarksTest {
   }
 
   @Test
-  void theCommittedPageAndChartsShowTheCommittedRounds() throws Exception {
+  void committedPageAndChartsMatchCommittedResults() throws Exception {
     Path project = Benchmarks.project();
     Files.createDirectories(folder.resolve("benchmarks"));
     Files.copy(project.resolve(Benchmarks.RESULTS), folder.resolve(Benchmarks.RESULTS));
@@ -88,7 +88,7 @@ class BenchmarksTest {
   }
 
   @Test
-  void anUnknownScenarioIsRefused() {
+  void unknownScenarioIsRejected() {
     assertThat(run("--only=refresh,cold-key")).isEqualTo(CommandLineProgram.WRONG_OPTION);
     assertThat(err.toString()).contains("--only").contains("CONTENTION").contains("cold-key");
   }

@@ -16,7 +16,7 @@ class OvertakingCounterTest {
   }
 
   @Test
-  void noWaiterIsOvertakenWhenGrantsFollowTheOrderOfArrival() {
+  void fifoGrantsCountNoOvertaking() {
     int first = waiter();
     int second = waiter();
     counter.granted(first);
@@ -27,7 +27,7 @@ class OvertakingCounterTest {
   }
 
   @Test
-  void aWaiterThatOvertakesTwoCountsTwice() {
+  void overtakingTwoWaitersCountsTwice() {
     int first = waiter();
     int second = waiter();
     int third = waiter();
@@ -38,14 +38,14 @@ class OvertakingCounterTest {
   }
 
   @Test
-  void aWaiterWithoutAGrantHasBeenOvertaken() {
+  void waiterThatIsNeverGrantedCountsAsOvertaken() {
     waiter();
     counter.granted(waiter());
     assertThat(counter.overtaken()).isEqualTo(1);
   }
 
   @Test
-  void ofTwoWaitersThatArriveTogetherNoneIsOvertaken() {
+  void concurrentArrivalsDoNotCountAsOvertaking() {
     int first = counter.arrive();
     int second = counter.arrive();
     counter.subscribed(first);

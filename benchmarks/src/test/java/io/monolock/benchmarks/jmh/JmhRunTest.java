@@ -12,11 +12,11 @@ import org.openjdk.jmh.runner.options.OptionsBuilder;
 import org.openjdk.jmh.runner.options.TimeValue;
 import org.openjdk.jmh.runner.options.VerboseMode;
 
-/** A short run in the process of the test. It says nothing about speed. */
+/** A short run in the test's JVM, which checks the report and not the speed. */
 class JmhRunTest {
 
   @Test
-  void theReportShowsWhatTheServerAndTheClientUsed() throws RunnerException {
+  void reportIncludesServerAndClientResourceUsage() throws RunnerException {
     Options options =
         new OptionsBuilder()
             .include(FreeKeyBenchmark.class.getSimpleName())

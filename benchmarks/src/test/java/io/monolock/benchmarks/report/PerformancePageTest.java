@@ -68,7 +68,7 @@ class PerformancePageTest {
   }
 
   @Test
-  void aFailureInOneRoundIsNotHiddenByTheMedian() throws IOException {
+  void failureInOneRoundIsNotHiddenByMedian() throws IOException {
     assertThat(page(results("Monday", Metric.FAILURES, 0, 4, 0)))
         .contains("**Failures: 4** (" + Contenders.RAW.title() + ").");
   }

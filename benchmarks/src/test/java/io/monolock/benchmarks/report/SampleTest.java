@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class SampleTest {
 
   @Test
-  void aLineHoldsAll() {
+  void sampleSurvivesSerializationRoundTrip() {
     Sample sample = new Sample().with(Metric.RATE, 12_345.678).with(Metric.FAILURES, 0);
     Sample read = Sample.parse(sample.toLine());
     assertThat(read.metrics()).containsExactlyInAnyOrder(Metric.RATE, Metric.FAILURES);
@@ -19,7 +19,7 @@ class SampleTest {
   }
 
   @Test
-  void theMedianOfRoundsIsTheMiddleOne() {
+  void medianIsComputedOverMatchingRounds() {
     Results results = new Results("", new ArrayList<>());
     for (double rate : new double[] {30, 10, 20}) {
       results.rounds().add(new Round("1", Contenders.RAW, new Sample().with(Metric.RATE, rate)));

@@ -11,19 +11,19 @@ import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A client in a process of its own; all other tests have clients in this process. */
+/** Runs a client in a separate process. All other tests run their clients in the test's JVM. */
 class ProcessChannelTest {
 
   @Test
   @Tag("thorough")
-  void aClientProcessExecutesCommands() {
+  void clientProcessExecutesCommands() {
     try (RedisServer server = RedisServer.start();
         ClientChannel channel = new ProcessChannel(Contenders.RAW, server.uri())) {
       Client client = new Client(Contenders.RAW, channel);
       client.awaitReady();
       client.start(Workloads.FREE_KEYS, 64);
       client.begin();
-      // so many that the time of a processor, which is counted in hundredths of a second, shows
+      // Enough commands to register in the CPU time, whose resolution is 10 ms.
       while (commandsOf(server) < 50_000) {
         Thread.onSpinWait();
       }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * A {@code MOVED} or {@code ASK} reply.
  *
  * @param asking whether the target has the keys but not yet the slot, so that {@code ASKING} must
- * precede the call
+ *     precede the call
  * @param host the target's host, or null if it is the host of the replying node
  */
 record Redirection(boolean asking, @Nullable String host, int port) {

@@ -34,7 +34,7 @@ public final class ScriptCall<T> extends Mono<T> {
 
   /**
    * @param meaning decodes a reply, given the connection on which it arrived; returns null for an
-   * empty result
+   *     empty result
    */
   public ScriptCall(
       Route route,

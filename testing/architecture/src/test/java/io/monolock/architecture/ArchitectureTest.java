@@ -56,11 +56,11 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** Which package may use which, what no class may do, and what is public. */
+/** Checks package dependencies, forbidden calls and the set of public types. */
 @AnalyzeClasses(packages = "io.monolock", importOptions = ArchitectureTest.PublishedModules.class)
 class ArchitectureTest {
 
-  /** The main classes of the modules that users get: folders of classes, or jars once packaged. */
+  /** The main classes of the published modules, in class directories or, once packaged, in jars. */
   static final class PublishedModules implements ImportOption {
 
     private static final Pattern FOLDER =
@@ -144,18 +144,18 @@ class ArchitectureTest {
           "io.monolock.spring.web");
 
   @ArchTest
-  static void allPackagesAreHere(JavaClasses classes) {
+  static void everyPackageIsListed(JavaClasses classes) {
     assertThat(classes)
         .extracting(JavaClass::getPackageName)
         .containsOnly(PACKAGES.toArray(String[]::new));
   }
 
-  // which package may use which
+  // Package dependencies
 
   @ArchTest
   static final ArchRule storeInterfaceUsesNoOtherPackage = packageUsesOnly(STORE, nothingElse());
 
-  /** The one arrow that goes up: {@link ReactiveLocker#builder} makes the engine's builder. */
+  /** The only upward dependency: {@link ReactiveLocker#builder} creates the engine's builder. */
   @ArchTest
   static final ArchRule apiUsesOnlyTheStoreInterfaceAndTheEnginesBuilder =
       packageUsesOnly(API, resideInAPackage(STORE).or(equivalentTo(StoreLockerBuilder.class)));
@@ -180,7 +180,7 @@ class ArchitectureTest {
       packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE));
 
   @ArchTest
-  static void engineLayersDependOnlyOnLowerOnes(JavaClasses classes) {
+  static void engineLayersDependOnlyOnLowerLayers(JavaClasses classes) {
     List<String> layers =
         Stream.of("", ".handle", ".queue", ".multikey", ".lease", ".runtime")
             .map(ENGINE::concat)
@@ -221,7 +221,7 @@ class ArchitectureTest {
           .bePrivate();
 
   @ArchTest
-  static final ArchRule memoryUsesOnlyTheStoreInterface =
+  static final ArchRule inMemoryStoreUsesOnlyTheStoreInterface =
       packageUsesOnly(MEMORY, resideInAPackage(STORE));
 
   @ArchTest
@@ -229,7 +229,7 @@ class ArchitectureTest {
       packageUsesOnly(WHOLE_REDIS, resideInAPackage(STORE));
 
   @ArchTest
-  static void redisLayersDependOnlyOnLowerOnes(JavaClasses classes) {
+  static void redisLayersDependOnlyOnLowerLayers(JavaClasses classes) {
     Map.of(
             REDIS_WAITING, List.of(REDIS_COMMAND, REDIS_SUPPORT, STORE),
             REDIS_COMMAND, List.of(REDIS_SUPPORT, STORE),
@@ -292,16 +292,18 @@ class ArchitectureTest {
   static final ArchRule quorumUsesOnlyTheStoreInterface =
       packageUsesOnly(QUORUM, resideInAPackage(STORE));
 
-  /** The reasons of the API's LockStoreException are those of the store interface. */
+  /** {@code LockStoreException} reports the reasons that the store interface defines. */
   @ArchTest
-  static final ArchRule micrometerUsesOnlyTheApiAndReasonsOfStores =
+  static final ArchRule micrometerUsesOnlyApiAndStoreErrorReasons =
       packageUsesOnly(
           MICROMETER,
           resideInAPackage(API)
               .or(equivalentTo(StoreProblem.class))
               .or(equivalentTo(StoreProblem.Reason.class)));
 
-  /** A Holder is what {@link ReactiveLocker#inspect} gives; LockKeys checks keys. */
+  /**
+   * {@link ReactiveLocker#inspect} returns a {@code Holder}, and {@code LockKeys} validates keys.
+   */
   @ArchTest
   static final ArchRule reactorAdapterUsesOnlyTheApiAndValuesOfTheStoreInterface =
       packageUsesOnly(
@@ -346,7 +348,7 @@ class ArchitectureTest {
           .resideInAPackage(SPRING_TRANSACTION);
 
   @ArchTest
-  static final ArchRule coroutinesInTestsUseOnlyTheApiAndTheMemory =
+  static final ArchRule coroutinesTestModuleUsesOnlyApiAndInMemoryStore =
       packageUsesOnly(COROUTINES_TEST, resideInAnyPackage(API, STORE, MEMORY));
 
   @ArchTest
@@ -378,7 +380,7 @@ class ArchitectureTest {
           .dependOnClassesThat()
           .resideInAnyPackage("io.micrometer..", MICROMETER);
 
-  // what no class may do
+  // Forbidden calls
 
   @ArchTest
   static final ArchRule noClassBlocks =
@@ -465,7 +467,7 @@ class ArchitectureTest {
           .haveFullyQualifiedName("java.time.Instant");
 
   @ArchTest
-  static final ArchRule noClassKeepsAnythingInAThread =
+  static final ArchRule noClassUsesThreadLocals =
       noClasses()
           .that()
           // queues nested actions to avoid recursion
@@ -483,7 +485,7 @@ class ArchitectureTest {
           .dependOnClassesThat()
           .areAssignableTo(ThreadLocal.class);
 
-  // what is public
+  // Public types
 
   @ArchTest
   static final ArchRule publicTypesAreInterfacesFinalOrSealed =
@@ -495,14 +497,14 @@ class ArchitectureTest {
           .and()
           .resideOutsideOfPackages(ENGINE_INTERNALS, REDIS_INTERNALS)
           .and()
-          // These two are there to be extended.
+          // These two are designed to be extended.
           .doNotHaveSimpleName("DelegatingLockStore")
           .and()
           .doNotHaveSimpleName("ForwardingLockStore")
           .should(
               have(
                   describe(
-                      "no subclasses of others",
+                      "no external subclasses",
                       (JavaClass type) ->
                           type.getModifiers().contains(JavaModifier.FINAL)
                               || type.isEnum()
@@ -537,7 +539,7 @@ class ArchitectureTest {
   }
 
   @ArchTest
-  static void publicTypesOfTheApi(JavaClasses classes) {
+  static void apiHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, API))
         .containsExactlyInAnyOrder(
             "Lock",
@@ -557,12 +559,12 @@ class ArchitectureTest {
   }
 
   @ArchTest
-  static void publicTypesOfTheEngine(JavaClasses classes) {
+  static void engineHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, ENGINE)).containsExactly("StoreLockerBuilder");
   }
 
   @ArchTest
-  static void publicTypesOfTheStores(JavaClasses classes) {
+  static void storesHaveOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, STORE))
         .containsExactlyInAnyOrder(
             "DelegatingLockStore",
@@ -594,7 +596,7 @@ class ArchitectureTest {
   }
 
   @ArchTest
-  static void publicTypesForMicrometer(JavaClasses classes) {
+  static void micrometerModuleHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, MICROMETER))
         .containsExactlyInAnyOrder(
             "LockMeterDocumentation",
@@ -610,7 +612,7 @@ class ArchitectureTest {
   }
 
   @ArchTest
-  static void publicTypesForReactor(JavaClasses classes) {
+  static void reactorAdapterHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, REACTOR))
         .containsExactlyInAnyOrder(
             "CurrentLock",
@@ -623,15 +625,15 @@ class ArchitectureTest {
             "ReentrantLocker");
   }
 
-  /** Functions are members of a type that is named as their file. */
+  /** Top-level functions are members of a class that is named after their file. */
   @ArchTest
-  static void publicTypesForTestsOfCoroutines(JavaClasses classes) {
+  static void coroutinesTestModuleHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, COROUTINES_TEST))
         .containsExactlyInAnyOrder("VirtualTimeKt", "VirtualScheduler");
   }
 
   @ArchTest
-  static void publicTypesOfTheIntegrations(JavaClasses classes) {
+  static void integrationsHaveOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, INTEGRATION))
         .containsExactlyInAnyOrder("LockRegistryAutoConfiguration", "MonolockLockRegistry");
     assertThat(publicTypes(classes, SHEDLOCK))
@@ -639,7 +641,7 @@ class ArchitectureTest {
   }
 
   @ArchTest
-  static void publicTypesForSpring(JavaClasses classes) {
+  static void starterHasOnlyListedPublicTypes(JavaClasses classes) {
     assertThat(publicTypes(classes, "io.monolock.spring"))
         .containsExactlyInAnyOrder(
             "Locked",

@@ -6,16 +6,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What an application gets that imports the bom. */
+/** Checks the published BOM. */
 class BomTest {
 
   private static final String MANAGED = "/project/dependencyManagement/dependencies/dependency";
 
-  /** As it is published. */
+  /** The flattened POM is the one that is published. */
   private final Pom bom = Pom.of(Pom.ROOT.resolve("bom/.flattened-pom.xml"));
 
   @Test
-  void importingMovesNoVersionOfOtherProjects() {
+  void bomManagesNoThirdPartyVersions() {
     assertThat(bom.texts(MANAGED + "/groupId")).isNotEmpty().containsOnly("io.monolock");
     assertThat(bom.texts(MANAGED + "/scope")).isEmpty();
     assertThat(bom.texts("/project/parent")).isEmpty();
@@ -24,7 +24,7 @@ class BomTest {
   }
 
   @Test
-  void managesEveryPublishedArtifactAndNoOther() {
+  void bomManagesExactlyThePublishedArtifacts() {
     List<String> published =
         Pom.publishedModules().stream()
             .filter(folder -> !folder.equals("bom"))
@@ -37,7 +37,7 @@ class BomTest {
   }
 
   @Test
-  void managesTheVersionThatItHas() {
+  void managedVersionsEqualBomVersion() {
     assertThat(bom.text("/project/version")).matches("\\d+\\.\\d+\\.\\d+(-SNAPSHOT)?");
     assertThat(bom.texts(MANAGED + "/version")).containsOnly("${project.version}");
   }

@@ -23,7 +23,7 @@ class ConsumersTest {
 
   @BeforeAll
   static void prepare() throws Exception {
-    Release release = Release.made();
+    Release release = Release.get();
     Release.delete(TARGET);
     Path ours = Path.of("io", "monolock");
     link(Maven.REPOSITORY, ours);
@@ -52,7 +52,7 @@ class ConsumersTest {
 
   @ParameterizedTest
   @ValueSource(strings = {OLDEST_BOOT, "4.0.10", NEWEST_BOOT})
-  void aServiceOfSpringBoot(String version) throws Exception {
+  void springBootServicePassesItsTests(String version) throws Exception {
     buildWithBoot("spring", version);
   }
 
@@ -79,13 +79,13 @@ class ConsumersTest {
 
   @ParameterizedTest
   @ValueSource(strings = "2.2.0")
-  void aServiceInKotlin(String version) throws Exception {
+  void kotlinServicePassesItsTests(String version) throws Exception {
     build(copy("kotlin", version), "verify", "-Dkotlin.version=" + version);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"7.7.0", "7.3.2", "7.0.0", "6.6.0"})
-  void aServiceWithLettuce(String version) throws Exception {
+  void reactorServicePassesItsTestsWithLettuce(String version) throws Exception {
     Path project = TARGET.resolve("reactor");
     if (Files.notExists(project)) {
       copy("reactor", "");

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** What the published adapter for Kotlin asks for must not be newer than what it supports. */
+/** The Kotlin adapter must not depend on versions newer than the oldest that it supports. */
 class KotlinVersionsTest {
 
   private final Pom parent = Pom.ofModule(".");
 
-  /** As it is published. */
+  /** The flattened POM is the one that is published. */
   private final Pom adapter =
       Pom.of(Pom.ROOT.resolve("kotlin-coroutines-adapter/.flattened-pom.xml"));
 
@@ -20,7 +20,7 @@ class KotlinVersionsTest {
   }
 
   @Test
-  void oldestVersionsThatAreSupportedAreAskedFor() {
+  void adapterDependsOnOldestSupportedVersions() {
     String language = parent.text("/project/properties/kotlin.language");
 
     assertThat(versionOf("kotlin-stdlib")).isEqualTo("1.9.25");

@@ -11,10 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A run of the Maven that runs this build, with the same JDK and nothing else of this build. */
+/** Runs the Maven installation and the JDK of this build, without this build's settings. */
 final class Maven {
 
-  /** What the user of this build has downloaded. */
+  /** The local repository of this build. */
   static final Path REPOSITORY = Path.of(System.getProperty("maven.repo.local"));
 
   private final Path folder;
@@ -62,7 +62,7 @@ final class Maven {
     builder.environment().putAll(environment);
     Process maven = builder.start();
     try {
-      assertThat(maven.waitFor(10, MINUTES)).as("mvn ends").isTrue();
+      assertThat(maven.waitFor(10, MINUTES)).as("mvn exits in time").isTrue();
       return maven.exitValue();
     } finally {
       maven.destroyForcibly();

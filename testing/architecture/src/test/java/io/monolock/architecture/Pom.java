@@ -10,10 +10,10 @@ import javax.xml.xpath.XPathFactory;
 import org.w3c.dom.Document;
 import org.w3c.dom.NodeList;
 
-/** A pom file as it is written, without what it inherits. */
+/** A POM file as written, without inherited elements. */
 record Pom(Document document) {
 
-  /** Of the checkout that this module is part of. */
+  /** The root of this checkout. */
   static final Path ROOT = Path.of("..", "..");
 
   static Pom of(Path file) {
@@ -42,11 +42,11 @@ record Pom(Document document) {
     return text("/project/artifactId");
   }
 
-  /** The text of the only element there. */
+  /** Returns the text of the only element that matches the XPath. */
   String text(String path) {
     List<String> found = texts(path);
     if (found.size() != 1) {
-      throw new IllegalArgumentException(path + " is there " + found.size() + " times");
+      throw new IllegalArgumentException(path + " occurs " + found.size() + " times");
     }
     return found.get(0);
   }

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A release to a stub of the Central Portal, made once for all tests. It is made in a copy, as
- * other modules use what is built here; with the classes, so that they need not be compiled again.
+ * A release to a stub of the Central Portal, built once for all tests. It runs in a copy of the
+ * project, because other modules use this build's output. The copy includes the compiled classes.
  */
 final class Release {
 
@@ -30,28 +30,28 @@ final class Release {
   private static final Path SOURCES = TARGET.resolve("sources");
   private static final Path REPOSITORY = TARGET.resolve("repository");
 
-  private static Release made;
+  private static Release instance;
 
   final SigningKey key;
 
-  /** A folder for each artifact. */
+  /** Contains one folder per artifact. */
   final Path folder = REPOSITORY.resolve("io/monolock");
 
   private Release(SigningKey key) {
     this.key = key;
   }
 
-  static synchronized Release made() throws Exception {
-    if (made == null) {
+  static synchronized Release get() throws Exception {
+    if (instance == null) {
       Release release = new Release(SigningKey.create());
       delete(TARGET);
       copySources();
       try (StubPortal portal = new StubPortal(REPOSITORY)) {
         release.publishTo(portal);
       }
-      made = release;
+      instance = release;
     }
-    return made;
+    return instance;
   }
 
   private void publishTo(StubPortal portal) throws Exception {
@@ -92,7 +92,7 @@ final class Release {
         TARGET.resolve("settings.xml"), settings.replace("</settings>", network + "</settings>"));
   }
 
-  /** Runs Maven where the release is made. */
+  /** Runs Maven in the copy of the project. */
   int mvn(Path log, String... arguments) throws Exception {
     return new Maven(SOURCES, log)
         .with("-T", "2")
@@ -123,7 +123,7 @@ final class Release {
           @Override
           public FileVisitResult preVisitDirectory(Path folder, BasicFileAttributes attributes)
               throws IOException {
-            if (isLeftOut(root.relativize(folder))) {
+            if (isExcluded(root.relativize(folder))) {
               return FileVisitResult.SKIP_SUBTREE;
             }
             Files.createDirectories(SOURCES.resolve(root.relativize(folder)));
@@ -134,7 +134,7 @@ final class Release {
           public FileVisitResult visitFile(Path file, BasicFileAttributes attributes)
               throws IOException {
             Path path = root.relativize(file);
-            if (!isLeftOut(path)) {
+            if (!isExcluded(path)) {
               Files.copy(file, SOURCES.resolve(path), StandardCopyOption.COPY_ATTRIBUTES);
             }
             return FileVisitResult.CONTINUE;
@@ -142,8 +142,8 @@ final class Release {
         });
   }
 
-  /** Tests need not be compiled again: the jar that core makes of some is made of their classes. */
-  private static boolean isLeftOut(Path path) {
+  /** Test sources are not copied: core's test jar is built from the compiled classes. */
+  private static boolean isExcluded(Path path) {
     return path.endsWith(".git")
         || path.endsWith(".flattened-pom.xml")
         || path.endsWith("src/test")

@@ -71,7 +71,7 @@ class ReleaseScriptTest {
   }
 
   @Test
-  void otherTagIsRefused() throws Exception {
+  void mismatchedTagIsRejected() throws Exception {
     assertThat(release("v2.0.1", 1)).contains("v2.0.1", "Use v2.0.0").doesNotContain(UPLOAD);
   }
 

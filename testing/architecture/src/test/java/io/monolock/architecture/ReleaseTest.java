@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What a release contains. */
+/** Checks the contents of a release. */
 @Tag("thorough")
 class ReleaseTest {
 
@@ -31,7 +31,7 @@ class ReleaseTest {
 
   @BeforeAll
   static void release() throws Exception {
-    release = Release.made();
+    release = Release.get();
   }
 
   static Stream<String> jars() {
@@ -45,7 +45,7 @@ class ReleaseTest {
   }
 
   @Test
-  void publishesTheseArtifactsAndNoOthers() {
+  void releaseContainsExactlyThePublishedArtifacts() {
     assertThat(list(release.folder))
         .containsExactlyInAnyOrderElementsOf(artifacts().toList())
         .hasSize(12);
@@ -66,10 +66,10 @@ class ReleaseTest {
 
   @ParameterizedTest
   @MethodSource("artifacts")
-  void signsAndSumsUpEachFile(String artifact) throws IOException, PGPException {
+  void everyFileHasSignatureAndChecksums(String artifact) throws IOException, PGPException {
     Path folder = release.folder.resolve(artifact).resolve(VERSION);
-    for (String end : signedFiles(artifact)) {
-      String file = artifact + "-" + VERSION + end;
+    for (String suffix : signedFiles(artifact)) {
+      String file = artifact + "-" + VERSION + suffix;
       assertThat(release.key.hasSigned(folder.resolve(file), folder.resolve(file + ".asc")))
           .isTrue();
       assertThat(folder.resolve(file + ".md5")).exists();
@@ -115,8 +115,8 @@ class ReleaseTest {
         .flatMap(
             artifact ->
                 signedFiles(artifact).stream()
-                    .filter(end -> end.endsWith(".jar"))
-                    .map(end -> file(artifact, end)));
+                    .filter(suffix -> suffix.endsWith(".jar"))
+                    .map(suffix -> file(artifact, suffix)));
   }
 
   @ParameterizedTest
@@ -148,14 +148,14 @@ class ReleaseTest {
   }
 
   @Test
-  void withoutAddressesAReleaseSaysWhatIsMissing() throws Exception {
+  void releaseWithoutUrlsNamesMissingProperties() throws Exception {
     Path log = release.log("no-addresses.log");
 
     assertThat(release.mvn(log, "-Prelease", "-N", "validate")).isNotZero();
     assertThat(Maven.read(log)).contains("-Drelease.url=https://...", "-Drelease.scm=https://...");
   }
 
-  /** The ends of the names of the files of an artifact, without signatures and check sums. */
+  /** Returns the suffixes of an artifact's files, except signatures and checksums. */
   private static List<String> signedFiles(String artifact) {
     return list(release.folder.resolve(artifact).resolve(VERSION)).stream()
         .filter(name -> !name.matches(".*\\.(asc|md5|sha1|sha256|sha512)"))
@@ -163,12 +163,12 @@ class ReleaseTest {
         .toList();
   }
 
-  private static Path file(String artifact, String end) {
+  private static Path file(String artifact, String suffix) {
     return release
         .folder
         .resolve(artifact)
         .resolve(VERSION)
-        .resolve(artifact + "-" + VERSION + end);
+        .resolve(artifact + "-" + VERSION + suffix);
   }
 
   private static List<String> entries(Path jar) throws IOException {

@@ -12,14 +12,14 @@ import kotlinx.coroutines.flow.flow
 import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.seconds
 
-/** Sells seats that several processes sell, too; [sold] is what they share. */
+/** Sells seats in competition with other processes, which share [sold]. */
 class Bookings(
   private val locker: SuspendingLocker,
   private val sold: MutableMap<String, Int>,
 ) {
   private val patient = lockOptions(ttl = 30.seconds) { waitAtMost = 60.seconds }
 
-  /** With options by position, which must be those of a function that suspends. */
+  /** Passes the options by position, which must resolve to the suspending function. */
   suspend fun book(train: String): Int = locker.withLock(train, patient) { next(train) }
 
   suspend fun change(
@@ -31,7 +31,7 @@ class Bookings(
       next(to)
     }
 
-  /** Null when the train is busy. */
+  /** Returns null if the train is locked. */
   suspend fun bookAtOnce(train: String): Int? = locker.tryWithLock(train) { next(train) }
 
   suspend fun bookWithMutex(train: String): Int = locker.mutex(train).withLock { next(train) }

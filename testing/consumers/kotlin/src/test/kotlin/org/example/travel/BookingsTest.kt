@@ -29,7 +29,7 @@ class BookingsTest {
   private val sold = ConcurrentHashMap<String, Int>()
 
   @Test
-  fun noSeatIsSoldTwiceByTwoProcesses() {
+  fun twoProcessesNeverSellSameSeat() {
     RedisServer.start().use { server ->
       val clients = List(2) { RedisClient.create(server.uri()) }
       val lockers = clients.map { ReactiveLocker.create(RedisLockStore.create(it)) }
@@ -48,7 +48,7 @@ class BookingsTest {
   }
 
   @Test
-  fun aBusyTrainIsGivenUpInVirtualTime() =
+  fun waitForBusyLockTimesOutInVirtualTime() =
     runTest {
       val locker = virtualLocker().suspending()
       val bookings = Bookings(locker, sold)

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Reads a number, thinks about it, and writes it back: wrong without a lock. */
+/** Updates the stock by read-modify-write, which loses updates without a lock. */
 public final class Warehouse {
 
   public record Order(String item, int count) {}
@@ -23,7 +23,7 @@ public final class Warehouse {
   private final Leadership stocktaker;
 
   /**
-   * @param stock what several warehouses share, as they would a database
+   * @param stock shared by several warehouses, in place of a database
    */
   public Warehouse(Map<String, Integer> stock, ReactiveLocker locker) {
     this.stock = stock;
@@ -47,20 +47,20 @@ public final class Warehouse {
             locker, Order::item, patient, order -> change(order.item(), -order.count()), 8));
   }
 
-  /** The client of the supplier knows futures only. */
+  /** The supplier's client returns futures. */
   public Mono<Integer> restock(String item) {
     return locker.withLockFuture(
         item, () -> CompletableFuture.supplyAsync(() -> stock.merge(item, 100, Integer::sum)));
   }
 
-  /** Once a day, wherever it is asked for first. */
+  /** Runs once a day, in the first warehouse that calls it. */
   public Mono<Integer> count() {
     return stocktaker.oncePer(
         Duration.ofDays(1),
         Mono.fromSupplier(() -> stock.values().stream().mapToInt(Integer::intValue).sum()));
   }
 
-  /** Empty when another warehouse is at it. */
+  /** Completes empty if the item is locked. */
   public Mono<String> tidy(String item) {
     return locker.tryWithLock(item, Mono.just("tidy"));
   }
@@ -75,7 +75,7 @@ public final class Warehouse {
             });
   }
 
-  /** For callers that have the lock already; an error without it. */
+  /** Fails unless the caller already holds the item's lock. */
   public Mono<Integer> takeHeld(String item) {
     return CurrentLock.require(item).then(change(item, -1));
   }

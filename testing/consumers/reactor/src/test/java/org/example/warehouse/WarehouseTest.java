@@ -28,7 +28,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 
-/** Two processes, as far as Redis can tell, over one stock. */
+/** Two lockers with separate Redis clients update one stock. */
 @ExtendWith(RedisExtension.class)
 class WarehouseTest {
 
@@ -66,7 +66,7 @@ class WarehouseTest {
   }
 
   @Test
-  void noChangeOfTheStockIsLost() {
+  void concurrentUpdatesAreNotLost() {
     Flux<Integer> taken = Flux.range(0, 200).flatMap(i -> any(i).take("book", 1), 200);
     Flux<Integer> moved = Flux.range(0, 50).flatMap(i -> any(i).move("book", "pen", 2), 50);
     Flux<Integer> shipped =
@@ -81,14 +81,14 @@ class WarehouseTest {
   }
 
   @Test
-  void stocktakingIsDoneByOneWarehouseOnly() {
+  void oncePerRunsInOneProcessOnly() {
     assertEquals(2_000, warehouses.get(0).count().block(LIMIT));
     assertNull(warehouses.get(0).count().block(LIMIT));
     assertNull(warehouses.get(1).count().block(LIMIT));
   }
 
   @Test
-  void whatIsBusyIsNotTidied() {
+  void tryWithLockSkipsBusyKey() {
     Mono<String> whileHeld = warehouses.get(1).tidy("pen");
 
     assertNull(lockers.get(0).withLock("pen", whileHeld).block(LIMIT));
@@ -96,7 +96,7 @@ class WarehouseTest {
   }
 
   @Test
-  void anItemIsTakenByItsHolderOnly() {
+  void currentLockRequireFailsOutsideLock() {
     Mono<Integer> taken = warehouses.get(0).takeHeld("book");
 
     StepVerifier.create(taken).verifyError(IllegalStateException.class);
@@ -107,7 +107,7 @@ class WarehouseTest {
   }
 
   @Test
-  void aBusyItemIsGivenUpAfterTenSecondsOfVirtualTime() {
+  void defaultWaitTimesOutAfterTenVirtualSeconds() {
     StepVerifier.withVirtualTime(
             () -> {
               ReactiveLocker locker = ReactiveLocker.create(InMemoryLockStore.create());

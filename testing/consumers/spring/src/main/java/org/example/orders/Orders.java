@@ -13,10 +13,10 @@ import reactor.core.publisher.Mono;
 @Service
 public class Orders {
 
-  /** Of all instances, as in a database. */
+  /** Shared by all instances, in place of a database. */
   static final AtomicInteger REPORTS = new AtomicInteger();
 
-  private final AtomicInteger asked = new AtomicInteger();
+  private final AtomicInteger priceLookups = new AtomicInteger();
 
   @Locked(keys = "'order:' + #id")
   public Mono<String> pay(long id) {
@@ -31,7 +31,7 @@ public class Orders {
   @Locked(keys = "'price:' + #item")
   @Cacheable("prices")
   public Mono<Integer> price(String item) {
-    return Mono.fromSupplier(asked::incrementAndGet);
+    return Mono.fromSupplier(priceLookups::incrementAndGet);
   }
 
   @Locked(key = "archive", locker = "archive")

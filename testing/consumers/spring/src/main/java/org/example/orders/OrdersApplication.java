@@ -21,7 +21,7 @@ public class OrdersApplication {
     SpringApplication.run(OrdersApplication.class, args);
   }
 
-  /** Beside the one that all others use. */
+  /** A second locker, in addition to the default one. */
   @Bean(defaultCandidate = false)
   ReactiveLocker archive(ReactiveLocker.Builder builder) {
     return builder.defaults(LockOptions.of(Duration.ofMinutes(5))).build();

@@ -27,7 +27,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.data.redis.core.StringRedisTemplate;
 import redis.clients.jedis.HostAndPort;
 
-/** The locks are where the application's own Redis connection finds them. */
+/** The locker uses the same server and database as the application's Redis connection. */
 class ConnectionTest {
 
   private static SpringApplicationBuilder application(String... properties) {
@@ -68,7 +68,7 @@ class ConnectionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"lettuce", "jedis", "wrapped"})
-  void withTlsPasswordAndDatabase(String client) {
+  void lockerInheritsTlsPasswordAndDatabase(String client) {
     try (RedisServer redis = RedisServer.builder().tls().config("requirepass", "secret").start()) {
       assertApplicationSeesLock(
           applicationWith(
@@ -81,7 +81,7 @@ class ConnectionTest {
   }
 
   @Test
-  void withSentinelAndDatabase() {
+  void lockerInheritsSentinelAndDatabase() {
     try (RedisSentinels redis = RedisSentinels.start()) {
       ServerNode sentinel = redis.sentinels().get(0);
       for (String client : List.of("lettuce", "jedis", "wrapped")) {
@@ -97,7 +97,7 @@ class ConnectionTest {
 
   @Test
   @ExtendWith(RedisExtension.class)
-  void withAFactoryFromAUri(RedisServer redis) {
+  void lockerInheritsSettingsOfFactoryBuiltFromUri(RedisServer redis) {
     var configuration = LettuceConnectionFactory.createRedisConfiguration(redis.uri() + "/3");
     assertApplicationSeesLock(
         application()
@@ -111,7 +111,7 @@ class ConnectionTest {
 
   @Test
   @ExtendWith(RedisExtension.class)
-  void withAJedisCustomizer(RedisServer redis) {
+  void lockerInheritsJedisCustomizerSettings(RedisServer redis) {
     var address = new HostAndPort(redis.host(), redis.port());
     var client =
         JedisClientConfiguration.builder()

@@ -14,7 +14,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Import;
 import reactor.test.StepVerifier;
 
-/** Without Redis. */
+/** Runs in the test slice, without Redis. */
 @MonolockTest
 @Import(Orders.class)
 class OrdersTest {
@@ -23,29 +23,29 @@ class OrdersTest {
   @Autowired private ReactiveLocker locker;
 
   @Test
-  void anOrderIsPaidByOneAtATime() {
+  void lockedMonoFailsWhileKeyIsHeld() {
     StepVerifier.create(locker.withLock("order:42", orders.pay(42)))
         .verifyError(LockNotAcquiredException.class);
     StepVerifier.create(orders.pay(42)).expectNext("order 42 is paid").verifyComplete();
   }
 
   @Test
-  void anOrderIsCancelled() throws Exception {
+  void lockedFutureReturnsItsResult() throws Exception {
     assertThat(orders.cancel(7).get()).isEqualTo("order 7 is cancelled");
   }
 
   @Test
-  void aPriceIsAskedForOnce() {
+  void cacheableResultOfLockedMethodIsCached() {
     assertThat(orders.price("book").block()).isEqualTo(orders.price("book").block());
   }
 
   @Test
-  void theSliceScansNoComponents(@Autowired ApplicationContext context) {
+  void sliceScansNoComponents(@Autowired ApplicationContext context) {
     assertThat(context.getBeanNamesForType(OrderController.class)).isEmpty();
   }
 
   @Test
-  void aBlockingMethodNeedsItsLock() {
+  void lockedBlockingMethodFailsWhileKeyIsHeld() {
     Lock held = locker.acquire("order:9").block();
     assertThatThrownBy(() -> orders.ship(9)).isInstanceOf(LockNotAcquiredException.class);
     held.release().block();

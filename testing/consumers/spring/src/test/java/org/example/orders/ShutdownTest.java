@@ -116,7 +116,7 @@ class ShutdownTest {
   }
 
   @Test
-  void lockingWorksAfterARestartOfTheContext() {
+  void lockingWorksAfterContextRestart() {
     application.stop();
     application.start();
 

@@ -62,7 +62,7 @@ class TwoInstancesTest {
   }
 
   @Test
-  void anOrderThatIsBeingPaidElsewhereIsLocked() {
+  void busyLockReturnsHttp423OnBothInstances() {
     Mono<Void> paidElsewhere =
         Mono.fromRunnable(
             () -> {
@@ -97,7 +97,7 @@ class TwoInstancesTest {
   }
 
   @Test
-  void aJobRunsOnceAPeriod() {
+  void jobWithHoldAtLeastRunsOnce() {
     one.getBean(Orders.class).report().block(Duration.ofSeconds(30));
     two.getBean(Orders.class).report().block(Duration.ofSeconds(30));
     one.getBean(Orders.class).report().block(Duration.ofSeconds(30));
@@ -106,14 +106,14 @@ class TwoInstancesTest {
   }
 
   @Test
-  void aLockerOfItsOwnIsBesideTheOthers() {
+  void namedLockerDoesNotReplaceDefaultLocker() {
     assertThat(one.getBean(Orders.class).archive().block(Duration.ofSeconds(30)))
         .isEqualTo("archived");
     assertThat(locker(one).defaults().ttl()).isEqualTo(Duration.ofSeconds(20));
   }
 
   @Test
-  void operatorsSeeLocks() {
+  void healthAndMetricsEndpointsAreExposed() {
     for (String page :
         new String[] {"health/monolock", "metrics/monolock.held", "metrics/monolock.skipped"}) {
       client(one).get().uri("/actuator/" + page).exchange().expectStatus().isOk();
@@ -121,7 +121,7 @@ class TwoInstancesTest {
   }
 
   @Test
-  void anInstanceThatStopsFreesItsLocks() {
+  void stoppedInstanceReleasesItsLocks() {
     ConfigurableApplicationContext three = instance(WITHOUT_SERVER);
     assertThat(locker(three).acquire("stopping").block(Duration.ofSeconds(30))).isNotNull();
 
@@ -132,7 +132,7 @@ class TwoInstancesTest {
   }
 
   @Test
-  void aTimeWithoutAUnitFailsTheStart() {
+  void durationWithoutUnitFailsAtStartup() {
     assertThatThrownBy(() -> instance(WITHOUT_SERVER, "--monolock.ttl=30"))
         .hasStackTraceContaining("monolock.ttl must be a time with a unit");
   }
@@ -159,7 +159,7 @@ class TwoInstancesTest {
   }
 
   @Test
-  void everyInstanceListsALock() {
+  void everyInstanceListsHeldLock() {
     locker(one).acquire("listed", Duration.ofHours(1)).block();
 
     for (var instance : List.of(one, two)) {

@@ -38,7 +38,7 @@ class CoroutinesTest {
     }
 
   @Test
-  fun aSuspendFunctionHoldsItsLock() =
+  fun lockedSuspendFunctionHoldsItsLock() =
     runBlocking {
       assertEquals("busy", refunds.refund { locker.tryWithLock("refund") { "free" } ?: "busy" })
     }

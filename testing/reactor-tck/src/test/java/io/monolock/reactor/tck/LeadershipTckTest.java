@@ -5,11 +5,11 @@ import io.monolock.reactor.Leadership;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 
-/** What runs on the leader. */
+/** Verifies {@code Leadership.whileLeader}. */
 public final class LeadershipTckTest extends LockVerification {
 
   @Override
-  Publisher<Long> over(Flux<Long> source) {
+  Publisher<Long> applyOperator(Flux<Long> source) {
     return Leadership.of(locker, newKey(), OPTIONS).whileLeader(source);
   }
 }

@@ -7,11 +7,11 @@ import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Work for each element under the lock of its key. */
+/** Verifies {@code LockOperators.lockEach}. */
 public final class LockEachTckTest extends LockVerification {
 
   @Override
-  Publisher<Long> over(Flux<Long> source) {
+  Publisher<Long> applyOperator(Flux<Long> source) {
     String keys = newKey();
     return source.transform(
         lockEach(locker, number -> keys + ":" + number % 3, OPTIONS, Mono::just, 4));

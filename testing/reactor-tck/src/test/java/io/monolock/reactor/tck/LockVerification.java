@@ -12,12 +12,12 @@ import org.reactivestreams.tck.PublisherVerification;
 import org.reactivestreams.tck.TestEnvironment;
 import reactor.core.publisher.Flux;
 
-/** A locker, and a new key for each Publisher, as the TCK leaves some without an end. */
+/** Provides a locker and a new key for each publisher, because the TCK leaves some unterminated. */
 public abstract class LockVerification extends PublisherVerification<Long> {
 
   /**
-   * Some of the optional tests subscribe twice at the same time, and leave the second subscriber
-   * waiting for the first: nothing may come of that while later tests run.
+   * Some optional tests subscribe twice and leave the second subscriber waiting for the first. That
+   * wait must not time out while later tests run.
    */
   static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofHours(1));
@@ -40,16 +40,16 @@ public abstract class LockVerification extends PublisherVerification<Long> {
     return Flux.fromStream(() -> LongStream.range(0, elements).boxed());
   }
 
-  /** The verified Publisher over a source. */
-  abstract Publisher<Long> over(Flux<Long> source);
+  /** Returns the publisher under test for a source. */
+  abstract Publisher<Long> applyOperator(Flux<Long> source);
 
   @Override
   public Publisher<Long> createPublisher(long elements) {
-    return over(numbers(elements));
+    return applyOperator(numbers(elements));
   }
 
   @Override
   public Publisher<Long> createFailedPublisher() {
-    return over(Flux.error(new IllegalArgumentException("the source fails")));
+    return applyOperator(Flux.error(new IllegalArgumentException("the source fails")));
   }
 }

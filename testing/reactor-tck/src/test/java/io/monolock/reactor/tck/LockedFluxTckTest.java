@@ -6,11 +6,11 @@ import static io.monolock.reactor.LockOperators.locked;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 
-/** A Flux under a lock. */
+/** Verifies {@code LockOperators.locked} on a {@code Flux}. */
 public final class LockedFluxTckTest extends LockVerification {
 
   @Override
-  Publisher<Long> over(Flux<Long> source) {
+  Publisher<Long> applyOperator(Flux<Long> source) {
     return source.transformDeferred(locked(locker, newKey(), OPTIONS));
   }
 }

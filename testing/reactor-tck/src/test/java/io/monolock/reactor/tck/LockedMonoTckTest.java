@@ -6,11 +6,11 @@ import static io.monolock.reactor.LockOperators.locked;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 
-/** A Mono under a lock. */
+/** Verifies {@code LockOperators.locked} on a {@code Mono}. */
 public final class LockedMonoTckTest extends LockVerification {
 
   @Override
-  Publisher<Long> over(Flux<Long> source) {
+  Publisher<Long> applyOperator(Flux<Long> source) {
     return source.next().transformDeferred(locked(locker, newKey(), OPTIONS));
   }
 

@@ -7,11 +7,11 @@ import java.util.List;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 
-/** A Flux in a scope that is nested in part. */
+/** Verifies a reentrant scope that adds a key to those of the outer scope. */
 public final class NestedScopeTckTest extends LockVerification {
 
   @Override
-  Publisher<Long> over(Flux<Long> source) {
+  Publisher<Long> applyOperator(Flux<Long> source) {
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     String key = newKey();
     List<String> keys = List.of(key, newKey());

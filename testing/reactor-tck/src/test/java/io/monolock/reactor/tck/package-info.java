@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * The operators of the adapter under the TCK of Reactive Streams. {@link
- * io.monolock.reactor.tck.LockVerification} sets it up; each test names one Publisher to verify.
+ * Runs the Reactive Streams TCK on the Reactor adapter's operators. {@link
+ * io.monolock.reactor.tck.LockVerification} sets it up, and each test class verifies one publisher.
  */
 package io.monolock.reactor.tck;
