@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Subscription;
@@ -25,27 +24,27 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
-/** G4: wherever an acquisition is left, its keys are free again and it asks for nothing more. */
+/** An acquisition that is abandoned at any stage frees its keys and makes no further attempts. */
 class AbandonedAcquireTest {
 
   private static final Duration TTL = Duration.ofSeconds(10);
   private static final LockOptions OPTIONS = LockOptions.of(TTL);
   private static final String TOKEN = "0123456789abcdefghijkl";
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  /** Signals for users, for as long as their threads have no time. */
+  /** Signals that are pending on a busy publishOn scheduler. */
   private final Queue<Runnable> signals = new ArrayDeque<>();
 
-  private final Scheduler busyUsers = Schedulers.fromExecutor(signals::add);
+  private final Scheduler busyScheduler = Schedulers.fromExecutor(signals::add);
 
-  private static boolean isFree(VirtualLocker v) {
-    return v.run(v.memory.inspect("a")).values.isEmpty();
+  private static boolean isFree(VirtualLocker env) {
+    return env.run(env.memory.inspect("a")).values.isEmpty();
   }
 
   /** Makes the one retry of a single attempt fail without reaching the store. */
-  private static void failRetry(VirtualLocker v) {
-    v.store.next(ACQUIRE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+  private static void failRetry(VirtualLocker env) {
+    env.store.next(ACQUIRE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
   }
 
   private void deliverSignals() {
@@ -55,87 +54,88 @@ class AbandonedAcquireTest {
   }
 
   private void assertNothingRemains() {
-    v.time.advanceTime();
-    assertThat(isFree(v)).isTrue();
-    long acquires = v.store.count(ACQUIRE);
-    assertThat(v.run(v.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
-    v.pass(Duration.ofHours(1));
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(acquires);
+    env.time.advanceTime();
+    assertThat(isFree(env)).isTrue();
+    long acquires = env.store.count(ACQUIRE);
+    assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
+    env.pass(Duration.ofHours(1));
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(acquires);
   }
 
   @Nested
-  class CancelledByItsSubscriber {
+  class Cancellation {
 
     @Test
-    void beforeItRequested() {
+    void cancelBeforeRequestSendsNothing() {
       BaseSubscriber<Lock> subscriber =
           new BaseSubscriber<>() {
             @Override
             protected void hookOnSubscribe(Subscription subscription) {}
           };
-      v.locker.acquire("a", OPTIONS).subscribe(subscriber);
+      env.locker.acquire("a", OPTIONS).subscribe(subscriber);
       subscriber.cancel();
       subscriber.request(1);
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(v.store.calls()).isEmpty();
-      assertThat(v.observed.events).isEmpty();
+      assertThat(env.store.calls()).isEmpty();
+      assertThat(env.observed.events).isEmpty();
       assertNothingRemains();
     }
 
     @Test
-    @DisplayName("B03, B24: cancelled while the command is on its way")
-    void whileTheCommandIsOnItsWay() {
+    void cancelWithCommandInFlightReleasesAfterGrant() {
       HeldBack held = HeldBack.call();
-      v.store.next(ACQUIRE, held);
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
+      env.store.next(ACQUIRE, held);
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      v.pass(Duration.ofSeconds(1));
-      assertThat(v.store.count(RELEASE)).isZero();
+      env.pass(Duration.ofSeconds(1));
+      assertThat(env.store.count(RELEASE)).isZero();
 
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
-      assertThat(v.observed.events).containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
+      assertThat(env.store.count(RELEASE)).isEqualTo(1);
+      assertThat(env.observed.events)
+          .containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
       assertNothingRemains();
     }
 
     @Test
-    void whileTheAnswerIsOnItsWay() {
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
+    void cancelWithReplyInFlightReleasesAfterGrant() {
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      v.pass(Duration.ofSeconds(1));
-      assertThat(v.store.count(RELEASE)).isZero();
+      env.pass(Duration.ofSeconds(1));
+      assertThat(env.store.count(RELEASE)).isZero();
 
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
       assertThat(probe.values).isEmpty();
-      assertThat(v.observed.events).containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
+      assertThat(env.observed.events)
+          .containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
       assertNothingRemains();
     }
 
     @Test
-    void whileARefusalIsOnItsWay() {
-      v.get(v.another().tryAcquire("a", Duration.ofSeconds(1)));
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      v.run(v.locker.acquire("a", OPTIONS)).cancel();
+    void cancelWithRefusalInFlightSendsNoRelease() {
+      env.get(env.another().tryAcquire("a", Duration.ofSeconds(1)));
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      env.run(env.locker.acquire("a", OPTIONS)).cancel();
 
       held.letThrough();
-      v.pass(Duration.ofSeconds(1));
+      env.pass(Duration.ofSeconds(1));
 
-      assertThat(v.store.count(RELEASE)).isZero();
-      assertThat(v.observed.events).containsExactly("notAcquired [a] attempts=1");
+      assertThat(env.store.count(RELEASE)).isZero();
+      assertThat(env.observed.events).containsExactly("notAcquired [a] attempts=1");
       assertNothingRemains();
     }
 
     @Test
-    void betweenGrantAndDelivery() {
-      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyUsers));
+    void cancelBetweenGrantAndDeliveryReleasesKeys() {
+      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyScheduler));
       SignalProbe<Lock> probe = slow.run(slow.locker.acquire("a", OPTIONS));
       assertThat(isFree(slow)).isFalse();
 
@@ -150,81 +150,78 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    @DisplayName("B32: cancelled in back-off")
-    void whileItWaits() {
-      v.get(v.another().tryAcquire("a", Duration.ofSeconds(1)));
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
-      v.pass(Duration.ofMillis(500));
+    void cancelDuringBackoffStopsAttempts() {
+      env.get(env.another().tryAcquire("a", Duration.ofSeconds(1)));
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
+      env.pass(Duration.ofMillis(500));
 
       probe.cancel();
-      v.pass(Duration.ofSeconds(1));
+      env.pass(Duration.ofSeconds(1));
 
-      assertThat(v.observed.count("notAcquired")).isEqualTo(1);
-      assertThat(v.observed.reasons.get(0)).hasMessageContaining("cancelled");
-      assertThat(v.store.count(RELEASE)).isZero();
+      assertThat(env.observed.count("notAcquired")).isEqualTo(1);
+      assertThat(env.observed.reasons.get(0)).hasMessageContaining("cancelled");
+      assertThat(env.store.count(RELEASE)).isZero();
       assertNothingRemains();
     }
 
     @Test
-    @DisplayName("B35: a cancel after the delivery changes nothing")
-    void afterTheDelivery() {
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
+    void cancelAfterDeliveryKeepsLock() {
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      v.pass(Duration.ofSeconds(1));
+      env.pass(Duration.ofSeconds(1));
 
       assertThat(probe.value().isValid()).isTrue();
-      assertThat(v.store.count(RELEASE)).isZero();
+      assertThat(env.store.count(RELEASE)).isZero();
     }
 
     @Test
-    void twice() {
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
+    void repeatedCancelReleasesOnce() {
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
       probe.cancel();
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
-      assertThat(v.observed.events).hasSize(2);
+      assertThat(env.store.count(RELEASE)).isEqualTo(1);
+      assertThat(env.observed.events).hasSize(2);
     }
 
     @Test
-    void isWaitedForByTheLockerThatCloses() {
+    void closeWaitsForCleanupOfCancelledAcquisition() {
       HeldBack held = HeldBack.call();
-      v.store.next(ACQUIRE, held);
-      v.run(v.locker.acquire("a", OPTIONS)).cancel();
-      SignalProbe<Void> close = v.run(v.locker.close());
+      env.store.next(ACQUIRE, held);
+      env.run(env.locker.acquire("a", OPTIONS)).cancel();
+      SignalProbe<Void> close = env.run(env.locker.close());
       assertThat(close.isPending()).isTrue();
 
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
       assertThat(close.end).isEqualTo(SignalType.ON_COMPLETE);
-      assertThat(v.store.calls())
+      assertThat(env.store.calls())
           .containsExactly(ACQUIRE, RELEASE, ScriptedStore.StoreOperation.CLOSE);
     }
 
     @Test
-    void isReleasedOnceWhenNothingIsInDoubt() {
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      v.run(v.locker.acquire("a", OPTIONS)).cancel();
+    void releaseIsNotRepeatedIfNothingIsInDoubt() {
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      env.run(env.locker.acquire("a", OPTIONS)).cancel();
       held.letThrough();
-      v.pass(Duration.ofHours(1));
+      env.pass(Duration.ofHours(1));
 
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
+      assertThat(env.store.count(RELEASE)).isEqualTo(1);
     }
 
     @Test
-    @DisplayName("B25: by a timeout operator that races with the grant")
-    void byATimeoutOperator() {
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
+    void timeoutOperatorRacingWithGrantLeaksNoKey() {
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS).timeout(Duration.ofMillis(100), v.time));
-      v.pass(Duration.ofMillis(100));
+          env.run(env.locker.acquire("a", OPTIONS).timeout(Duration.ofMillis(100), env.time));
+      env.pass(Duration.ofMillis(100));
       held.letThrough();
 
       assertThat(probe.error).isNotNull();
@@ -233,130 +230,129 @@ class AbandonedAcquireTest {
   }
 
   @Nested
-  class OfUnknownOutcome {
+  class UnknownOutcome {
 
     @Test
-    @DisplayName("B04: the keys are freed at once, and again after 1 s and at half the ttl")
-    void isReleasedAndAgainLater() {
-      v.store.next(ACQUIRE, ScriptedStore.answerLost());
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      assertThat(isFree(v)).isTrue();
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
+    void releaseIsSentImmediatelyAndAfterOneSecondAndHalfTtl() {
+      env.store.next(ACQUIRE, ScriptedStore.replyLost());
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      assertThat(isFree(env)).isTrue();
+      assertThat(env.store.count(RELEASE)).isEqualTo(1);
 
-      v.pass(Duration.ofNanos(999_999_999));
-      assertThat(v.store.count(RELEASE)).isEqualTo(1);
-      v.pass(Duration.ofNanos(1));
-      assertThat(v.store.count(RELEASE)).isEqualTo(2);
-      v.pass(Duration.ofMillis(3_999));
-      assertThat(v.store.count(RELEASE)).isEqualTo(2);
-      v.pass(Duration.ofMillis(1));
-      assertThat(v.store.count(RELEASE)).isEqualTo(3);
-      v.pass(Duration.ofHours(1));
-      assertThat(v.store.count(RELEASE)).isEqualTo(3);
+      env.pass(Duration.ofNanos(999_999_999));
+      assertThat(env.store.count(RELEASE)).isEqualTo(1);
+      env.pass(Duration.ofNanos(1));
+      assertThat(env.store.count(RELEASE)).isEqualTo(2);
+      env.pass(Duration.ofMillis(3_999));
+      assertThat(env.store.count(RELEASE)).isEqualTo(2);
+      env.pass(Duration.ofMillis(1));
+      assertThat(env.store.count(RELEASE)).isEqualTo(3);
+      env.pass(Duration.ofHours(1));
+      assertThat(env.store.count(RELEASE)).isEqualTo(3);
     }
 
     @Test
-    void thatTakesEffectLaterIsCaught() {
-      v.store.next(
-          ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofMillis(500));
-      assertThat(isFree(v)).isFalse();
+    void firstRepeatedReleaseFreesDelayedAcquisition() {
+      env.store.next(
+          ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofMillis(500));
+      assertThat(isFree(env)).isFalse();
 
-      v.pass(Duration.ofMillis(500));
-      assertThat(isFree(v)).isTrue();
+      env.pass(Duration.ofMillis(500));
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void thatTakesEffectLaterDoesNotKeepAWaiterFromTheKeysOnceItIsCaught() {
-      v.store.next(
-          ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofMillis(500));
+    void repeatedReleaseOfDelayedAcquisitionWakesWaiter() {
+      env.store.next(
+          ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofMillis(500));
       SignalProbe<Lock> waiter =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(9, Duration.ofHours(1)))));
+          env.run(env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(9, Duration.ofHours(1)))));
       assertThat(waiter.isPending()).isTrue();
 
-      v.pass(Duration.ofMillis(500));
+      env.pass(Duration.ofMillis(500));
       assertThat(waiter.values).hasSize(1);
     }
 
     @Test
-    void thatTakesEffectEvenLaterIsCaught() {
-      v.store.next(
-          ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofSeconds(3), v.time));
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofSeconds(3));
-      assertThat(isFree(v)).isFalse();
+    void secondRepeatedReleaseFreesLongDelayedAcquisition() {
+      env.store.next(
+          ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofSeconds(3), env.time));
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofSeconds(3));
+      assertThat(isFree(env)).isFalse();
 
-      v.pass(Duration.ofSeconds(2));
-      assertThat(isFree(v)).isTrue();
+      env.pass(Duration.ofSeconds(2));
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void thatTakesEffectAfterTheReleaseIsReleasedUntilThatSucceeds() {
-      releaseBeforeALateAcquisitionAndAnOutage(lock -> {});
+    void repeatedReleaseIsRetriedUntilItSucceeds() {
+      releaseBeforeDelayedAcquisitionAndOutage(lock -> {});
 
-      assertThat(isFree(v)).isTrue();
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void thatOutlastsBothRepetitionsIsLeftToExpireIfTheTokenWasRead() {
-      releaseBeforeALateAcquisitionAndAnOutage(lock -> assertThat(lock.token()).isNotEmpty());
-      assertThat(isFree(v)).isFalse();
+    void failedRepeatedReleaseIsNotRetriedIfTokenWasRead() {
+      releaseBeforeDelayedAcquisitionAndOutage(lock -> assertThat(lock.token()).isNotEmpty());
+      assertThat(isFree(env)).isFalse();
 
-      v.pass(TTL);
-      assertThat(isFree(v)).isTrue();
+      env.pass(TTL);
+      assertThat(isFree(env)).isTrue();
     }
 
-    private void releaseBeforeALateAcquisitionAndAnOutage(Consumer<Lock> use) {
-      v.store.next(
-          ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofMillis(500), v.time));
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
-      v.pass(Duration.ofMillis(400));
+    private void releaseBeforeDelayedAcquisitionAndOutage(Consumer<Lock> use) {
+      env.store.next(
+          ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
+      env.pass(Duration.ofMillis(400));
       use.accept(probe.value());
-      v.get(probe.value().release());
+      env.get(probe.value().release());
       for (int i = 0; i < 6; i++) {
-        v.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+        env.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
       }
-      v.pass(Duration.ofSeconds(8));
+      env.pass(Duration.ofSeconds(8));
     }
 
     @Test
-    void thatTookEffectButWasNotConfirmedByReplicasIsReleased() {
-      v.store.next(
+    void unreplicatedAcquisitionIsReleased() {
+      env.store.next(
           ACQUIRE, ScriptedStore.executedButFails(StoreProblem.Reason.NOT_REPLICATED, true));
-      v.run(v.locker.tryAcquire("a", OPTIONS));
+      env.run(env.locker.tryAcquire("a", OPTIONS));
 
       assertNothingRemains();
     }
 
     @Test
-    @DisplayName("B43: the next attempt of the same acquisition is not blocked by its own key")
-    void doesNotBlockTheNextAttempt() {
-      v.store.next(ACQUIRE, ScriptedStore.answerLost());
+    void nextAttemptIsNotBlockedByOwnKey() {
+      env.store.next(ACQUIRE, ScriptedStore.replyLost());
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      v.pass(Duration.ofSeconds(1));
+          env.run(
+              env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
+      env.pass(Duration.ofSeconds(1));
 
-      assertThat(v.get(probe.value().ttl())).isEqualTo(TTL);
-      v.get(probe.value().release());
+      assertThat(env.get(probe.value().ttl())).isEqualTo(TTL);
+      env.get(probe.value().release());
       assertNothingRemains();
     }
 
     @Test
-    void isNotReleasedWhileAnotherAttemptIsUnanswered() {
+    void releaseWaitsForAttemptInFlight() {
       HeldBack second = HeldBack.call();
-      v.store.next(ACQUIRE, ScriptedStore.answerLost(), second);
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
-      v.pass(Duration.ofSeconds(1));
+      env.store.next(ACQUIRE, ScriptedStore.replyLost(), second);
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
+      env.pass(Duration.ofSeconds(1));
       probe.cancel();
-      v.pass(Duration.ofSeconds(1));
-      assertThat(v.store.calls()).containsExactly(ACQUIRE, ACQUIRE);
+      env.pass(Duration.ofSeconds(1));
+      assertThat(env.store.calls()).containsExactly(ACQUIRE, ACQUIRE);
 
       second.letThrough();
 
@@ -364,10 +360,11 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void thatIsNotWaitedForIsReleased() {
-      v.store.next(ACQUIRE, ScriptedStore.answerLost());
+    void cancelDuringBackoffReleasesKeysInDoubt() {
+      env.store.next(ACQUIRE, ScriptedStore.replyLost());
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
+          env.run(
+              env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
       probe.cancel();
 
       assertNothingRemains();
@@ -375,84 +372,86 @@ class AbandonedAcquireTest {
   }
 
   @Nested
-  class WithATokenOfTheUsers {
+  class CallerSuppliedToken {
 
-    private final LockOptions own = OPTIONS.token(TOKEN);
+    private final LockOptions withToken = OPTIONS.token(TOKEN);
 
     @Test
-    void isReleasedIfItWasFresh() {
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      v.run(v.locker.acquire("a", own)).cancel();
+    void cancelledFirstAcquisitionIsReleased() {
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      env.run(env.locker.acquire("a", withToken)).cancel();
       held.letThrough();
 
       assertNothingRemains();
     }
 
     @Test
-    void isLeftToItsTtlAndReportedIfItWasReentered() {
-      v.get(v.another().acquire("a", own));
-      HeldBack held = HeldBack.answer();
-      v.store.next(ACQUIRE, held);
-      v.run(v.locker.acquire("a", own)).cancel();
+    void cancelledReentryIsReportedAndLeftToExpire() {
+      env.get(env.another().acquire("a", withToken));
+      HeldBack held = HeldBack.reply();
+      env.store.next(ACQUIRE, held);
+      env.run(env.locker.acquire("a", withToken)).cancel();
       held.letThrough();
-      v.pass(Duration.ofSeconds(5));
+      env.pass(Duration.ofSeconds(5));
 
-      assertThat(v.store.count(RELEASE)).isZero();
-      assertThat(v.observed.count("abandoned")).isEqualTo(1);
-      v.pass(Duration.ofSeconds(5));
+      assertThat(env.store.count(RELEASE)).isZero();
+      assertThat(env.observed.count("abandoned")).isEqualTo(1);
+      env.pass(Duration.ofSeconds(5));
       assertNothingRemains();
     }
 
     @Test
-    void isLeftToItsTtlIfItIsInDoubt() {
-      v.store.next(ACQUIRE, ScriptedStore.answerLost());
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", own));
-      v.pass(Duration.ofSeconds(9));
+    void acquisitionInDoubtIsLeftToExpire() {
+      env.store.next(ACQUIRE, ScriptedStore.replyLost());
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", withToken));
+      env.pass(Duration.ofSeconds(9));
 
-      assertThat(v.store.count(RELEASE)).isZero();
-      v.pass(Duration.ofSeconds(1));
+      assertThat(env.store.count(RELEASE)).isZero();
+      env.pass(Duration.ofSeconds(1));
       assertNothingRemains();
     }
   }
 
   @Nested
-  class GrantedLate {
+  class LateGrant {
 
-    private final VirtualLocker v =
+    private final VirtualLocker env =
         new VirtualLocker(builder -> builder.commandTimeout(Duration.ofSeconds(1)));
-    private final HeldBack held = HeldBack.answer();
+    private final HeldBack held = HeldBack.reply();
 
     @Test
-    @DisplayName("B57: after its deadline, so it is not delivered but freed")
-    void afterTheDeadline() {
-      v.store.next(ACQUIRE, held);
-      SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
-      v.pass(Duration.ofMillis(995));
+    void grantAfterDeadlineIsReleasedInsteadOfDelivered() {
+      env.store.next(ACQUIRE, held);
+      SignalProbe<Lock> probe =
+          env.run(env.locker.tryAcquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
+      env.pass(Duration.ofMillis(995));
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
-      assertThat(isFree(v)).isTrue();
-      assertThat(v.observed.events).containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
+      assertThat(isFree(env)).isTrue();
+      assertThat(env.observed.events)
+          .containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
     }
 
     @Test
-    void afterTheDeadlineToAWaiterIsAskedForAgain() {
-      v.store.next(ACQUIRE, held);
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
-      v.pass(Duration.ofMillis(995));
+    void waiterRetriesIfGrantArrivesAfterDeadline() {
+      env.store.next(ACQUIRE, held);
+      SignalProbe<Lock> probe =
+          env.run(env.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
+      env.pass(Duration.ofMillis(995));
       held.letThrough();
-      v.pass(Duration.ofSeconds(1));
+      env.pass(Duration.ofSeconds(1));
 
-      assertThat(v.store.count(ACQUIRE)).isEqualTo(2);
+      assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
       assertThat(probe.value().keys()).containsExactly("a");
     }
 
     @Test
-    void butPublishedAfterTheDeadline() {
-      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyUsers));
+    void tryAcquireFailsIfDeliveryIsDelayedPastDeadline() {
+      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyScheduler));
       SignalProbe<Lock> probe = slow.run(slow.locker.tryAcquire("a", OPTIONS));
       slow.pass(Duration.ofMillis(9_950));
       deliverSignals();
@@ -468,11 +467,11 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void butPublishedAfterTheDeadlineToAWaiterThatKeepsItsPlace() {
-      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyUsers).turn(TTL));
-      LockOptions patient = OPTIONS.waitAtMost(Duration.ofMinutes(1));
-      SignalProbe<Lock> first = slow.run(slow.locker.acquire("a", patient));
-      SignalProbe<Lock> second = slow.run(slow.locker.acquire("a", patient));
+    void waiterKeepsPositionIfDeliveryIsDelayedPastDeadline() {
+      VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyScheduler).turn(TTL));
+      LockOptions longWait = OPTIONS.waitAtMost(Duration.ofMinutes(1));
+      SignalProbe<Lock> first = slow.run(slow.locker.acquire("a", longWait));
+      SignalProbe<Lock> second = slow.run(slow.locker.acquire("a", longWait));
       slow.pass(Duration.ofMillis(9_950));
       deliverSignals();
       slow.time.advanceTime();
@@ -483,126 +482,128 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void afterTryAcquireHasFailed() {
-      v.store.next(ACQUIRE, held);
-      failRetry(v);
-      SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofSeconds(1));
+    void grantAfterTryAcquireFailedIsReleased() {
+      env.store.next(ACQUIRE, held);
+      failRetry(env);
+      SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofSeconds(1));
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
-      assertThat(v.store.count(RELEASE)).isZero();
+      assertThat(env.store.count(RELEASE)).isZero();
 
       held.letThrough();
-      v.time.advanceTime();
-      assertThat(isFree(v)).isTrue();
-      assertThat(v.observed.count("abandoned")).isEqualTo(1);
+      env.time.advanceTime();
+      assertThat(isFree(env)).isTrue();
+      assertThat(env.observed.count("abandoned")).isEqualTo(1);
     }
 
     @Test
-    void afterTheAttemptTimedOutButBeforeTheDeadlineIsUsed() {
-      v.store.next(ACQUIRE, held);
-      v.store.always(ACQUIRE, ScriptedStore.swallowed());
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
-      v.pass(Duration.ofSeconds(3));
+    void grantAfterCommandTimeoutButBeforeDeadlineIsUsed() {
+      env.store.next(ACQUIRE, held);
+      env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
+      env.pass(Duration.ofSeconds(3));
       assertThat(probe.isPending()).isTrue();
 
       held.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
       assertThat(probe.value().remaining()).isEqualTo(Duration.ofMillis(10_000 - 102 - 3_000));
     }
 
     @Test
-    void doesNotDelayTheReleaseOfTheLockThatALaterAttemptGot() {
+    void attemptInFlightDoesNotDelayReleaseOfLaterAttempt() {
       HeldBack call = HeldBack.call();
-      v.store.next(ACQUIRE, call);
+      env.store.next(ACQUIRE, call);
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      v.pass(Duration.ofSeconds(2));
-      v.run(probe.value().release());
-      assertThat(isFree(v)).isTrue();
+          env.run(
+              env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
+      env.pass(Duration.ofSeconds(2));
+      env.run(probe.value().release());
+      assertThat(isFree(env)).isTrue();
 
       call.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(v.store.count(RELEASE)).isEqualTo(2);
-      assertThat(isFree(v)).isTrue();
+      assertThat(env.store.count(RELEASE)).isEqualTo(2);
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void afterItWasGivenUpForLostIsFreedAllTheSame() {
+    void grantLongAfterTtlIsStillReleased() {
       HeldBack call = HeldBack.call();
-      v.store.next(ACQUIRE, call);
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofMinutes(1));
+      env.store.next(ACQUIRE, call);
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofMinutes(1));
 
       call.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(isFree(v)).isTrue();
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void afterItWasGivenUpForLostIsFreedAlsoWithATokenOfTheUsers() {
+    void grantLongAfterTtlIsReleasedForCallerSuppliedToken() {
       HeldBack call = HeldBack.call();
-      v.store.next(ACQUIRE, call);
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS.token(TOKEN)));
-      v.pass(Duration.ofMinutes(1));
+      env.store.next(ACQUIRE, call);
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS.token(TOKEN)));
+      env.pass(Duration.ofMinutes(1));
 
       call.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(isFree(v)).isTrue();
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void afterTheLockThatALaterAttemptGotHasExpiredIsFreed() {
+    void grantAfterLockOfLaterAttemptExpiredIsReleased() {
       HeldBack call = HeldBack.call();
-      v.store.next(ACQUIRE, call);
+      env.store.next(ACQUIRE, call);
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      v.pass(Duration.ofSeconds(2));
+          env.run(
+              env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
+      env.pass(Duration.ofSeconds(2));
       assertThat(probe.value().isValid()).isTrue();
-      v.pass(Duration.ofMillis(10_050));
+      env.pass(Duration.ofMillis(10_050));
       assertThat(probe.value().isValid()).isFalse();
 
       call.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(isFree(v)).isTrue();
+      assertThat(isFree(env)).isTrue();
     }
 
     @Test
-    void afterAnotherAttemptWasGrantedAndReleasedIsFreed() {
+    void grantAfterLockOfLaterAttemptWasReleasedIsReleased() {
       HeldBack call = HeldBack.call();
-      v.store.next(ACQUIRE, call);
+      env.store.next(ACQUIRE, call);
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      v.pass(Duration.ofSeconds(2));
-      SignalProbe<Boolean> release = v.run(probe.value().release());
-      v.pass(Duration.ofMinutes(1));
+          env.run(
+              env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
+      env.pass(Duration.ofSeconds(2));
+      SignalProbe<Boolean> release = env.run(probe.value().release());
+      env.pass(Duration.ofMinutes(1));
       assertThat(release.end).isNotNull();
 
       call.letThrough();
-      v.time.advanceTime();
+      env.time.advanceTime();
 
-      assertThat(isFree(v)).isTrue();
+      assertThat(isFree(env)).isTrue();
     }
   }
 
   @Nested
-  class NeverAnswered {
+  class NoReply {
 
     @Test
-    @DisplayName("G8: tryAcquire ends with the time for a command")
-    void tryAcquireEndsWithTheTimeForACommand() {
-      v.store.always(ACQUIRE, ScriptedStore.swallowed());
-      SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
+    void tryAcquireFailsAfterTwoCommandTimeouts() {
+      env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+      SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
 
-      v.pass(Duration.ofMillis(3_999));
+      env.pass(Duration.ofMillis(3_999));
       assertThat(probe.isPending()).isTrue();
-      v.pass(Duration.ofMillis(1));
+      env.pass(Duration.ofMillis(1));
       assertThat(probe.error)
           .isInstanceOfSatisfying(
               LockStoreException.class,
@@ -610,32 +611,32 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void theRetryOfTryAcquireEndsWithTheTtlIfThatIsShorter() {
-      v.store.always(ACQUIRE, ScriptedStore.swallowed());
-      SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", Duration.ofMillis(500)));
-      v.pass(Duration.ofMillis(2_500));
+    void retryOfTryAcquireTimesOutAfterTtlIfShorter() {
+      env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+      SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", Duration.ofMillis(500)));
+      env.pass(Duration.ofMillis(2_500));
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
     }
 
     @Test
-    void acquireEndsWithWaitAtMostIfThatIsShorter() {
-      v.store.always(ACQUIRE, ScriptedStore.swallowed());
+    void acquireFailsAfterWaitAtMostIfShorter() {
+      env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe =
-          v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofMillis(300))));
-      v.pass(Duration.ofMillis(300));
+          env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofMillis(300))));
+      env.pass(Duration.ofMillis(300));
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
     }
 
     @Test
-    void isForgottenWhenItsTtlIsOver() {
-      v.store.next(ACQUIRE, ScriptedStore.swallowed());
-      failRetry(v);
-      v.run(v.locker.tryAcquire("a", OPTIONS));
-      v.pass(Duration.ofSeconds(12));
+    void attemptWithoutReplyDoesNotDelayCloseAfterTtl() {
+      env.store.next(ACQUIRE, ScriptedStore.neverReplies());
+      failRetry(env);
+      env.run(env.locker.tryAcquire("a", OPTIONS));
+      env.pass(Duration.ofSeconds(12));
 
-      assertThat(v.run(v.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
+      assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
     }
   }
 }

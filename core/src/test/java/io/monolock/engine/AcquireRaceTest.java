@@ -22,7 +22,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -38,7 +37,7 @@ import reactor.test.util.RaceTestUtils;
 import reactor.util.context.ContextView;
 import reactor.util.retry.Retry;
 
-/** What two threads may do to one acquisition at once, in real time. */
+/** Races between two threads on one acquisition, in real time. */
 class AcquireRaceTest {
 
   private static final int ROUNDS = 200;
@@ -56,12 +55,12 @@ class AcquireRaceTest {
     eventLoop.dispose();
   }
 
-  /** Completes only when no acquisition is left over. */
+  /** Closes the locker, which completes only if no acquisition is pending. */
   private void assertNothingRemains() {
     locker.close().block(Duration.ofSeconds(20));
   }
 
-  /** A lock that won against the cancel is delivered a moment later, and is the subscriber's. */
+  /** A lock that wins the race with the cancellation is delivered later and must be released. */
   private void assertIsFreeUnlessDelivered(String key, List<Lock> delivered) {
     await()
         .pollInterval(Duration.ofMillis(1))
@@ -70,7 +69,7 @@ class AcquireRaceTest {
   }
 
   @Test
-  void cancelAgainstRequestLeavesNothing() {
+  void cancelRacingWithRequestLeaksNothing() {
     for (int i = 0; i < ROUNDS; i++) {
       String key = "key" + i;
       IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
@@ -83,11 +82,11 @@ class AcquireRaceTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  void cancelInTheMidstOfRequestLeavesNothing(int reading) {
+  void cancelDuringRequestLeaksNothing(int clockRead) {
     IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
-    InterruptedTimer timer = new InterruptedTimer();
+    InterleavingTimer timer = new InterleavingTimer();
     ReactiveLocker cancelled = lockerOn(timer);
-    timer.interrupt(cancelled, reading, subscriber::cancel);
+    timer.runAtClockRead(cancelled, clockRead, subscriber::cancel);
     cancelled.tryAcquire("a", OPTIONS).subscribe(subscriber);
     subscriber.request(1);
 
@@ -98,7 +97,7 @@ class AcquireRaceTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  void cancelInTheMidstOfRequestIsReportedAfterTheBeginning(int reading) {
+  void cancelDuringRequestIsObservedAfterStartEvent(int clockRead) {
     List<String> reported = new ArrayList<>();
     LockObserver observer =
         new LockObserver() {
@@ -119,7 +118,7 @@ class AcquireRaceTest {
           }
         };
     IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
-    InterruptedTimer timer = new InterruptedTimer();
+    InterleavingTimer timer = new InterleavingTimer();
     ReactiveLocker cancelled =
         ReactiveLocker.builder(store)
             .publishOn(Schedulers.immediate())
@@ -127,7 +126,7 @@ class AcquireRaceTest {
             .observer(observer)
             .build();
     cancelled.tryAcquire("a", OPTIONS).subscribe(subscriber);
-    timer.interrupt(cancelled, reading, subscriber::cancel);
+    timer.runAtClockRead(cancelled, clockRead, subscriber::cancel);
     subscriber.request(1);
 
     assertThat(reported).containsExactly("asked", "ended");
@@ -135,15 +134,15 @@ class AcquireRaceTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16})
-  void cancelOfTheNextOneInTheMidstOfAReleaseDelaysNothing(int reading) {
+  void cancelOfNextWaiterDuringReleaseDelaysNothing(int clockRead) {
     IdleSubscriber<Lock> next = new IdleSubscriber<>();
-    InterruptedTimer timer = new InterruptedTimer();
+    InterleavingTimer timer = new InterleavingTimer();
     ReactiveLocker locker = lockerOn(timer);
     Lock lock = locker.acquire("a", OPTIONS.fenced(true)).block();
     locker.acquire("a", OPTIONS.fenced(true)).subscribe(next);
     next.request(1);
 
-    timer.interrupt(locker, reading, next::cancel);
+    timer.runAtClockRead(locker, clockRead, next::cancel);
     assertThat(lock.release().block(Duration.ofSeconds(20))).isTrue();
     next.cancel();
     next.values.forEach(granted -> granted.release().block());
@@ -159,23 +158,23 @@ class AcquireRaceTest {
         .build();
   }
 
-  /** The clock is read at many places on the way of a call: this one does something at one. */
-  private static final class InterruptedTimer implements Scheduler {
+  /** Runs an action at the nth clock read, to inject an event at many points of a call. */
+  private static final class InterleavingTimer implements Scheduler {
 
     private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
-    private final AtomicInteger readings = new AtomicInteger(Integer.MAX_VALUE);
+    private final AtomicInteger readsUntilAction = new AtomicInteger(Integer.MAX_VALUE);
     private Runnable action = () -> {};
 
     /** Like another thread, the action has to wait until the engine lock is free. */
-    void interrupt(ReactiveLocker locker, int reading, Runnable action) {
+    void runAtClockRead(ReactiveLocker locker, int clockRead, Runnable action) {
       EngineLock lock = ((StoreLocker) locker).engine().lock();
       this.action = () -> lock.run(() -> lock.afterUnlock(action));
-      readings.set(reading);
+      readsUntilAction.set(clockRead);
     }
 
     @Override
     public long now(TimeUnit unit) {
-      if (readings.decrementAndGet() == 0) {
+      if (readsUntilAction.decrementAndGet() == 0) {
         action.run();
       }
       return time.now(unit);
@@ -198,10 +197,10 @@ class AcquireRaceTest {
   }
 
   @Test
-  void cancelAgainstGrantAbandonsAtMostOnce() {
+  void cancelRacingWithGrantAbandonsAtMostOnce() {
     int delivered = 0;
     for (int i = 0; i < ROUNDS; i++) {
-      HeldBack held = HeldBack.answer();
+      HeldBack held = HeldBack.reply();
       store.next(ACQUIRE, held);
       String key = "key" + i;
       SignalProbe<Lock> probe = new SignalProbe<>();
@@ -217,8 +216,7 @@ class AcquireRaceTest {
   }
 
   @Test
-  @DisplayName("B34: a grant against the end of waiting gives the lock or the error, never both")
-  void grantAgainstTheEndOfWaiting() {
+  void grantRacingWithWaitTimeoutLeaksNothing() {
     LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(2));
     Flux.range(0, ROUNDS)
         .flatMap(
@@ -244,18 +242,18 @@ class AcquireRaceTest {
   }
 
   @Test
-  void noWaiterIsForgottenByASpecWithoutDelay() {
+  void allWaitersAreServedWithImmediateRetry() {
     contend(Retry.indefinitely());
   }
 
   @Test
-  void noWaiterIsForgottenByASpecOfTheShortestDelays() {
+  void allWaitersAreServedWithZeroDelayRetry() {
     contend(Retry.fixedDelay(Long.MAX_VALUE, Duration.ZERO));
   }
 
-  /** Waiters whose holder's ttl is far off go on only if their spec says so. */
+  /** The holders' TTL is long, so waiters make progress only through their retry spec. */
   private void contend(Retry retry) {
-    store.always(ACQUIRE, ScriptedStore.answersOn(eventLoop));
+    store.always(ACQUIRE, ScriptedStore.repliesOn(eventLoop));
     LockOptions options = OPTIONS.retry(retry).waitAtMost(Duration.ofSeconds(20));
     long served =
         Flux.range(0, 64)
@@ -273,7 +271,7 @@ class AcquireRaceTest {
     assertNothingRemains();
   }
 
-  /** Requests nothing by itself. */
+  /** Signals no demand on subscription. */
   private static final class IdleSubscriber<T> extends BaseSubscriber<T> {
     final List<T> values = new CopyOnWriteArrayList<>();
 

@@ -16,115 +16,115 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** What a locker shows of its holders and waiters. */
+/** Checks the holders and waiters that {@code activity()} lists. */
 class ActivityTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  private LockActivity only() {
-    assertThat(v.locker.activity()).hasSize(1);
-    return v.locker.activity().get(0);
+  private LockActivity singleActivity() {
+    assertThat(env.locker.activity()).hasSize(1);
+    return env.locker.activity().get(0);
   }
 
   @Test
-  void nothingIsShownBeforeTheFirstCall() {
-    assertThat(v.locker.activity()).isEmpty();
+  void activityIsInitiallyEmpty() {
+    assertThat(env.locker.activity()).isEmpty();
   }
 
   @Test
-  void heldLockIsShownWithItsAgeAndWhatRemains() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.pass(Duration.ofSeconds(2));
+  void heldLockIsListedWithAgeAndRemainingTime() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.pass(Duration.ofSeconds(2));
 
-    LockActivity shown = only();
+    LockActivity activity = singleActivity();
 
-    assertThat(shown.keys()).isEqualTo(Set.of("a"));
-    assertThat(shown.state()).isEqualTo(State.HELD);
-    assertThat(shown.age()).isEqualTo(Duration.ofSeconds(2));
-    assertThat(shown.remaining()).isEqualTo(lock.remaining());
+    assertThat(activity.keys()).isEqualTo(Set.of("a"));
+    assertThat(activity.state()).isEqualTo(State.HELD);
+    assertThat(activity.age()).isEqualTo(Duration.ofSeconds(2));
+    assertThat(activity.remaining()).isEqualTo(lock.remaining());
   }
 
   @Test
-  void lockOfAScopeIsShown() {
-    v.run(v.locker.withLock("a", TTL, Mono.never()));
+  void scopedLockIsListed() {
+    env.run(env.locker.withLock("a", TTL, Mono.never()));
 
-    assertThat(only().state()).isEqualTo(State.HELD);
+    assertThat(singleActivity().state()).isEqualTo(State.HELD);
   }
 
   @Test
-  void attachedLockIsShown() {
-    Lock lock = v.get(v.another().acquire("a", TTL));
+  void attachedLockIsListed() {
+    Lock lock = env.get(env.another().acquire("a", TTL));
 
-    v.get(v.locker.attach(lock.keys(), lock.token(), LockOptions.of(TTL)));
+    env.get(env.locker.attach(lock.keys(), lock.token(), LockOptions.of(TTL)));
 
-    assertThat(only().state()).isEqualTo(State.HELD);
+    assertThat(singleActivity().state()).isEqualTo(State.HELD);
   }
 
   @Test
-  void waitersAreShownOldestFirst() {
-    v.get(v.another().acquire("a", TTL));
-    v.run(v.locker.acquire("a", TTL));
-    v.pass(Duration.ofSeconds(1));
-    v.run(v.locker.acquire("a", TTL));
+  void waitersAreListedOldestFirst() {
+    env.get(env.another().acquire("a", TTL));
+    env.run(env.locker.acquire("a", TTL));
+    env.pass(Duration.ofSeconds(1));
+    env.run(env.locker.acquire("a", TTL));
 
-    assertThat(v.locker.activity())
+    assertThat(env.locker.activity())
         .extracting(LockActivity::state, LockActivity::age)
         .containsExactly(
             tuple(State.WAITING, Duration.ofSeconds(1)), tuple(State.WAITING, Duration.ZERO));
   }
 
   @Test
-  void releaseThatIsNotAnsweredIsShown() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.store.next(StoreOperation.RELEASE, ScriptedStore.swallowed());
+  void releaseInFlightIsListed() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.store.next(StoreOperation.RELEASE, ScriptedStore.neverReplies());
 
-    v.run(lock.release());
+    env.run(lock.release());
 
-    assertThat(only().state()).isEqualTo(State.RELEASING);
-    assertThat(only().remaining()).isZero();
+    assertThat(singleActivity().state()).isEqualTo(State.RELEASING);
+    assertThat(singleActivity().remaining()).isZero();
   }
 
   @Test
-  void whatIsOverIsNotShown() {
-    v.get(v.get(v.locker.acquire("a", TTL)).release());
-    v.get(v.another().acquire("a", Duration.ofHours(1)));
-    SignalProbe<Lock> cancelled = v.run(v.locker.acquire("a", TTL));
+  void releasedCancelledAndExpiredLocksAreNotListed() {
+    env.get(env.get(env.locker.acquire("a", TTL)).release());
+    env.get(env.another().acquire("a", Duration.ofHours(1)));
+    SignalProbe<Lock> cancelled = env.run(env.locker.acquire("a", TTL));
     cancelled.cancel();
-    v.get(v.locker.acquire("b", TTL));
-    v.pass(TTL);
+    env.get(env.locker.acquire("b", TTL));
+    env.pass(TTL);
 
-    assertThat(v.locker.activity()).isEmpty();
+    assertThat(env.locker.activity()).isEmpty();
   }
 
   @Test
-  void waiterThatCancelledIsNotShownThoughTheAnswerIsStillAwaited() {
-    v.store.next(StoreOperation.ACQUIRE, ScriptedStore.swallowed());
-    SignalProbe<Lock> probe = v.run(v.locker.acquire("a", TTL));
-    assertThat(only().state()).isEqualTo(State.WAITING);
+  void cancelledWaiterIsNotListedWhileAttemptIsInFlight() {
+    env.store.next(StoreOperation.ACQUIRE, ScriptedStore.neverReplies());
+    SignalProbe<Lock> probe = env.run(env.locker.acquire("a", TTL));
+    assertThat(singleActivity().state()).isEqualTo(State.WAITING);
 
     probe.cancel();
 
-    assertThat(v.locker.activity()).isEmpty();
+    assertThat(env.locker.activity()).isEmpty();
   }
 
   @Test
-  void idsAreThoseThatTheObserverGets() {
-    v.get(v.locker.acquire("a", TTL));
+  void idsMatchObserverIds() {
+    env.get(env.locker.acquire("a", TTL));
 
-    assertThat(v.observed.ids).contains(only().id());
+    assertThat(env.observed.ids).contains(singleActivity().id());
   }
 
   @Test
-  void lockersOfOneProcessCountTogether() {
-    ReactiveLocker other = v.another();
-    v.get(v.locker.acquire("a", TTL));
-    v.get(other.acquire("b", TTL));
+  void idsAreUniqueAcrossLockers() {
+    ReactiveLocker other = env.another();
+    env.get(env.locker.acquire("a", TTL));
+    env.get(other.acquire("b", TTL));
 
     assertThat(other.activity())
         .extracting(LockActivity::id)
         .hasSize(1)
-        .doesNotContain(only().id());
+        .doesNotContain(singleActivity().id());
   }
 }

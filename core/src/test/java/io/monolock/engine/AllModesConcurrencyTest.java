@@ -47,7 +47,7 @@ class AllModesConcurrencyTest {
   private static final int THREADS = 4;
   private static final int CALLS_PER_THREAD = 12;
   private static final int PERMITS = 2;
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofHours(1))
           .waitAtMost(Duration.ofHours(1))
@@ -74,13 +74,13 @@ class AllModesConcurrencyTest {
   }
 
   @Test
-  void locksExcludeEachOtherAndLeaveNothing() {
+  void locksAreMutuallyExclusiveAndLeakNothing() {
     IntStream.range(0, 12).forEach(this::runRound);
   }
 
   @Test
   @Tag("thorough")
-  void locksExcludeEachOtherAndLeaveNothingForMoreSeeds() {
+  void locksAreMutuallyExclusiveAndLeakNothingForMoreSeeds() {
     IntStream.range(12, 300).forEach(this::runRound);
   }
 
@@ -89,7 +89,7 @@ class AllModesConcurrencyTest {
     ScriptedStore store = new ScriptedStore(memory);
     for (ScriptedStore.StoreOperation operation : ScriptedStore.StoreOperation.values()) {
       if (random.nextBoolean()) {
-        store.always(operation, ScriptedStore.answersOn(threads));
+        store.always(operation, ScriptedStore.repliesOn(threads));
       }
     }
     List<ForeignCallDetector> detectors =
@@ -111,12 +111,12 @@ class AllModesConcurrencyTest {
     }
 
     Mono.when(callers)
-        .timeout(PATIENCE, Mono.error(() -> new AssertionError("stalled with seed " + seed)))
+        .timeout(TIMEOUT, Mono.error(() -> new AssertionError("stalled with seed " + seed)))
         .block();
 
     await("cleanup with seed " + seed)
         .pollInterval(Duration.ofMillis(1))
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .until(() -> lockers.stream().allMatch(AllModesConcurrencyTest::isIdle));
     assertThat(conflicts).as("conflicts with seed %d", seed).isEmpty();
     assertThat(grants.getAndSet(0)).isPositive();
@@ -133,12 +133,14 @@ class AllModesConcurrencyTest {
             : Mono.delay(Duration.ofNanos(random.nextInt(500_000)), threads);
     Function<Lock, Mono<Void>> body =
         lock -> Mono.fromRunnable(() -> enter(lock)).then(work).then();
-    Duration moment = Duration.ofNanos(random.nextInt(3_000_000));
+    Duration shortDelay = Duration.ofNanos(random.nextInt(3_000_000));
     return switch (random.nextInt(8)) {
       case 0 -> locker.tryWithLock(keys, mode, body);
-      case 1 -> locker.withLock(keys, mode, body).take(moment, threads);
+      case 1 -> locker.withLock(keys, mode, body).take(shortDelay, threads);
       case 2 ->
-          locker.withLock(keys, mode.waitAtMost(moment), body).onErrorComplete(LockException.class);
+          locker
+              .withLock(keys, mode.waitAtMost(shortDelay), body)
+              .onErrorComplete(LockException.class);
       case 3 -> locker.withLock(keys, mode.token("%022x".formatted(random.nextLong())), body);
       case 4 ->
           locker

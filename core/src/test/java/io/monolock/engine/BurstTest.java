@@ -22,31 +22,31 @@ class BurstTest {
   private static final int WINDOW = 1_024;
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private List<SignalProbe<Lock>> burst(String prefix, int size) {
     return IntStream.range(0, size)
-        .mapToObj(i -> v.run(v.locker.acquire(prefix + i, OPTIONS)))
+        .mapToObj(i -> env.run(env.locker.acquire(prefix + i, OPTIONS)))
         .toList();
   }
 
   @Test
-  void attemptsBeyondTheWindowAreSentAsResponsesArrive() {
-    HeldBack responses = HeldBack.answer();
-    v.store.always(ACQUIRE, responses);
+  void attemptsBeyondWindowAreSentAsRepliesArrive() {
+    HeldBack replies = HeldBack.reply();
+    env.store.always(ACQUIRE, replies);
     List<SignalProbe<Lock>> callers = burst("key", WINDOW + 200);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(WINDOW);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(WINDOW);
 
-    responses.letThrough();
-    v.pass(Duration.ZERO);
+    replies.letThrough();
+    env.pass(Duration.ZERO);
 
     assertThat(callers).allMatch(caller -> caller.value().isValid());
   }
 
   @Test
-  void loopingCallersDoNotOvertakeAParkedCaller() {
+  void loopingCallersDoNotOvertakeParkedCaller() {
     VirtualLocker busy = new VirtualLocker(builder -> builder.publishOn(Schedulers.immediate()));
-    busy.store.always(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(100), busy.time));
+    busy.store.always(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(100), busy.time));
     for (int i = 0; i < WINDOW; i++) {
       busy.run(busy.locker.withLock("key" + i, OPTIONS, Mono.empty()).repeat());
     }
@@ -58,9 +58,9 @@ class BurstTest {
   }
 
   @Test
-  void callersParkedDuringAnOutageCountAsWaiters() {
+  void callersParkedDuringOutageCountAsWaiters() {
     VirtualLocker limited = new VirtualLocker(builder -> builder.maxWaiters(10));
-    limited.store.always(ACQUIRE, ScriptedStore.swallowed());
+    limited.store.always(ACQUIRE, ScriptedStore.neverReplies());
     for (int i = 0; i < 2 * WINDOW; i++) {
       limited.run(limited.locker.acquire("key" + i, OPTIONS));
     }
@@ -72,27 +72,27 @@ class BurstTest {
   }
 
   @Test
-  void silentNodeDoesNotBlockOtherKeys() {
+  void unresponsiveNodeDoesNotBlockOtherKeys() {
     for (String prefix : List.of("a", "b")) {
-      v.store.always(ACQUIRE, ScriptedStore.swallowed());
+      env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       burst(prefix, WINDOW - 1);
-      v.store.heal(ACQUIRE);
+      env.store.heal(ACQUIRE);
 
-      assertThat(v.run(v.locker.acquire(prefix, OPTIONS)).values).hasSize(1);
+      assertThat(env.run(env.locker.acquire(prefix, OPTIONS)).values).hasSize(1);
     }
   }
 
   @Test
-  void fullWindowIsAStoreErrorForWaitersAndDoesNotDelaySingleAttempts() {
-    v.store.always(ACQUIRE, ScriptedStore.swallowed());
+  void fullWindowFailsWaitersButDoesNotDelaySingleAttempts() {
+    env.store.always(ACQUIRE, ScriptedStore.neverReplies());
     burst("key", WINDOW);
-    v.store.heal(ACQUIRE);
+    env.store.heal(ACQUIRE);
     SignalProbe<Lock> waiter =
-        v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+        env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(waiter.error).isInstanceOf(LockStoreException.class);
-    assertThat(v.run(v.locker.tryAcquire("b", OPTIONS)).values).hasSize(1);
+    assertThat(env.run(env.locker.tryAcquire("b", OPTIONS)).values).hasSize(1);
   }
 }

@@ -2,7 +2,7 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.fails;
-import static io.monolock.engine.ScriptedStore.swallowed;
+import static io.monolock.engine.ScriptedStore.neverReplies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,17 +33,16 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-@DisplayName("G8: close")
 class CloseTest {
 
   private static final Duration TTL = Duration.ofMinutes(1);
   private static final LockOptions FINISHING = LockOptions.of(TTL).finishOnCancel(true);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  /** Closes, but keeps what is in memory to look at. */
+  /** Closes the locker but not the in-memory store, so that the test can inspect the keys. */
   private SignalProbe<Void> close() {
-    v.store.always(
+    env.store.always(
         StoreOperation.CLOSE,
         new CallOutcome() {
           @Override
@@ -52,155 +50,154 @@ class CloseTest {
             return Mono.empty();
           }
         });
-    return v.run(v.locker.close());
+    return env.run(env.locker.close());
   }
 
-  private static boolean isDone(SignalProbe<Void> probe) {
+  private static boolean isCompleted(SignalProbe<Void> probe) {
     return probe.end != null && probe.error == null;
   }
 
   @Test
-  void lockerThatHoldsNothingClosesAtOnce() {
-    assertThat(isDone(close())).isTrue();
-    assertThat(v.store.calls()).containsExactly(StoreOperation.CLOSE);
+  void idleLockerClosesImmediately() {
+    assertThat(isCompleted(close())).isTrue();
+    assertThat(env.store.calls()).containsExactly(StoreOperation.CLOSE);
   }
 
   @Test
-  @DisplayName("B32: waiters end with the error of a closed locker")
-  void waitersEndWithTheErrorOfAClosedLocker() {
-    v.get(v.another().acquire("a", TTL));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", TTL));
+  void waitersFailWithLockerClosedException() {
+    env.get(env.another().acquire("a", TTL));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", TTL));
 
     SignalProbe<Void> closing = close();
 
     assertThat(waiter.error).isInstanceOf(LockerClosedException.class);
-    assertThat(isDone(closing)).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
   }
 
   @Test
-  void scopesAreCancelledWithAnErrorAndTheirKeysFree() {
+  void scopesAreCancelledAndReleasedAndFail() {
     AtomicBoolean cancelled = new AtomicBoolean();
     SignalProbe<Object> scope =
-        v.run(v.locker.withLock("a", TTL, Mono.never().doOnCancel(() -> cancelled.set(true))));
+        env.run(env.locker.withLock("a", TTL, Mono.never().doOnCancel(() -> cancelled.set(true))));
 
     SignalProbe<Void> closing = close();
 
     assertThat(cancelled).isTrue();
     assertThat(scope.error).isInstanceOf(LockerClosedException.class);
-    assertThat(isDone(closing)).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void rawHandlesAreReleased() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void manuallyManagedLocksAreReleased() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
 
     close();
 
     assertThat(lock.isValid()).isFalse();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
   void attachedHandlesAreReleased() {
-    Lock others = v.get(v.another().acquire("a", TTL));
-    v.get(v.locker.attach(Set.of("a"), others.token(), LockOptions.of(TTL)));
+    Lock others = env.get(env.another().acquire("a", TTL));
+    env.get(env.locker.attach(Set.of("a"), others.token(), LockOptions.of(TTL)));
 
     close();
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void keysAreFreeBeforeTheStoreCloses() {
-    HeldBack slow = HeldBack.answer();
-    v.store.next(StoreOperation.RELEASE, slow);
-    v.get(v.locker.acquire("a", TTL));
+  void keysAreReleasedBeforeStoreIsClosed() {
+    HeldBack slow = HeldBack.reply();
+    env.store.next(StoreOperation.RELEASE, slow);
+    env.get(env.locker.acquire("a", TTL));
 
     SignalProbe<Void> closing = close();
-    assertThat(v.store.count(StoreOperation.CLOSE)).isZero();
+    assertThat(env.store.count(StoreOperation.CLOSE)).isZero();
     slow.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    assertThat(v.store.count(StoreOperation.CLOSE)).isEqualTo(1);
-    assertThat(isDone(closing)).isTrue();
+    assertThat(env.store.count(StoreOperation.CLOSE)).isEqualTo(1);
+    assertThat(isCompleted(closing)).isTrue();
   }
 
   @Test
-  void finishingScopeMayEndWithinTheTimeForClosing() {
+  void finishOnCancelScopeMayCompleteWithinCloseTimeout() {
     SignalProbe<String> scope =
-        v.run(
-            v.locker.withLock(
+        env.run(
+            env.locker.withLock(
                 "a",
                 FINISHING,
-                lock -> Mono.delay(Duration.ofSeconds(4), v.time).map(n -> "done")));
+                lock -> Mono.delay(Duration.ofSeconds(4), env.time).map(n -> "done")));
     SignalProbe<Void> closing = close();
 
-    v.pass(Duration.ofSeconds(4));
+    env.pass(Duration.ofSeconds(4));
 
     assertThat(scope.value()).isEqualTo("done");
-    assertThat(isDone(closing)).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void finishingScopeMayStillExtendItsLock() {
+  void finishOnCancelScopeMayExtendDuringClose() {
     SignalProbe<String> scope =
-        v.run(
-            v.locker.withLock(
+        env.run(
+            env.locker.withLock(
                 "a",
                 FINISHING,
                 lock ->
-                    Mono.delay(Duration.ofSeconds(1), v.time)
+                    Mono.delay(Duration.ofSeconds(1), env.time)
                         .then(lock.extend(Duration.ofHours(1)))
                         .thenReturn("done")));
     close();
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(scope.value()).isEqualTo("done");
   }
 
   @Test
-  void finishingScopeIsCutWhenTheTimeForClosingIsOver() {
+  void finishOnCancelScopeIsCancelledAfterCloseTimeout() {
     AtomicBoolean cancelled = new AtomicBoolean();
     SignalProbe<Object> scope =
-        v.run(
-            v.locker.withLock(
+        env.run(
+            env.locker.withLock(
                 "a", FINISHING, lock -> Mono.never().doOnCancel(() -> cancelled.set(true))));
     SignalProbe<Void> closing = close();
 
-    v.pass(Duration.ofSeconds(5).minusNanos(1));
+    env.pass(Duration.ofSeconds(5).minusNanos(1));
     assertThat(cancelled).isFalse();
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
 
     assertThat(cancelled).isTrue();
     assertThat(scope.error).isInstanceOf(LockerClosedException.class);
-    assertThat(isDone(closing)).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void everyCallAfterwardsFailsAsTheLockerIsClosed() {
+  void callsAfterCloseFailWithLockerClosedException() {
     close();
 
     for (Publisher<?> call :
         List.of(
-            v.locker.acquire("a", TTL),
-            v.locker.tryAcquire("a", TTL),
-            v.locker.withLock("a", TTL, Mono.just(1)),
-            v.locker.withLockMany("a", FINISHING, lock -> Flux.just(1)),
-            v.locker.attach(Set.of("a"), "1234567890123456789012", FINISHING),
-            v.locker.inspect("a"),
-            v.locker.forceRelease("a"))) {
-      assertThat(v.run(call).error).isInstanceOf(LockerClosedException.class);
+            env.locker.acquire("a", TTL),
+            env.locker.tryAcquire("a", TTL),
+            env.locker.withLock("a", TTL, Mono.just(1)),
+            env.locker.withLockMany("a", FINISHING, lock -> Flux.just(1)),
+            env.locker.attach(Set.of("a"), "1234567890123456789012", FINISHING),
+            env.locker.inspect("a"),
+            env.locker.forceRelease("a"))) {
+      assertThat(env.run(call).error).isInstanceOf(LockerClosedException.class);
     }
-    assertThat(v.store.calls()).containsExactly(StoreOperation.CLOSE);
+    assertThat(env.store.calls()).containsExactly(StoreOperation.CLOSE);
   }
 
   @Test
   @Timeout(20)
-  void callsAfterTheOwnTimerIsDisposedFailAlike() {
+  void callsTerminateAfterDefaultTimerIsDisposed() {
     ReactiveLocker locker = ReactiveLocker.create(InMemoryLockStore.create());
     Lock lock = locker.acquire("a", TTL).block();
     locker.close().block();
@@ -217,47 +214,46 @@ class CloseTest {
   }
 
   @Test
-  void closingAgainIsTheSameClosing() {
+  void closeIsIdempotent() {
     close();
 
-    assertThat(isDone(v.run(v.locker.close()))).isTrue();
-    assertThat(v.store.count(StoreOperation.CLOSE)).isEqualTo(1);
+    assertThat(isCompleted(env.run(env.locker.close()))).isTrue();
+    assertThat(env.store.count(StoreOperation.CLOSE)).isEqualTo(1);
   }
 
   @Test
-  void cancelledCloseGoesOn() {
-    HeldBack slow = HeldBack.answer();
-    v.store.next(StoreOperation.RELEASE, slow);
-    v.get(v.locker.acquire("a", TTL));
+  void closeContinuesAfterCancellation() {
+    HeldBack slow = HeldBack.reply();
+    env.store.next(StoreOperation.RELEASE, slow);
+    env.get(env.locker.acquire("a", TTL));
 
     close().cancel();
     slow.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    assertThat(v.store.count(StoreOperation.CLOSE)).isEqualTo(1);
+    assertThat(env.store.count(StoreOperation.CLOSE)).isEqualTo(1);
   }
 
   @Test
-  @DisplayName("G4: an acquisition whose answer is late leaves no key")
-  void lateGrantLeavesNoKey() {
-    HeldBack slow = HeldBack.answer();
-    v.store.next(StoreOperation.ACQUIRE, slow);
-    SignalProbe<Lock> acquisition = v.run(v.locker.acquire("a", TTL));
+  void lateGrantIsReleasedBeforeCloseCompletes() {
+    HeldBack slow = HeldBack.reply();
+    env.store.next(StoreOperation.ACQUIRE, slow);
+    SignalProbe<Lock> acquisition = env.run(env.locker.acquire("a", TTL));
 
     SignalProbe<Void> closing = close();
     assertThat(acquisition.error).isInstanceOf(LockerClosedException.class);
     assertThat(closing.isPending()).isTrue();
     slow.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    assertThat(isDone(closing)).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
-  static List<CallOutcome> closeTrouble() {
+  static List<CallOutcome> storeCloseFailures() {
     return List.of(
         fails(StoreProblem.Reason.UNAVAILABLE, false),
-        swallowed(),
+        neverReplies(),
         new CallOutcome() {
           @Override
           public <T> Mono<T> of(Mono<T> call) {
@@ -267,37 +263,37 @@ class CloseTest {
         new CallOutcome() {
           @Override
           public <T> Mono<T> of(Mono<T> call) {
-            return Mono.fromDirect(InVirtualTime.neverEndingAndNotToBeCancelled());
+            return Mono.fromDirect(InVirtualTime.neverAndThrowOnCancel());
           }
         });
   }
 
   @ParameterizedTest
-  @MethodSource("closeTrouble")
-  void storeThatCannotBeClosedDoesNotKeepTheLocker(CallOutcome trouble) {
-    v.store.always(StoreOperation.CLOSE, trouble);
-    SignalProbe<Void> closing = v.run(v.locker.close());
+  @MethodSource("storeCloseFailures")
+  void closeCompletesIfStoreFailsToClose(CallOutcome failure) {
+    env.store.always(StoreOperation.CLOSE, failure);
+    SignalProbe<Void> closing = env.run(env.locker.close());
 
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
-    assertThat(isDone(closing)).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
   }
 
   @Test
-  void silentStoreKeepsTheLockerNoLongerThanItsTimes() {
-    v.store.always(StoreOperation.RELEASE, swallowed());
-    v.get(v.locker.acquire("a", TTL));
+  void closeCompletesAfterTimeoutIfStoreDoesNotReply() {
+    env.store.always(StoreOperation.RELEASE, neverReplies());
+    env.get(env.locker.acquire("a", TTL));
     SignalProbe<Void> closing = close();
 
-    v.pass(Duration.ofSeconds(5 + 1));
+    env.pass(Duration.ofSeconds(5 + 1));
 
-    assertThat(isDone(closing)).isTrue();
+    assertThat(isCompleted(closing)).isTrue();
   }
 
-  /** As when an application is undeployed, and its classes are gone before the locker closes. */
+  /** This happens when an application is undeployed before its locker is closed. */
   @Test
-  void storeThatThrowsAFatalErrorWhenItIsClosedKeepsNoCallerWaiting() {
-    v.store.always(
+  void closeCompletesIfStoreThrowsFatalError() {
+    env.store.always(
         StoreOperation.CLOSE,
         new CallOutcome() {
           @Override
@@ -306,42 +302,41 @@ class CloseTest {
           }
         });
 
-    assertThat(isDone(v.run(v.locker.close()))).isTrue();
+    assertThat(isCompleted(env.run(env.locker.close()))).isTrue();
   }
 
   @Test
-  void releaseThatIsUnansweredUntilTheEndHasAnUnknownOutcome() {
-    v.store.always(StoreOperation.RELEASE, swallowed());
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void releaseWithoutReplyAtCloseFailsWithTransientError() {
+    env.store.always(StoreOperation.RELEASE, neverReplies());
+    Lock lock = env.get(env.locker.acquire("a", TTL));
     close();
-    v.pass(Duration.ofSeconds(5));
-    SignalProbe<Boolean> release = v.run(lock.release());
+    env.pass(Duration.ofSeconds(5));
+    SignalProbe<Boolean> release = env.run(lock.release());
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(release.error(LockStoreException.class).isTransient()).isTrue();
-    assertThat(v.observed.events).contains("released [a] wasOurs=false");
+    assertThat(env.observed.events).contains("released [a] wasOurs=false");
   }
 
   @Test
-  void nothingRunsAfterwards() {
-    v.store.always(StoreOperation.RELEASE, swallowed());
-    v.run(v.locker.withLock("a", TTL, Mono.never()));
-    v.run(v.locker.acquire("b", TTL));
-    v.run(v.locker.acquire("b", TTL));
+  void nothingIsScheduledOrSentAfterClose() {
+    env.store.always(StoreOperation.RELEASE, neverReplies());
+    env.run(env.locker.withLock("a", TTL, Mono.never()));
+    env.run(env.locker.acquire("b", TTL));
+    env.run(env.locker.acquire("b", TTL));
     close();
 
-    v.pass(Duration.ofSeconds(10));
-    List<StoreOperation> calls = v.store.calls();
+    env.pass(Duration.ofSeconds(10));
+    List<StoreOperation> calls = env.store.calls();
 
-    assertThat(v.isIdle()).isTrue();
-    assertThat(v.store.calls()).isEqualTo(calls);
+    assertThat(env.isIdle()).isTrue();
+    assertThat(env.store.calls()).isEqualTo(calls);
   }
 
   @RepeatedTest(20)
   @Timeout(30)
-  @DisplayName("G4: acquisitions racing with close leave no key and all end")
-  void acquisitionsRacingWithCloseLeaveNoKey() {
+  void acquisitionsRacingWithCloseTerminateAndLeakNoKey() {
     InMemoryLockStore memory = InMemoryLockStore.create();
     ScriptedStore store = new ScriptedStore(memory);
     store.always(

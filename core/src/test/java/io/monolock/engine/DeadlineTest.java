@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
@@ -25,48 +24,45 @@ import reactor.core.scheduler.Schedulers;
 class DeadlineTest {
 
   private static final Duration TTL = Duration.ofSeconds(10);
-  private static final Duration TRUSTED = Duration.ofMillis(10_000 - 100 - 2);
+  private static final Duration VALIDITY = Duration.ofMillis(10_000 - 100 - 2);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @Test
-  @DisplayName("G1: a fresh lock is trusted for its ttl less 1 % and 2 ms")
-  void freshLockIsTrustedForItsTtlLessDrift() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void newLockIsValidForTtlMinusSafetyMargin() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
 
-    assertThat(lock.remaining()).isEqualTo(TRUSTED);
+    assertThat(lock.remaining()).isEqualTo(VALIDITY);
   }
 
   @Test
-  @DisplayName("B56: the deadline counts from just before the command was sent")
-  void deadlineCountsFromBeforeTheCommand() {
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.answer();
-    v.store.next(StoreOperation.ACQUIRE, held);
-    SignalProbe<Lock> probe = v.run(v.locker.acquire("a", TTL));
+  void deadlineCountsFromBeforeCommandIsSent() {
+    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
+    env.store.next(StoreOperation.ACQUIRE, held);
+    SignalProbe<Lock> probe = env.run(env.locker.acquire("a", TTL));
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     held.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    assertThat(probe.value().remaining()).isEqualTo(TRUSTED.minusSeconds(1));
+    assertThat(probe.value().remaining()).isEqualTo(VALIDITY.minusSeconds(1));
   }
 
   @Test
-  void lockIsValidUntilTheNanosecondOfItsDeadline() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void lockIsValidUntilExactlyItsDeadline() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
 
-    v.pass(TRUSTED.minusNanos(1));
+    env.pass(VALIDITY.minusNanos(1));
     assertThat(lock.isValid()).isTrue();
     assertThat(lock.remaining()).isEqualTo(Duration.ofNanos(1));
 
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
 
   @Test
-  @DisplayName("B22: validity needs no timer, only the clock")
-  void validityNeedsNoTimer() {
+  void validityDependsOnClockAndNotOnTimerTasks() {
     FrozenTimer timer = new FrozenTimer();
     ReactiveLocker locker =
         ReactiveLocker.builder(InMemoryLockStore.create(timer))
@@ -75,82 +71,81 @@ class DeadlineTest {
             .build();
     Lock lock = locker.acquire("a", TTL).block();
 
-    timer.now += TRUSTED.toNanos();
+    timer.now += VALIDITY.toNanos();
 
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
 
   @Test
-  void nothingRemainsFromTheMomentReleaseIsSubscribed() {
-    v.store.always(StoreOperation.RELEASE, ScriptedStore.swallowed());
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void lockIsInvalidAsSoonAsReleaseIsSubscribed() {
+    env.store.always(StoreOperation.RELEASE, ScriptedStore.neverReplies());
+    Lock lock = env.get(env.locker.acquire("a", TTL));
 
     var release = lock.release();
     assertThat(lock.isValid()).isTrue();
-    v.run(release);
+    env.run(release);
 
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
 
   @Test
-  void nothingRemainsOnceTheLockIsLost() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.get(v.locker.forceRelease("a"));
+  void lostLockHasNoRemainingTime() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.get(env.locker.forceRelease("a"));
 
-    v.run(lock.extend(TTL));
+    env.run(lock.extend(TTL));
 
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
 
   @Test
-  void ttlOfALostLockIsZeroAndNotAskedFor() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.pass(TTL);
+  void ttlOfLostLockIsZeroWithoutCommand() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.pass(TTL);
 
-    assertThat(v.get(lock.ttl())).isZero();
-    assertThat(v.store.count(StoreOperation.REMAINING)).isZero();
+    assertThat(env.get(lock.ttl())).isZero();
+    assertThat(env.store.count(StoreOperation.REMAINING)).isZero();
   }
 
   @Test
-  void ttlIsWhatTheStoreSays() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.pass(Duration.ofSeconds(3));
+  void ttlIsReadFromStore() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.pass(Duration.ofSeconds(3));
 
-    assertThat(v.get(lock.ttl())).isEqualTo(Duration.ofSeconds(7));
+    assertThat(env.get(lock.ttl())).isEqualTo(Duration.ofSeconds(7));
   }
 
   @Test
-  void ttlOfASilentStoreIsATimeout() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
-    v.store.next(StoreOperation.REMAINING, ScriptedStore.swallowed());
+  void ttlTimesOutIfStoreDoesNotReply() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
+    env.store.next(StoreOperation.REMAINING, ScriptedStore.neverReplies());
 
-    SignalProbe<Duration> probe = v.run(lock.ttl());
-    v.pass(Duration.ofSeconds(2));
+    SignalProbe<Duration> probe = env.run(lock.ttl());
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(probe.error(LockStoreException.class).reason())
         .isEqualTo(StoreProblem.Reason.TIMEOUT);
   }
 
   @Test
-  @DisplayName("G3: a lock that was said to be past its deadline is never trusted again")
-  void lockWhoseDeadlinePassesWhileAnExtensionIsConfirmedStaysOver() throws InterruptedException {
+  void expiredLockIsNotRevivedByConcurrentExtendReply() throws InterruptedException {
     FrozenTimer timer = new FrozenTimer();
     ScriptedStore store = new ScriptedStore(InMemoryLockStore.create(timer));
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(timer).publishOn(Schedulers.immediate()).build();
     Lock lock = locker.acquire("a", TTL).block();
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.answer();
+    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
     store.next(StoreOperation.EXTEND, held);
     lock.extend(TTL.multipliedBy(2)).subscribe(nothing -> {}, loss -> {});
     List<Boolean> valid = new ArrayList<>();
 
     Thread reader = new Thread(() -> valid.add(lock.isValid()));
-    timer.afterNextLook =
+    timer.afterNextClockRead =
         () -> {
-          timer.now += TRUSTED.toNanos();
+          timer.now += VALIDITY.toNanos();
           reader.start();
           await().until(() -> !reader.isAlive() || reader.getState() == Thread.State.BLOCKED);
         };
@@ -161,12 +156,12 @@ class DeadlineTest {
     assertThat(valid).hasSize(2).isNotEqualTo(List.of(false, true));
   }
 
-  /** A timer that shows the time but never runs anything. */
+  /** A timer that reports the time but never runs a task. */
   private static final class FrozenTimer implements Scheduler {
     private long now;
 
-    /** What happens between a look at the clock and what is made of it. */
-    private Runnable afterNextLook = () -> {};
+    /** Runs between the next clock read and the use of its result. */
+    private Runnable afterNextClockRead = () -> {};
 
     @Override
     public Disposable schedule(Runnable task) {
@@ -176,8 +171,8 @@ class DeadlineTest {
     @Override
     public long now(TimeUnit unit) {
       long seen = now;
-      Runnable after = afterNextLook;
-      afterNextLook = () -> {};
+      Runnable after = afterNextClockRead;
+      afterNextClockRead = () -> {};
       after.run();
       return unit.convert(seen, TimeUnit.NANOSECONDS);
     }

@@ -27,7 +27,7 @@ class DelayedCommandTest {
   private static final Duration MINIMUM_HOLD = Duration.ofSeconds(9);
   private static final LockOptions JOB = OPTIONS.holdAtLeast(MINIMUM_HOLD);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @ParameterizedTest
   @ValueSource(ints = {500, 2_500, 8_900})
@@ -39,144 +39,148 @@ class DelayedCommandTest {
 
   @Test
   void delayedAcquisitionDoesNotOutliveHoldAtLeast() {
-    v.store.next(ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofSeconds(8), v.time));
-    v.get(v.locker.tryWithLock("a", JOB, Mono.just(1)));
+    env.store.next(
+        ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofSeconds(8), env.time));
+    env.get(env.locker.tryWithLock("a", JOB, Mono.just(1)));
 
     assertFreedWhenMinimumHoldEnds();
   }
 
   @Test
-  void delayedAcquisitionIsReleasedAfterAnOutage() {
-    v.store.next(ACQUIRE, ScriptedStore.delayedOnABrokenConnection(Duration.ofSeconds(2), v.time));
-    v.get(v.locker.tryWithLock("a", OPTIONS, Mono.just(1)));
-    v.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
-    v.pass(Duration.ofSeconds(8));
-    assertThat(v.isFree("a")).isFalse();
+  void delayedAcquisitionIsReleasedAfterOutage() {
+    env.store.next(
+        ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofSeconds(2), env.time));
+    env.get(env.locker.tryWithLock("a", OPTIONS, Mono.just(1)));
+    env.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    env.pass(Duration.ofSeconds(8));
+    assertThat(env.isFree("a")).isFalse();
 
-    v.store.heal(RELEASE);
-    v.pass(Duration.ofSeconds(1));
+    env.store.heal(RELEASE);
+    env.pass(Duration.ofSeconds(1));
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void finalReleaseIsRetriedAfterAnOutage() {
+  void finalReleaseIsRetriedAfterOutage() {
     releaseBeforeDelayedExtension(Duration.ofSeconds(8));
-    v.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
-    v.pass(Duration.ofSeconds(20));
-    assertThat(v.isFree("a")).isFalse();
+    env.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    env.pass(Duration.ofSeconds(20));
+    assertThat(env.isFree("a")).isFalse();
 
-    v.store.heal(RELEASE);
-    v.pass(Duration.ofSeconds(1));
+    env.store.heal(RELEASE);
+    env.pass(Duration.ofSeconds(1));
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void unansweredAcquisitionDoesNotDelayTheReleaseOfAGeneratedToken() {
-    v.store.next(ACQUIRE, ScriptedStore.swallowed());
-    SignalProbe<Lock> lock = v.run(v.locker.acquire("a", OPTIONS));
-    v.pass(Duration.ofSeconds(3));
+  void acquisitionInFlightDoesNotDelayReleaseOfGeneratedToken() {
+    env.store.next(ACQUIRE, ScriptedStore.neverReplies());
+    SignalProbe<Lock> lock = env.run(env.locker.acquire("a", OPTIONS));
+    env.pass(Duration.ofSeconds(3));
 
-    assertThat(v.get(lock.value().release())).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.get(lock.value().release())).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void releaseDoesNotOvertakeTheAcquisitionOfACallerSuppliedToken() {
-    LockOptions own = OPTIONS.token("t".repeat(22)).retry(Retry.fixedDelay(9, Duration.ofHours(1)));
-    Lock first = v.get(v.locker.acquire("a", own));
-    HeldBack grant = HeldBack.answer();
-    v.store.next(ACQUIRE, grant);
-    SignalProbe<Lock> second = v.run(v.locker.acquire("a", own));
-    v.pass(Duration.ofSeconds(3));
+  void releaseWaitsForAcquisitionWithCallerSuppliedToken() {
+    LockOptions withToken =
+        OPTIONS.token("t".repeat(22)).retry(Retry.fixedDelay(9, Duration.ofHours(1)));
+    Lock first = env.get(env.locker.acquire("a", withToken));
+    HeldBack grant = HeldBack.reply();
+    env.store.next(ACQUIRE, grant);
+    SignalProbe<Lock> second = env.run(env.locker.acquire("a", withToken));
+    env.pass(Duration.ofSeconds(3));
 
-    v.run(first.release());
-    assertThat(v.store.count(RELEASE)).isZero();
+    env.run(first.release());
+    assertThat(env.store.count(RELEASE)).isZero();
     grant.letThrough();
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
-    assertThat(v.get(second.value().ttl())).isPositive();
+    assertThat(env.get(second.value().ttl())).isPositive();
   }
 
   @Test
-  void unansweredAcquisitionDoesNotOutliveHoldAtLeast() {
-    v.store.next(ACQUIRE, ScriptedStore.swallowed());
-    v.run(v.locker.tryWithLock("a", JOB, Mono.just(1)));
-    v.pass(Duration.ofSeconds(2));
+  void acquisitionWithoutReplyDoesNotOutliveHoldAtLeast() {
+    env.store.next(ACQUIRE, ScriptedStore.neverReplies());
+    env.run(env.locker.tryWithLock("a", JOB, Mono.just(1)));
+    env.pass(Duration.ofSeconds(2));
 
-    v.get(v.memory.acquire(LockKeys.of("a"), v.store.tokens().get(0), "", JOB.ttl(), false));
+    env.get(env.memory.acquire(LockKeys.of("a"), env.store.tokens().get(0), "", JOB.ttl(), false));
 
     assertFreedWhenMinimumHoldEnds();
   }
 
   @Test
-  void extensionInDoubtDoesNotEndAnotherLockersUseOfTheToken() {
-    Lock lock = v.get(v.locker.acquire("a", JOB));
+  void extensionInDoubtDoesNotReleaseTokenUsedByOtherLocker() {
+    Lock lock = env.get(env.locker.acquire("a", JOB));
     String token = lock.token();
-    v.store.next(EXTEND, ScriptedStore.answerLost());
-    v.run(lock.extend(JOB.ttl()));
-    v.get(lock.release());
-    v.get(v.another().acquire("a", OPTIONS.token(token)));
+    env.store.next(EXTEND, ScriptedStore.replyLost());
+    env.run(lock.extend(JOB.ttl()));
+    env.get(lock.release());
+    env.get(env.another().acquire("a", OPTIONS.token(token)));
 
-    v.pass(Duration.ofSeconds(11));
+    env.pass(Duration.ofSeconds(11));
 
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
   }
 
   @Test
-  void unansweredAcquisitionDoesNotEndALockThatAnotherLockerAttached() {
-    v.store.next(ACQUIRE, ScriptedStore.swallowed());
-    SignalProbe<Lock> lock = v.run(v.locker.tryAcquire("a", OPTIONS));
-    v.pass(Duration.ofSeconds(2));
-    v.get(v.another().attach(List.of("a"), lock.value().token(), OPTIONS.ttl(Duration.ofHours(1))));
+  void acquisitionInDoubtDoesNotReleaseLockAttachedElsewhere() {
+    env.store.next(ACQUIRE, ScriptedStore.neverReplies());
+    SignalProbe<Lock> lock = env.run(env.locker.tryAcquire("a", OPTIONS));
+    env.pass(Duration.ofSeconds(2));
+    env.get(
+        env.another().attach(List.of("a"), lock.value().token(), OPTIONS.ttl(Duration.ofHours(1))));
 
-    v.pass(Duration.ofMinutes(1));
+    env.pass(Duration.ofMinutes(1));
 
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
   }
 
   @Test
-  void releaseOfAnotherKeyDoesNotFailAnAttach() {
+  void releaseOfOtherKeyDoesNotFailAttach() {
     String token = "t".repeat(22);
-    v.get(v.another().acquire("a", OPTIONS.token(token)));
-    Lock unrelated = v.get(v.locker.acquire("b", OPTIONS.token(token)));
-    HeldBack response = HeldBack.answer();
-    v.store.next(EXTEND, response);
-    SignalProbe<Lock> attached = v.run(v.locker.attach(List.of("a"), token, OPTIONS));
+    env.get(env.another().acquire("a", OPTIONS.token(token)));
+    Lock unrelated = env.get(env.locker.acquire("b", OPTIONS.token(token)));
+    HeldBack response = HeldBack.reply();
+    env.store.next(EXTEND, response);
+    SignalProbe<Lock> attached = env.run(env.locker.attach(List.of("a"), token, OPTIONS));
 
-    v.get(unrelated.release());
+    env.get(unrelated.release());
     response.letThrough();
 
     assertThat(attached.value().isValid()).isTrue();
   }
 
   @Test
-  void lateGrantOfAFailedAttachDoesNotEndANewerLockOfTheToken() {
+  void lateGrantOfFailedAttachDoesNotReleaseNewerLock() {
     String token = "t".repeat(22);
     LockOptions fenced = OPTIONS.token(token).fenced(true);
-    HeldBack grant = HeldBack.answer();
-    v.store.next(EXTEND, ScriptedStore.answers(true)).next(ACQUIRE, grant);
-    v.run(v.locker.attach(List.of("a"), token, fenced));
-    v.pass(Duration.ofSeconds(2));
-    v.get(v.locker.acquire("a", fenced));
+    HeldBack grant = HeldBack.reply();
+    env.store.next(EXTEND, ScriptedStore.replies(true)).next(ACQUIRE, grant);
+    env.run(env.locker.attach(List.of("a"), token, fenced));
+    env.pass(Duration.ofSeconds(2));
+    env.get(env.locker.acquire("a", fenced));
 
     grant.letThrough();
 
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
   }
 
   private void releaseBeforeDelayedExtension(Duration delay) {
-    Lock lock = v.get(v.locker.acquire("a", JOB));
-    v.store.next(EXTEND, ScriptedStore.delayedOnABrokenConnection(delay, v.time));
-    v.run(lock.extend(Duration.ofHours(1)));
-    assertThat(v.get(lock.release())).isTrue();
+    Lock lock = env.get(env.locker.acquire("a", JOB));
+    env.store.next(EXTEND, ScriptedStore.delayedByBrokenConnection(delay, env.time));
+    env.run(lock.extend(Duration.ofHours(1)));
+    assertThat(env.get(lock.release())).isTrue();
   }
 
   private void assertFreedWhenMinimumHoldEnds() {
-    v.pass(MINIMUM_HOLD.minusMillis(1));
-    assertThat(v.isFree("a")).isFalse();
-    v.pass(Duration.ofMillis(1));
-    assertThat(v.isFree("a")).isTrue();
+    env.pass(MINIMUM_HOLD.minusMillis(1));
+    assertThat(env.isFree("a")).isFalse();
+    env.pass(Duration.ofMillis(1));
+    assertThat(env.isFree("a")).isTrue();
   }
 }

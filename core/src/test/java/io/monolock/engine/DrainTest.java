@@ -14,70 +14,70 @@ import reactor.core.publisher.Sinks;
 
 class DrainTest {
 
-  private final VirtualLocker v = new VirtualLocker();
-  private final LockOptions finishing = v.locker.defaults().finishOnCancel(true);
+  private final VirtualLocker env = new VirtualLocker();
+  private final LockOptions finishing = env.locker.defaults().finishOnCancel(true);
   private final Sinks.Empty<Void> work = Sinks.empty();
 
   @Test
   void waitsOnlyForFinishingBodiesThatWereAlreadyRunning() {
-    v.run(v.locker.withLock("running", finishing, work.asMono()));
-    v.run(v.locker.withLock("cancellable", Mono.never()));
-    v.run(v.locker.acquire("handle", finishing));
+    env.run(env.locker.withLock("running", finishing, work.asMono()));
+    env.run(env.locker.withLock("cancellable", Mono.never()));
+    env.run(env.locker.acquire("handle", finishing));
 
-    var drain = v.run(v.locker.drain());
-    var later = v.run(v.locker.withLock("later", finishing, Mono.never()));
-    v.pass(Duration.ofSeconds(1));
+    var drain = env.run(env.locker.drain());
+    var later = env.run(env.locker.withLock("later", finishing, Mono.never()));
+    env.pass(Duration.ofSeconds(1));
     assertThat(drain.isPending()).isTrue();
     work.tryEmitEmpty();
-    v.pass(Duration.ofMillis(100));
+    env.pass(Duration.ofMillis(100));
 
     assertThat(drain.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(later.isPending()).isTrue();
-    assertThat(v.isFree("later")).isFalse();
+    assertThat(env.isFree("later")).isFalse();
   }
 
   @Test
-  void drainAndCloseShareTheCloseTimeout() {
-    var body = v.run(v.locker.withLock("a", finishing, Mono.never()));
+  void drainAndCloseShareCloseTimeout() {
+    var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
 
-    var closed = v.run(v.locker.drain().then(v.locker.close()));
-    v.pass(Duration.ofMillis(4_900));
+    var closed = env.run(env.locker.drain().then(env.locker.close()));
+    env.pass(Duration.ofMillis(4_900));
     assertThat(body.isPending()).isTrue();
-    v.pass(Duration.ofMillis(200));
+    env.pass(Duration.ofMillis(200));
 
     assertThat(body.error).isInstanceOf(LockerClosedException.class);
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
   }
 
   @Test
-  void timeBetweenDrainAndCloseDoesNotCount() {
-    v.run(v.locker.drain());
-    var body = v.run(v.locker.withLock("a", finishing, Mono.never()));
-    v.pass(Duration.ofMinutes(1));
+  void timeBetweenDrainAndCloseDoesNotCountTowardTimeout() {
+    env.run(env.locker.drain());
+    var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
+    env.pass(Duration.ofMinutes(1));
 
-    v.run(v.locker.close());
-    v.pass(Duration.ofMillis(4_900));
+    env.run(env.locker.close());
+    env.pass(Duration.ofMillis(4_900));
 
     assertThat(body.isPending()).isTrue();
   }
 
   @Test
-  void secondScopeOfAHandleDelaysItsReleaseTheDrainAndTheClose() {
+  void secondScopeOfHandleDelaysReleaseDrainAndClose() {
     var first =
-        v.run(
-            v.locker.withLock(
+        env.run(
+            env.locker.withLock(
                 "a",
                 lock ->
                     Mono.never().doOnCancel(() -> lock.releaseAfter(work.asMono()).subscribe())));
-    v.cancel(first);
+    env.cancel(first);
 
-    var drain = v.run(v.locker.drain());
-    var closed = v.run(v.locker.close());
-    v.pass(Duration.ofSeconds(1));
+    var drain = env.run(env.locker.drain());
+    var closed = env.run(env.locker.close());
+    env.pass(Duration.ofSeconds(1));
     assertThat(drain.isPending()).isTrue();
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
     work.tryEmitEmpty();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(List.of(drain.end, closed.end)).containsOnly(SignalType.ON_COMPLETE);
   }

@@ -6,7 +6,7 @@ import static io.monolock.engine.ScriptedStore.StoreOperation.CLOSE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.LEAVE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.TRANSFER;
-import static io.monolock.engine.ScriptedStore.answerLost;
+import static io.monolock.engine.ScriptedStore.replyLost;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -24,7 +24,6 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -32,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-@DisplayName("FIFO order across processes")
+/** FIFO order across processes. */
 class FairWaitersTest {
 
   private static final Duration TTL = Duration.ofSeconds(60);
@@ -41,29 +40,29 @@ class FairWaitersTest {
       LockOptions.of(TTL)
           .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1)))
           .waitAtMost(Duration.ofSeconds(300));
-  private static final Duration WAY = Duration.ofNanos(300_000);
+  private static final Duration LATENCY = Duration.ofNanos(300_000);
   private static final LockOptions FAIR = PLAIN.fair(true);
   private static final LockOptions SHARED = PLAIN.shared(true);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  /** Gets no wake-ups but those of a test, and its calls are counted. */
-  private final ReactiveLocker here = v.locker;
+  /** Receives only the wake-ups that a test sends. Its store calls are counted. */
+  private final ReactiveLocker local = env.locker;
 
-  private final ReactiveLocker there = v.another();
-  private final ReactiveLocker elsewhere = v.another();
-  private final List<SignalProbe<Lock>> all = new ArrayList<>();
+  private final ReactiveLocker remote = env.another();
+  private final ReactiveLocker otherRemote = env.another();
+  private final List<SignalProbe<Lock>> allWaiters = new ArrayList<>();
 
   private SignalProbe<Lock> waiter(ReactiveLocker locker, LockOptions options) {
-    SignalProbe<Lock> waiter = v.run(locker.acquire("a", options));
-    all.add(waiter);
-    v.pass(TICK);
+    SignalProbe<Lock> waiter = env.run(locker.acquire("a", options));
+    allWaiters.add(waiter);
+    env.pass(TICK);
     return waiter;
   }
 
   private void release(SignalProbe<Lock> holder) {
-    assertThat(v.get(holder.value().release())).isTrue();
-    v.pass(TICK);
+    assertThat(env.get(holder.value().release())).isTrue();
+    env.pass(TICK);
   }
 
   private static boolean isServed(SignalProbe<Lock> waiter) {
@@ -71,31 +70,31 @@ class FairWaitersTest {
   }
 
   private long commands() {
-    return v.store.calls().size();
+    return env.store.calls().size();
   }
 
-  /** Whatever was granted is given back, and no place is left: a newcomer is served at once. */
+  /** Releases all locks and checks that no queue entry remains: a new caller is served at once. */
   @AfterEach
-  void nothingIsLeft() {
-    if (v.store.count(CLOSE) > 0) {
+  void assertNothingRemains() {
+    if (env.store.count(CLOSE) > 0) {
       return;
     }
-    all.forEach(v::cancel);
-    all.forEach(waiter -> waiter.values.forEach(lock -> v.run(lock.release())));
-    v.pass(Duration.ofMillis(50));
-    SignalProbe<Lock> newcomer = v.run(v.another().tryAcquire("a", FAIR));
+    allWaiters.forEach(env::cancel);
+    allWaiters.forEach(waiter -> waiter.values.forEach(lock -> env.run(lock.release())));
+    env.pass(Duration.ofMillis(50));
+    SignalProbe<Lock> newcomer = env.run(env.another().tryAcquire("a", FAIR));
     assertThat(newcomer.values).hasSize(1);
-    v.get(newcomer.value().release());
-    assertThat(v.isFree("a")).isTrue();
-    assertThat(v.lines()).isZero();
-    assertThat(here.activity()).isEmpty();
+    env.get(newcomer.value().release());
+    assertThat(env.isFree("a")).isTrue();
+    assertThat(env.queueCount()).isZero();
+    assertThat(local.activity()).isEmpty();
   }
 
   @Test
-  void waitersOfSeveralProcessesAreServedInTheOrderOfTheirArrival() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
+  void waitersOfSeveralProcessesAreServedInFifoOrder() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
     List<SignalProbe<Lock>> waiters = new ArrayList<>();
-    List<ReactiveLocker> lockers = List.of(v.another(), there, elsewhere);
+    List<ReactiveLocker> lockers = List.of(env.another(), remote, otherRemote);
     for (int i = 0; i < 30; i++) {
       waiters.add(waiter(lockers.get(i * 7 % 5 % 3), FAIR));
     }
@@ -107,77 +106,77 @@ class FairWaitersTest {
   }
 
   @Test
-  void thePlaceOfOneThatHasLeftKeepsNoOlderWaiterFromAFreeKey() {
-    Lock other = v.get(elsewhere.acquire("b", PLAIN));
-    SignalProbe<Lock> gone = waiterForBoth();
-    SignalProbe<Lock> alone = waiter(there, FAIR);
-    SignalProbe<Lock> next = waiterForBoth(); // in line behind the first one
-    v.pass(Duration.ofSeconds(1)); // they were refused together
-    assertThat(alone.isPending()).isTrue();
+  void entryOfCancelledWaiterDoesNotBlockOlderWaiterOnFreeKey() {
+    Lock other = env.get(otherRemote.acquire("b", PLAIN));
+    SignalProbe<Lock> cancelled = waiterForBoth();
+    SignalProbe<Lock> exclusive = waiter(remote, FAIR);
+    SignalProbe<Lock> next = waiterForBoth(); // queued behind the first multi-key waiter
+    env.pass(Duration.ofSeconds(1)); // both multi-key waiters have been refused
+    assertThat(exclusive.isPending()).isTrue();
 
-    v.cancel(gone);
-    v.pass(TICK.multipliedBy(2));
+    env.cancel(cancelled);
+    env.pass(TICK.multipliedBy(2));
 
-    assertThat(isServed(alone)).isTrue();
-    release(alone);
-    v.cancel(next);
-    v.get(other.release());
+    assertThat(isServed(exclusive)).isTrue();
+    release(exclusive);
+    env.cancel(next);
+    env.get(other.release());
   }
 
   private SignalProbe<Lock> waiterForBoth() {
-    SignalProbe<Lock> waiter = v.run(here.acquire(List.of("a", "b"), FAIR));
-    v.pass(TICK.multipliedBy(2));
+    SignalProbe<Lock> waiter = env.run(local.acquire(List.of("a", "b"), FAIR));
+    env.pass(TICK.multipliedBy(2));
     return waiter;
   }
 
   @Test
-  void aPermitThatIsHandedOverToOneThatGotItMeanwhileLeavesNoPlace() {
+  void permitTransferToWaiterAlreadyGrantedLeavesNoQueueEntry() {
     LockOptions permits = PLAIN.permits(3);
-    SignalProbe<Lock> first = waiter(here, permits);
-    HeldBack acquired = HeldBack.answer();
-    v.store.next(ACQUIRE, acquired);
-    SignalProbe<Lock> second = waiter(here, permits);
+    SignalProbe<Lock> first = waiter(local, permits);
+    HeldBack acquired = HeldBack.reply();
+    env.store.next(ACQUIRE, acquired);
+    SignalProbe<Lock> second = waiter(local, permits);
     HeldBack transfer = HeldBack.call();
-    v.store.next(TRANSFER, transfer);
-    v.run(first.value().release());
-    SignalProbe<Lock> alone = waiter(there, FAIR);
+    env.store.next(TRANSFER, transfer);
+    env.run(first.value().release());
+    SignalProbe<Lock> exclusive = waiter(remote, FAIR);
 
     acquired.letThrough();
-    v.pass(TICK);
+    env.pass(TICK);
     transfer.letThrough();
-    v.pass(TICK);
+    env.pass(TICK);
     release(second);
-    release(alone);
+    release(exclusive);
   }
 
   @Test
-  void twoPermitsThatAreHandedOverToOneWaiterLeaveNoPlace() {
+  void twoPermitTransfersToOneWaiterLeaveNoQueueEntry() {
     LockOptions permits = PLAIN.permits(2);
-    SignalProbe<Lock> first = waiter(here, permits);
-    SignalProbe<Lock> second = waiter(here, permits);
-    SignalProbe<Lock> waiter = waiter(here, permits);
+    SignalProbe<Lock> first = waiter(local, permits);
+    SignalProbe<Lock> second = waiter(local, permits);
+    SignalProbe<Lock> waiter = waiter(local, permits);
     HeldBack transfer = HeldBack.call();
-    v.store.next(TRANSFER, transfer);
-    v.run(first.value().release());
-    v.run(second.value().release());
-    assertThat(v.store.count(TRANSFER)).isEqualTo(2);
+    env.store.next(TRANSFER, transfer);
+    env.run(first.value().release());
+    env.run(second.value().release());
+    assertThat(env.store.count(TRANSFER)).isEqualTo(2);
     assertThat(isServed(waiter)).isTrue();
-    SignalProbe<Lock> another = waiter(there, PLAIN.permits(3));
-    assertThat(isServed(another)).isTrue();
+    SignalProbe<Lock> remoteHolder = waiter(remote, PLAIN.permits(3));
+    assertThat(isServed(remoteHolder)).isTrue();
 
     transfer.letThrough();
-    v.pass(TICK);
+    env.pass(TICK);
     release(waiter);
-    release(another);
+    release(remoteHolder);
   }
 
   @Test
-  void permitsAreGrantedInTheOrderOfArrivalToo() {
+  void permitsAreGrantedInFifoOrder() {
     LockOptions permits = PLAIN.permits(2);
-    SignalProbe<Lock> first = waiter(there, permits);
-    SignalProbe<Lock> second = waiter(there, permits);
-    SignalProbe<Lock> third = waiter(elsewhere, permits);
-    SignalProbe<Lock> fourth = waiter(there, permits);
+    SignalProbe<Lock> first = waiter(remote, permits);
+    SignalProbe<Lock> second = waiter(remote, permits);
+    SignalProbe<Lock> third = waiter(otherRemote, permits);
+    SignalProbe<Lock> fourth = waiter(remote, permits);
     release(second);
     assertThat(isServed(third)).isTrue();
     assertThat(isServed(fourth)).isFalse();
@@ -185,9 +184,9 @@ class FairWaitersTest {
     assertThat(isServed(fourth)).isTrue();
   }
 
-  /** A caller of one of the lockers, and when it came and was served. */
+  /** A caller that records when it arrived and when it was served. */
   private final class Caller {
-    private final Duration came = now();
+    private final Duration arrived = now();
     private Duration served;
 
     Caller(ReactiveLocker locker, LockOptions options, Duration hold) {
@@ -197,127 +196,130 @@ class FairWaitersTest {
               options,
               lock -> {
                 served = now();
-                return Mono.delay(hold, v.time);
+                return Mono.delay(hold, env.time);
               })
           .subscribe();
     }
 
     private Duration now() {
-      return Duration.ofNanos(v.time.now(TimeUnit.NANOSECONDS));
+      return Duration.ofNanos(env.time.now(TimeUnit.NANOSECONDS));
     }
   }
 
-  static List<LockOptions> ordered() {
+  static List<LockOptions> fifoModes() {
     return List.of(FAIR, PLAIN.permits(3), FAIR.fenced(true));
   }
 
   /**
-   * A grant says that no other process waits, though one is just about to take a place there, and
-   * the lease is passed on for a while.
+   * Allows 10 ms of reordering: a grant can report no other waiters just before another process
+   * joins the store's queue, and local handoffs then continue for a while.
    */
   @ParameterizedTest
-  @MethodSource("ordered")
-  void noCallerIsServedAfterOneThatCameMuchLater(LockOptions options) {
+  @MethodSource("fifoModes")
+  void callerIsNotOvertakenByMuchLaterCaller(LockOptions options) {
     Random random = new Random(7);
     List<ReactiveLocker> lockers = new ArrayList<>();
     for (int i = 0; i < 5; i++) {
-      LockStore distant = new DistantStore(v.memory, WAY, v.time);
-      lockers.add(ReactiveLocker.builder(distant).timer(v.time).publishOn(v.time).build());
+      LockStore distant = new LatencyStore(env.memory, LATENCY, env.time);
+      lockers.add(ReactiveLocker.builder(distant).timer(env.time).publishOn(env.time).build());
     }
     List<Caller> callers = new ArrayList<>();
     for (int i = 0; i < 600; i++) {
       Duration hold = Duration.ofMillis(random.nextInt(8));
       callers.add(new Caller(lockers.get(random.nextInt(5)), options, hold));
-      v.pass(Duration.ofMillis(random.nextInt(5)));
+      env.pass(Duration.ofMillis(random.nextInt(5)));
     }
-    v.pass(Duration.ofSeconds(60));
+    env.pass(Duration.ofSeconds(60));
 
     assertThat(callers).allMatch(caller -> caller.served != null);
     callers.sort(Comparator.comparing(caller -> caller.served));
     Duration latest = Duration.ZERO;
     for (Caller caller : callers) {
-      assertThat(latest.minus(caller.came)).isLessThanOrEqualTo(Duration.ofMillis(10));
-      latest = latest.compareTo(caller.came) < 0 ? caller.came : latest;
+      assertThat(latest.minus(caller.arrived)).isLessThanOrEqualTo(Duration.ofMillis(10));
+      latest = latest.compareTo(caller.arrived) < 0 ? caller.arrived : latest;
     }
   }
 
   @Test
-  void permitsAreInUseThoughTheStoreIsFarAway() {
-    LockStore distant = new DistantStore(v.memory, Duration.ofMillis(2), v.time);
-    ReactiveLocker locker = ReactiveLocker.builder(distant).timer(v.time).publishOn(v.time).build();
+  void permitsStayInUseDespiteStoreLatency() {
+    LockStore distant = new LatencyStore(env.memory, Duration.ofMillis(2), env.time);
+    ReactiveLocker locker =
+        ReactiveLocker.builder(distant).timer(env.time).publishOn(env.time).build();
     AtomicInteger served = new AtomicInteger();
-    Mono<Long> work = Mono.delay(Duration.ofMillis(5), v.time);
+    Mono<Long> work = Mono.delay(Duration.ofMillis(5), env.time);
     for (int i = 0; i < 200; i++) {
-      v.run(
+      env.run(
           locker
               .withLock("a", PLAIN.permits(50), work)
               .doOnNext(any -> served.incrementAndGet())
               .repeat(() -> served.get() < 4_000));
     }
-    v.pass(Duration.ofSeconds(1));
-    assertThat(served).as("of 10,000 if there were no way").hasValueGreaterThanOrEqualTo(4_000);
+    env.pass(Duration.ofSeconds(1));
+    assertThat(served)
+        .as("callers served, of 10,000 without latency")
+        .hasValueGreaterThanOrEqualTo(4_000);
   }
 
-  // with how many commands
+  // Command counts
 
   @Test
   void uncontendedFairLockNeedsTwoCommands() {
-    SignalProbe<Lock> holder = waiter(here, FAIR);
+    SignalProbe<Lock> holder = waiter(local, FAIR);
     release(holder);
-    assertThat(v.store.calls()).containsExactly(ACQUIRE, RELEASE);
+    assertThat(env.store.calls()).containsExactly(ACQUIRE, RELEASE);
   }
 
   @Test
-  void aLeaseIsPassedOnWithoutACommandToThoseThatHadJoinedWhenItWasAskedFor() {
-    SignalProbe<Lock> holder = waiter(here, FAIR);
-    SignalProbe<Lock> second = waiter(here, FAIR);
-    SignalProbe<Lock> third = waiter(here, FAIR);
-    SignalProbe<Lock> fourth = waiter(here, FAIR);
+  void localHandoffServesWaitersQueuedBeforeLeaseWasRequested() {
+    SignalProbe<Lock> holder = waiter(local, FAIR);
+    SignalProbe<Lock> second = waiter(local, FAIR);
+    SignalProbe<Lock> third = waiter(local, FAIR);
+    SignalProbe<Lock> fourth = waiter(local, FAIR);
     long before = commands();
 
-    v.get(holder.value().release());
-    assertThat(v.store.count(TRANSFER)).isOne();
-    v.get(second.value().release());
-    v.get(third.value().release());
+    env.get(holder.value().release());
+    assertThat(env.store.count(TRANSFER)).isOne();
+    env.get(second.value().release());
+    env.get(third.value().release());
 
     assertThat(isServed(fourth)).isTrue();
     assertThat(commands() - before).isOne();
   }
 
   @Test
-  void aLeaseIsNotPassedOnWhileAnotherProcessWaits() {
-    SignalProbe<Lock> holder = waiter(here, FAIR);
-    SignalProbe<Lock> second = waiter(here, FAIR);
-    SignalProbe<Lock> other = waiter(there, FAIR);
-    SignalProbe<Lock> third = waiter(here, FAIR);
+  void noLocalHandoffAheadOfWaiterInOtherProcess() {
+    SignalProbe<Lock> holder = waiter(local, FAIR);
+    SignalProbe<Lock> second = waiter(local, FAIR);
+    SignalProbe<Lock> other = waiter(remote, FAIR);
+    SignalProbe<Lock> third = waiter(local, FAIR);
 
-    v.get(holder.value().release());
+    env.get(holder.value().release());
     assertThat(isServed(second)).isTrue();
-    v.get(second.value().release());
-    v.pass(TICK);
+    env.get(second.value().release());
+    env.pass(TICK);
 
     assertThat(isServed(other)).isTrue();
     assertThat(isServed(third)).isFalse();
     release(other);
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     assertThat(isServed(third)).isTrue();
   }
 
   @Test
-  void whatAnOlderWaiterWasGrantedTwiceDoesNotGoToOneThatCameAfterAnotherProcess() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
-    SignalProbe<Lock> oldest = waiter(here, FAIR);
-    SignalProbe<Lock> other = waiter(elsewhere, FAIR);
-    SignalProbe<Lock> youngest = waiter(here, FAIR);
-    HeldBack repeated = HeldBack.answer();
-    v.store.next(ACQUIRE, answerLost(), repeated);
-    v.get(holder.value().release());
-    v.store.wakeUp("a");
-    v.pass(Duration.ofSeconds(2));
+  void duplicateGrantIsNotReusedAheadOfWaiterInOtherProcess() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
+    SignalProbe<Lock> oldest = waiter(local, FAIR);
+    SignalProbe<Lock> other = waiter(otherRemote, FAIR);
+    SignalProbe<Lock> youngest = waiter(local, FAIR);
+    HeldBack repeated = HeldBack.reply();
+    env.store.next(ACQUIRE, replyLost(), repeated);
+    env.get(holder.value().release());
+    env.store.wakeUp("a");
+    env.pass(Duration.ofSeconds(2));
 
-    v.cancel(oldest);
+    env.cancel(oldest);
     repeated.letThrough();
-    v.pass(TICK);
+    env.pass(TICK);
 
     assertThat(isServed(youngest)).isFalse();
     assertThat(isServed(other)).isTrue();
@@ -326,95 +328,95 @@ class FairWaitersTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 10})
   void waiterFurtherBackAttemptsLessOften(int heldFor) {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
     List<SignalProbe<Lock>> before = new ArrayList<>();
     for (int i = 0; i < 32; i++) {
-      before.add(waiter(v.another(), FAIR));
+      before.add(waiter(env.another(), FAIR));
     }
-    SignalProbe<Lock> last = waiter(here, FAIR);
-    long asked = v.store.count(ACQUIRE);
-    v.get(holder.value().release());
-    for (SignalProbe<Lock> one : before) {
-      for (int i = 0; i < 20 && !isServed(one); i++) {
-        v.pass(Duration.ofMillis(1));
-        v.store.wakeUp("a");
+    SignalProbe<Lock> last = waiter(local, FAIR);
+    long attemptsBefore = env.store.count(ACQUIRE);
+    env.get(holder.value().release());
+    for (SignalProbe<Lock> earlier : before) {
+      for (int i = 0; i < 20 && !isServed(earlier); i++) {
+        env.pass(Duration.ofMillis(1));
+        env.store.wakeUp("a");
       }
       for (int i = 0; i < heldFor; i++) {
-        v.pass(Duration.ofMillis(1));
-        v.store.wakeUp("a");
+        env.pass(Duration.ofMillis(1));
+        env.store.wakeUp("a");
       }
-      v.get(one.value().release());
+      env.get(earlier.value().release());
     }
-    v.pass(TICK);
-    assertThat(v.store.count(ACQUIRE) - asked).isLessThan(20 + heldFor);
-    v.store.wakeUp("a");
-    v.pass(TICK);
+    env.pass(TICK);
+    assertThat(env.store.count(ACQUIRE) - attemptsBefore).isLessThan(20 + heldFor);
+    env.store.wakeUp("a");
+    env.pass(TICK);
     assertThat(isServed(last)).isTrue();
   }
 
-  // places
+  // Entries in the store's queue
 
   @Test
-  void aWaiterAsksOftenEnoughToKeepItsPlace() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
-    SignalProbe<Lock> waiter = waiter(here, FAIR);
-    v.pass(Duration.ofSeconds(20));
-    assertThat(v.store.count(ACQUIRE)).isBetween(20L, 25L);
-    v.get(holder.value().release());
-    SignalProbe<Lock> newcomer = v.run(v.another().tryAcquire("a", FAIR));
+  void waiterAttemptsOftenEnoughToKeepQueueEntry() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
+    SignalProbe<Lock> waiter = waiter(local, FAIR);
+    env.pass(Duration.ofSeconds(20));
+    assertThat(env.store.count(ACQUIRE)).isBetween(20L, 25L);
+    env.get(holder.value().release());
+    SignalProbe<Lock> newcomer = env.run(env.another().tryAcquire("a", FAIR));
     assertThat(newcomer.values).isEmpty();
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     assertThat(isServed(waiter)).isTrue();
   }
 
   @Test
-  void aWaiterThatGivesUpLeavesItsPlace() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
-    SignalProbe<Lock> cancelled = waiter(here, FAIR);
-    SignalProbe<Lock> late = waiter(here, FAIR.waitAtMost(Duration.ofSeconds(1)));
-    v.cancel(cancelled);
-    assertThat(v.store.count(LEAVE)).isZero();
-    v.pass(Duration.ofSeconds(1));
+  void queueEntryIsRemovedWhenLastWaiterGivesUp() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
+    SignalProbe<Lock> cancelled = waiter(local, FAIR);
+    SignalProbe<Lock> late = waiter(local, FAIR.waitAtMost(Duration.ofSeconds(1)));
+    env.cancel(cancelled);
+    assertThat(env.store.count(LEAVE)).isZero();
+    env.pass(Duration.ofSeconds(1));
     assertThat(late.error).isNotNull();
-    assertThat(v.store.count(LEAVE)).isOne();
+    assertThat(env.store.count(LEAVE)).isOne();
     release(holder);
-    assertThat(isServed(waiter(there, FAIR))).isTrue();
+    assertThat(isServed(waiter(remote, FAIR))).isTrue();
   }
 
   @Test
-  void aPlaceIsLeftOnlyAfterTheLastAttemptIsAnswered() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
-    SignalProbe<Lock> waiter = waiter(here, FAIR);
+  void queueEntryIsRemovedOnlyAfterReplyToLastAttempt() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
+    SignalProbe<Lock> waiter = waiter(local, FAIR);
     ScriptedStore.HeldBack attempt = ScriptedStore.HeldBack.call();
-    v.store.next(ACQUIRE, attempt);
-    v.pass(Duration.ofSeconds(1));
-    v.cancel(waiter);
-    assertThat(v.store.count(LEAVE)).isZero();
+    env.store.next(ACQUIRE, attempt);
+    env.pass(Duration.ofSeconds(1));
+    env.cancel(waiter);
+    assertThat(env.store.count(LEAVE)).isZero();
     attempt.letThrough();
-    v.pass(TICK);
-    assertThat(v.store.count(LEAVE)).isOne();
+    env.pass(TICK);
+    assertThat(env.store.count(LEAVE)).isOne();
     release(holder);
   }
 
   @Test
-  void aLockerThatClosesLeavesItsPlacesFirst() {
-    SignalProbe<Lock> holder = waiter(there, FAIR);
-    SignalProbe<Lock> waiter = waiter(here, FAIR);
-    v.pass(Duration.ofSeconds(1));
-    v.run(here.close());
-    v.pass(Duration.ofSeconds(1));
+  void closeRemovesQueueEntriesBeforeClosingStore() {
+    SignalProbe<Lock> holder = waiter(remote, FAIR);
+    SignalProbe<Lock> waiter = waiter(local, FAIR);
+    env.pass(Duration.ofSeconds(1));
+    env.run(local.close());
+    env.pass(Duration.ofSeconds(1));
     assertThat(waiter.error).isNotNull();
-    assertThat(v.store.calls()).endsWith(LEAVE, CLOSE);
-    all.clear();
+    assertThat(env.store.calls()).endsWith(LEAVE, CLOSE);
+    allWaiters.clear();
   }
 
-  // between kinds
+  // Mixed lock modes
 
   @Test
-  void anExclusiveWaiterClosesTheDoorToNewReadersOfAllProcesses() {
-    SignalProbe<Lock> reader = waiter(there, SHARED);
-    SignalProbe<Lock> writer = waiter(elsewhere, PLAIN);
-    SignalProbe<Lock> late = waiter(there, SHARED);
+  void waitingWriterBlocksNewReadersInAllProcesses() {
+    SignalProbe<Lock> reader = waiter(remote, SHARED);
+    SignalProbe<Lock> writer = waiter(otherRemote, PLAIN);
+    SignalProbe<Lock> late = waiter(remote, SHARED);
     assertThat(isServed(late)).isFalse();
     release(reader);
     assertThat(isServed(writer)).isTrue();
@@ -424,68 +426,69 @@ class FairWaitersTest {
   }
 
   @Test
-  void anExclusiveWaiterThatMayNotStandInTheQueueWaitsWithoutIt() {
-    SignalProbe<Lock> reader = waiter(there, SHARED);
-    v.store.next(ACQUIRE, ScriptedStore.works(), ScriptedStore.fails(Reason.PERMISSION, false));
-    SignalProbe<Lock> writer = waiter(here, PLAIN);
-    v.pass(Duration.ofSeconds(2));
+  void writerWithoutQueuePermissionWaitsOutsideStoreQueue() {
+    SignalProbe<Lock> reader = waiter(remote, SHARED);
+    env.store.next(
+        ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.fails(Reason.PERMISSION, false));
+    SignalProbe<Lock> writer = waiter(local, PLAIN);
+    env.pass(Duration.ofSeconds(2));
     assertThat(writer.isPending()).isTrue();
     release(reader);
-    v.store.wakeUp("a");
-    v.pass(TICK);
+    env.store.wakeUp("a");
+    env.pass(TICK);
     assertThat(isServed(writer)).isTrue();
   }
 
   @Test
-  void anExclusiveWaiterThatIsRefusedForGoodLeavesTheDoorOpen() {
-    SignalProbe<Lock> reader = waiter(there, SHARED);
-    SignalProbe<Lock> writer = waiter(here, PLAIN);
-    v.pass(Duration.ofSeconds(1));
-    assertThat(isServed(waiter(elsewhere, SHARED.waitAtMost(Duration.ZERO)))).isFalse();
-    v.store.always(ACQUIRE, ScriptedStore.fails(Reason.MISUSE, false));
-    v.pass(Duration.ofSeconds(1));
+  void writerThatFailsPermanentlyStopsBlockingReaders() {
+    SignalProbe<Lock> reader = waiter(remote, SHARED);
+    SignalProbe<Lock> writer = waiter(local, PLAIN);
+    env.pass(Duration.ofSeconds(1));
+    assertThat(isServed(waiter(otherRemote, SHARED.waitAtMost(Duration.ZERO)))).isFalse();
+    env.store.always(ACQUIRE, ScriptedStore.fails(Reason.MISUSE, false));
+    env.pass(Duration.ofSeconds(1));
     assertThat(writer.error).isNotNull();
-    v.store.heal(ACQUIRE);
-    assertThat(isServed(waiter(elsewhere, SHARED.waitAtMost(Duration.ZERO)))).isTrue();
+    env.store.heal(ACQUIRE);
+    assertThat(isServed(waiter(otherRemote, SHARED.waitAtMost(Duration.ZERO)))).isTrue();
     release(reader);
   }
 
   @Test
-  void oneThatDoesNotAskFairlyGetsItsTurnBesideALineThatDoes() {
-    v.store.always(ACQUIRE, ScriptedStore.answersAfter(Duration.ofNanos(100_000), v.time));
-    List<SignalProbe<Lock>> line = new ArrayList<>();
+  void defaultWaiterIsNotStarvedByLongFairQueue() {
+    env.store.always(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofNanos(100_000), env.time));
+    List<SignalProbe<Lock>> fairWaiters = new ArrayList<>();
     for (int i = 0; i < 400; i++) {
-      line.add(v.run(here.acquire("a", FAIR)));
+      fairWaiters.add(env.run(local.acquire("a", FAIR)));
     }
-    all.addAll(line);
-    SignalProbe<Lock> other = v.run(there.acquire("a", PLAIN));
-    all.add(other);
+    allWaiters.addAll(fairWaiters);
+    SignalProbe<Lock> other = env.run(remote.acquire("a", PLAIN));
+    allWaiters.add(other);
     int served = 0;
-    for (SignalProbe<Lock> one : line) {
-      for (int i = 0; i < 50 && !isServed(one) && !isServed(other); i++) {
-        v.pass(Duration.ofMillis(1));
+    for (SignalProbe<Lock> earlier : fairWaiters) {
+      for (int i = 0; i < 50 && !isServed(earlier) && !isServed(other); i++) {
+        env.pass(Duration.ofMillis(1));
       }
       if (isServed(other)) {
         break;
       }
       served++;
-      v.pass(Duration.ofMillis(1));
-      v.run(one.value().release());
+      env.pass(Duration.ofMillis(1));
+      env.run(earlier.value().release());
     }
     assertThat(isServed(other)).isTrue();
     assertThat(served).isLessThan(300);
   }
 
   @Test
-  void oneThatDoesNotAskFairlyGetsItsTurnBesideTwoThatTakeTurns() {
-    SignalProbe<Lock> holder = waiter(here, FAIR);
-    SignalProbe<Lock> other = waiter(there, PLAIN);
+  void defaultWaiterIsNotStarvedByTwoAlternatingFairCallers() {
+    SignalProbe<Lock> holder = waiter(local, FAIR);
+    SignalProbe<Lock> other = waiter(remote, PLAIN);
     for (int i = 0; i < 200 && !isServed(other); i++) {
-      SignalProbe<Lock> next = v.run(here.acquire("a", FAIR));
-      all.add(next);
-      v.pass(Duration.ofMillis(2));
-      v.run(holder.value().release());
-      v.pass(Duration.ofMillis(1));
+      SignalProbe<Lock> next = env.run(local.acquire("a", FAIR));
+      allWaiters.add(next);
+      env.pass(Duration.ofMillis(2));
+      env.run(holder.value().release());
+      env.pass(Duration.ofMillis(1));
       holder = next;
     }
     assertThat(isServed(other)).isTrue();

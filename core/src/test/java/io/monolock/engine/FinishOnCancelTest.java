@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
-import static io.monolock.engine.ScriptedStore.swallowed;
+import static io.monolock.engine.ScriptedStore.neverReplies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
@@ -13,56 +13,55 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Subscription;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-@DisplayName("B31: with finishOnCancel a cancelled body runs to its end under the lock")
+/** With {@code finishOnCancel}, a body runs to completion under the lock after cancellation. */
 class FinishOnCancelTest {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(9)).finishOnCancel(true);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final AtomicBoolean done = new AtomicBoolean();
   private final AtomicBoolean cancelled = new AtomicBoolean();
 
   private Mono<Object> work(Duration duration) {
-    return Mono.delay(duration, v.time)
+    return Mono.delay(duration, env.time)
         .doOnNext(any -> done.set(true))
         .doOnCancel(() -> cancelled.set(true))
         .cast(Object.class);
   }
 
-  private SignalProbe<Object> under(Mono<Object> body) {
-    return v.run(v.locker.withLock("a", OPTIONS, lock -> body));
+  private SignalProbe<Object> runWithLock(Mono<Object> body) {
+    return env.run(env.locker.withLock("a", OPTIONS, lock -> body));
   }
 
   @Test
-  void lockIsKeptAndRefreshedUntilTheBodyHasEnded() {
-    SignalProbe<Object> probe = under(work(Duration.ofMinutes(5)));
+  void lockIsRefreshedUntilBodyCompletes() {
+    SignalProbe<Object> probe = runWithLock(work(Duration.ofMinutes(5)));
 
     probe.cancel();
-    v.pass(Duration.ofMinutes(5).minusMillis(1));
-    assertThat(v.isFree("a")).isFalse();
+    env.pass(Duration.ofMinutes(5).minusMillis(1));
+    assertThat(env.isFree("a")).isFalse();
     assertThat(done).isFalse();
-    v.pass(Duration.ofMillis(1));
+    env.pass(Duration.ofMillis(1));
 
     assertThat(done).isTrue();
     assertThat(cancelled).isFalse();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void elementsAfterCancelAreDroppedAndTheRestOfTheBodyRuns() {
+  void elementsAfterCancelAreDiscardedAndBodyCompletes() {
     AtomicInteger produced = new AtomicInteger();
     List<Integer> seen = new ArrayList<>();
     List<Integer> discarded = new ArrayList<>();
     Flux<Integer> scope =
-        v.locker
+        env.locker
             .withLockMany(
                 "a",
                 OPTIONS,
@@ -84,58 +83,59 @@ class FinishOnCancelTest {
             }
           }
         });
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(seen).containsExactly(1, 2, 3);
     assertThat(produced).hasValue(1_000);
     assertThat(discarded).hasSize(997);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void lossCancelsTheBody() {
-    SignalProbe<Object> probe = under(work(Duration.ofMinutes(5)));
+  void lockLossCancelsBody() {
+    SignalProbe<Object> probe = runWithLock(work(Duration.ofMinutes(5)));
     probe.cancel();
-    v.store.always(StoreOperation.EXTEND, swallowed());
+    env.store.always(StoreOperation.EXTEND, neverReplies());
 
-    v.pass(Duration.ofSeconds(9));
+    env.pass(Duration.ofSeconds(9));
 
     assertThat(cancelled).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void cancelBeforeTheGrantStartsNothing() {
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.answer();
-    v.store.next(StoreOperation.ACQUIRE, held);
-    SignalProbe<Object> probe = under(work(Duration.ZERO));
+  void cancelBeforeGrantDoesNotStartBody() {
+    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
+    env.store.next(StoreOperation.ACQUIRE, held);
+    SignalProbe<Object> probe = runWithLock(work(Duration.ZERO));
 
     probe.cancel();
     held.letThrough();
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(done).isFalse();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void errorAfterCancelFreesTheKeyAndIsLogged() {
+  void errorAfterCancelIsLoggedAndReleasesLock() {
     SignalProbe<Object> probe =
-        under(Mono.delay(Duration.ofSeconds(1), v.time).then(Mono.error(new Exception("own"))));
+        runWithLock(
+            Mono.delay(Duration.ofSeconds(1), env.time).then(Mono.error(new Exception("own"))));
     probe.cancel();
 
     try (CapturedLog log = new CapturedLog()) {
-      v.pass(Duration.ofSeconds(1));
+      env.pass(Duration.ofSeconds(1));
       assertThat(log.lines("WARN")).singleElement().asString().contains("[a]");
     }
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void bodyThatIsNotCancelledGivesItsResult() {
-    SignalProbe<Object> probe = under(Mono.just("done"));
+  void resultIsEmittedWithoutCancellation() {
+    SignalProbe<Object> probe = runWithLock(Mono.just("done"));
 
     assertThat(probe.value()).isEqualTo("done");
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 }

@@ -27,16 +27,16 @@ class ForeignCallsTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final ForeignCallDetector detector = new ForeignCallDetector();
-  private final StoreLocker locker = detector.build(v.store, v.time, Schedulers.immediate());
+  private final StoreLocker locker = detector.build(env.store, env.time, Schedulers.immediate());
   private final LockOptions options =
       LockOptions.of(TTL)
           .retry(
               Retry.from(
                   failures ->
                       detector.watch(
-                          "retry", failures.delayElements(Duration.ofMillis(500), v.time))));
+                          "retry", failures.delayElements(Duration.ofMillis(500), env.time))));
   private final PrintStream standardError = System.err;
 
   @AfterEach
@@ -45,14 +45,14 @@ class ForeignCallsTest {
   }
 
   @Test
-  void detectorReportsACallUnderTheLock() {
+  void detectorReportsCallUnderEngineLock() {
     locker.engine().lock().run(() -> locker.engine().store().overdue(TTL));
 
     assertThat(detector.violations()).hasSize(1);
   }
 
   @Test
-  void noCollaboratorIsCalledUnderTheLock() {
+  void noCollaboratorIsCalledUnderEngineLock() {
     System.setErr(
         new PrintStream(
             new OutputStream() {
@@ -70,11 +70,11 @@ class ForeignCallsTest {
             options.permits(2))
         .forEach(this::contend);
     manageManually();
-    sufferOutage();
+    simulateOutage();
     run(locker.withLock("open", options, detector.watch("body", Mono.never()).then()));
     run(locker.acquire("open", options));
     run(locker.close());
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(detector.violations()).isEmpty();
     assertThat(detector.calls())
@@ -86,15 +86,15 @@ class ForeignCallsTest {
   }
 
   private void contend(LockOptions mode) {
-    Lock other = v.get(v.another().acquire("a", TTL));
+    Lock other = env.get(env.another().acquire("a", TTL));
     run(locker.acquire("a", mode.waitAtMost(Duration.ofSeconds(1))));
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     for (int seconds : new int[] {0, 4, 1}) {
-      run(locker.withLock("a", mode, Mono.delay(Duration.ofSeconds(seconds), v.time)));
+      run(locker.withLock("a", mode, Mono.delay(Duration.ofSeconds(seconds), env.time)));
     }
-    v.cancel(run(locker.acquire(List.of("a", "b"), mode)));
-    v.get(other.release());
-    v.pass(TTL);
+    env.cancel(run(locker.acquire(List.of("a", "b"), mode)));
+    env.get(other.release());
+    env.pass(TTL);
   }
 
   private void manageManually() {
@@ -104,16 +104,18 @@ class ForeignCallsTest {
     run(locker.attach(lock.keys(), lock.token(), options.fenced(true)));
     run(locker.list("m"));
     run(locker.forceRelease("manual"));
-    v.store.changePrimary();
+    env.store.changePrimary();
   }
 
-  private void sufferOutage() {
-    v.store.always(EXTEND, ScriptedStore.swallowed()).always(RELEASE, ScriptedStore.swallowed());
+  private void simulateOutage() {
+    env.store
+        .always(EXTEND, ScriptedStore.neverReplies())
+        .always(RELEASE, ScriptedStore.neverReplies());
     run(locker.withLock("outage", options, detector.watch("body", Mono.never()).then()));
-    v.pass(TTL.multipliedBy(3));
+    env.pass(TTL.multipliedBy(3));
   }
 
   private <T> SignalProbe<T> run(Publisher<T> publisher) {
-    return v.run(detector.watch("subscriber", publisher));
+    return env.run(detector.watch("subscriber", publisher));
   }
 }

@@ -2,7 +2,7 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
-import static io.monolock.engine.ScriptedStore.answerLost;
+import static io.monolock.engine.ScriptedStore.replyLost;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
@@ -11,25 +11,25 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** What is in doubt is released once more, which must not undo what the first release has kept. */
+/** A release in doubt is repeated, and the repetition must also respect {@code holdAtLeast}. */
 class HoldAtLeastInDoubtTest {
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @Test
-  void repeatedReleaseKeepsWhatIsLeftOfHoldAtLeast() {
+  void repeatedReleaseKeepsRemainderOfHoldAtLeast() {
     LockOptions options =
         LockOptions.of(Duration.ofSeconds(30)).holdAtLeast(Duration.ofMinutes(10));
-    v.store.next(ACQUIRE, answerLost());
-    SignalProbe<Integer> job = v.run(v.locker.withLock("job", options, lock -> Mono.just(1)));
-    v.pass(Duration.ofSeconds(1));
+    env.store.next(ACQUIRE, replyLost());
+    SignalProbe<Integer> job = env.run(env.locker.withLock("job", options, lock -> Mono.just(1)));
+    env.pass(Duration.ofSeconds(1));
     assertThat(job.value()).isEqualTo(1);
 
-    v.pass(Duration.ofMinutes(8));
-    assertThat(v.isFree("job")).as("free before holdAtLeast is over").isFalse();
-    assertThat(v.run(v.another().tryAcquire("job", options)).values).isEmpty();
+    env.pass(Duration.ofMinutes(8));
+    assertThat(env.isFree("job")).as("free before holdAtLeast is over").isFalse();
+    assertThat(env.run(env.another().tryAcquire("job", options)).values).isEmpty();
 
-    v.pass(Duration.ofMinutes(2));
-    assertThat(v.isFree("job")).as("free after holdAtLeast").isTrue();
+    env.pass(Duration.ofMinutes(2));
+    assertThat(env.isFree("job")).as("free after holdAtLeast").isTrue();
   }
 }

@@ -10,48 +10,48 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** A token can hold several locks, and {@code holdAtLeast} applies only to the keys of its own. */
+/** A token can hold several locks, and {@code holdAtLeast} applies only to the keys of its lock. */
 class HoldAtLeastPerKeyTest {
 
   private static final Duration HOUR = Duration.ofHours(1);
   private static final Duration MINUTE = Duration.ofMinutes(1);
-  private static final LockOptions OWN =
+  private static final LockOptions WITH_TOKEN =
       LockOptions.of(Duration.ofSeconds(5)).token("t".repeat(22));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private Duration ttl(String key) {
-    return v.get(v.memory.inspect(key)).remaining().orElseThrow();
+    return env.get(env.memory.inspect(key)).remaining().orElseThrow();
   }
 
   @Test
-  void otherKeyOfTheTokenIsFreeAfterItsRelease() {
-    Mono<Integer> order = v.locker.withLock("order", OWN, Mono.just(1));
+  void otherKeyOfSameTokenIsFreeAfterRelease() {
+    Mono<Integer> order = env.locker.withLock("order", WITH_TOKEN, Mono.just(1));
 
-    v.get(v.locker.withLock("report", OWN.holdAtLeast(HOUR), order));
+    env.get(env.locker.withLock("report", WITH_TOKEN.holdAtLeast(HOUR), order));
 
-    assertThat(v.isFree("order")).isTrue();
+    assertThat(env.isFree("order")).isTrue();
     assertThat(ttl("report")).isEqualTo(HOUR);
   }
 
   @Test
-  void releaseOfSeveralKeysKeepsEachForItsOwnTime() {
-    v.get(v.locker.acquire("a", OWN.holdAtLeast(HOUR)));
-    v.get(v.locker.acquire("b", OWN.holdAtLeast(MINUTE)));
-    Lock all = v.get(v.locker.acquire(List.of("a", "b", "c"), OWN));
+  void multiKeyReleaseAppliesHoldAtLeastPerKey() {
+    env.get(env.locker.acquire("a", WITH_TOKEN.holdAtLeast(HOUR)));
+    env.get(env.locker.acquire("b", WITH_TOKEN.holdAtLeast(MINUTE)));
+    Lock all = env.get(env.locker.acquire(List.of("a", "b", "c"), WITH_TOKEN));
 
-    assertThat(v.get(all.release())).isTrue();
+    assertThat(env.get(all.release())).isTrue();
 
     assertThat(ttl("a")).isEqualTo(HOUR);
     assertThat(ttl("b")).isEqualTo(MINUTE);
-    assertThat(v.isFree("c")).isTrue();
+    assertThat(env.isFree("c")).isTrue();
   }
 
   @Test
-  void sameKeyStaysLockedWhenAnotherHandleOfTheTokenReleasesIt() {
-    v.get(v.locker.acquire("a", OWN.holdAtLeast(HOUR)));
+  void keyStaysLockedWhenOtherHandleOfSameTokenReleases() {
+    env.get(env.locker.acquire("a", WITH_TOKEN.holdAtLeast(HOUR)));
 
-    v.get(v.locker.withLock("a", OWN, Mono.just(1)));
+    env.get(env.locker.withLock("a", WITH_TOKEN, Mono.just(1)));
 
     assertThat(ttl("a")).isEqualTo(HOUR);
   }

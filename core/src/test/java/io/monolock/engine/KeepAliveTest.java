@@ -2,7 +2,7 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.fails;
-import static io.monolock.engine.ScriptedStore.swallowed;
+import static io.monolock.engine.ScriptedStore.neverReplies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.Disposable;
@@ -31,10 +30,10 @@ class KeepAliveTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
   private static final Duration PERIOD = TTL.dividedBy(3);
-  private static final ScriptedStore.CallOutcome TROUBLE =
+  private static final ScriptedStore.CallOutcome TRANSIENT_ERROR =
       fails(StoreProblem.Reason.UNAVAILABLE, true);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @AfterEach
   void resetHooks() {
@@ -46,46 +45,45 @@ class KeepAliveTest {
   }
 
   private Lock lock(LockOptions options) {
-    return v.get(v.locker.acquire("a", options));
+    return env.get(env.locker.acquire("a", options));
   }
 
   @Test
-  void lockIsRefreshedAtAboutAThirdOfItsTtl() {
-    v.run(lock().keepAlive());
+  void lockIsRefreshedAfterAboutThirdOfTtl() {
+    env.run(lock().keepAlive());
 
-    v.pass(PERIOD.multipliedBy(84).dividedBy(100));
-    assertThat(v.store.count(StoreOperation.EXTEND)).isZero();
-    v.pass(PERIOD.multipliedBy(16).dividedBy(100));
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(1);
+    env.pass(PERIOD.multipliedBy(84).dividedBy(100));
+    assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
+    env.pass(PERIOD.multipliedBy(16).dividedBy(100));
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
   }
 
-  /** Walking through all of them for each one that leaves would take minutes. */
+  /** Scanning all subscribers for each cancellation would take minutes. */
   @Test
   @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-  void manySubscribersLeaveWithoutAWalkThroughAll() {
+  void cancellingManySubscribersTakesLinearTime() {
     Lock lock = lock();
     List<Disposable> all =
         Stream.generate(() -> lock.keepAlive().subscribe()).limit(200_000).toList();
 
     all.forEach(Disposable::dispose);
 
-    v.pass(PERIOD);
-    assertThat(v.store.count(StoreOperation.EXTEND)).isZero();
+    env.pass(PERIOD);
+    assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
   }
 
   @Test
-  @DisplayName("B11: locks that were taken together are not refreshed together")
-  void locksTakenTogetherAreNotRefreshedTogether() {
+  void refreshesOfLocksAcquiredTogetherAreSpreadOut() {
     int count = 300;
     for (int i = 0; i < count; i++) {
-      v.run(v.get(v.locker.acquire("key" + i, LockOptions.of(TTL))).keepAlive());
+      env.run(env.get(env.locker.acquire("key" + i, LockOptions.of(TTL))).keepAlive());
     }
-    v.pass(PERIOD.multipliedBy(85).dividedBy(100));
+    env.pass(PERIOD.multipliedBy(85).dividedBy(100));
 
     long before = 0;
     for (int tenth = 0; tenth < 10; tenth++) {
-      v.pass(PERIOD.multipliedBy(15).dividedBy(1_000));
-      long sent = v.store.count(StoreOperation.EXTEND);
+      env.pass(PERIOD.multipliedBy(15).dividedBy(1_000));
+      long sent = env.store.count(StoreOperation.EXTEND);
       assertThat(sent - before).isLessThan(count / 3);
       before = sent;
     }
@@ -93,144 +91,140 @@ class KeepAliveTest {
   }
 
   @Test
-  void lockLivesAsLongAsItIsKeptAlive() {
+  void lockStaysValidWhileKeptAlive() {
     Lock lock = lock();
-    v.run(lock.keepAlive());
+    env.run(lock.keepAlive());
 
-    v.pass(Duration.ofHours(1));
+    env.pass(Duration.ofHours(1));
 
     assertThat(lock.isValid()).isTrue();
-    assertThat(v.get(lock.ttl())).isGreaterThanOrEqualTo(TTL.minus(PERIOD));
+    assertThat(env.get(lock.ttl())).isGreaterThanOrEqualTo(TTL.minus(PERIOD));
   }
 
   @Test
-  @DisplayName("I5: no refresh is sent after cancel")
-  void cancelStopsTheRefresh() {
-    SignalProbe<Object> probe = v.run(lock().keepAlive());
-    v.pass(PERIOD);
+  void cancelStopsRefresh() {
+    SignalProbe<Object> probe = env.run(lock().keepAlive());
+    env.pass(PERIOD);
     probe.cancel();
-    long sent = v.store.count(StoreOperation.EXTEND);
+    long sent = env.store.count(StoreOperation.EXTEND);
 
-    v.pass(Duration.ofMinutes(1));
+    env.pass(Duration.ofMinutes(1));
 
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
   }
 
   @Test
   void severalSubscribersShareOneRefresh() {
     Lock lock = lock();
-    v.run(lock.keepAlive());
-    v.run(lock.keepAlive());
-    v.run(lock.keepAlive());
+    env.run(lock.keepAlive());
+    env.run(lock.keepAlive());
+    env.run(lock.keepAlive());
 
-    v.pass(PERIOD);
+    env.pass(PERIOD);
 
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(1);
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
   }
 
   @Test
-  void refreshGoesOnWhileOneOfSeveralIsSubscribed() {
+  void refreshContinuesWhileAnySubscriberRemains() {
     Lock lock = lock();
-    SignalProbe<Object> one = v.run(lock.keepAlive());
-    v.run(lock.keepAlive());
+    SignalProbe<Object> first = env.run(lock.keepAlive());
+    env.run(lock.keepAlive());
 
-    one.cancel();
-    v.pass(TTL.multipliedBy(2));
+    first.cancel();
+    env.pass(TTL.multipliedBy(2));
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void subscribingAgainRefreshesAgain() {
+  void resubscribingResumesRefresh() {
     Lock lock = lock();
-    v.run(lock.keepAlive()).cancel();
-    v.pass(PERIOD.multipliedBy(2));
-    assertThat(v.store.count(StoreOperation.EXTEND)).isZero();
+    env.run(lock.keepAlive()).cancel();
+    env.pass(PERIOD.multipliedBy(2));
+    assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
 
-    v.run(lock.keepAlive());
-    v.pass(TTL);
+    env.run(lock.keepAlive());
+    env.pass(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void lockExtendedByItsUserIsRefreshedAfterThat() {
+  void refreshContinuesAfterManualExtension() {
     Lock lock = lock();
-    v.run(lock.keepAlive());
-    v.run(lock.extend(Duration.ofMinutes(1)));
+    env.run(lock.keepAlive());
+    env.run(lock.extend(Duration.ofMinutes(1)));
 
-    v.pass(Duration.ofMinutes(5));
+    env.pass(Duration.ofMinutes(5));
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  @DisplayName("B06 B07 B18: a transient failure is retried before the deadline")
-  void transientFailureIsRetried() {
+  void refreshIsRetriedAfterTransientError() {
     Lock lock = lock();
-    v.store.next(StoreOperation.EXTEND, TROUBLE, TROUBLE, TROUBLE);
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    env.store.next(StoreOperation.EXTEND, TRANSIENT_ERROR, TRANSIENT_ERROR, TRANSIENT_ERROR);
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(TTL.multipliedBy(3));
+    env.pass(TTL.multipliedBy(3));
 
     assertThat(probe.isPending()).isTrue();
     assertThat(lock.isValid()).isTrue();
-    assertThat(v.observed.count("refreshFailed")).isEqualTo(3);
+    assertThat(env.observed.count("refreshFailed")).isEqualTo(3);
   }
 
   @Test
-  @DisplayName("B06: a store that is back shortly before the deadline is found in time")
-  void storeThatIsBackBeforeTheDeadlineIsFound() {
+  void lockSurvivesOutageEndingShortlyBeforeDeadline() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, TROUBLE);
-    v.run(lock.keepAlive());
-    v.pass(lock.remaining().minus(TTL.dividedBy(20)));
+    env.store.always(StoreOperation.EXTEND, TRANSIENT_ERROR);
+    env.run(lock.keepAlive());
+    env.pass(lock.remaining().minus(TTL.dividedBy(20)));
 
-    v.store.heal(StoreOperation.EXTEND);
-    v.pass(TTL);
+    env.store.heal(StoreOperation.EXTEND);
+    env.pass(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  @DisplayName("B10: a silent store is a loss at the deadline, reported once")
-  void silentStoreIsALossAtTheDeadline() {
+  void unresponsiveStoreCausesOneLossAtDeadline() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, swallowed());
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    env.store.always(StoreOperation.EXTEND, neverReplies());
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(lock.remaining().minusNanos(1));
+    env.pass(lock.remaining().minusNanos(1));
     assertThat(probe.isPending()).isTrue();
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
-    assertThat(v.observed.count("lost [a] UNREACHABLE")).isEqualTo(1);
+    assertThat(env.observed.count("lost [a] UNREACHABLE")).isEqualTo(1);
   }
 
   @Test
-  void aStoreThatRefusesToRefreshIsALossOfItsOwnReasonAndSaysWhy() {
+  void permanentRefreshErrorCausesLossWithReasonRefused() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    env.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(lock.remaining().minusNanos(1));
+    env.pass(lock.remaining().minusNanos(1));
     assertThat(probe.isPending()).isTrue();
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
 
     assertRefused(probe.error(LockLostException.class));
-    assertRefused(v.run(lock.keepAlive()).error(LockLostException.class));
-    assertRefused(v.run(lock.extend(TTL)).error(LockLostException.class));
+    assertRefused(env.run(lock.keepAlive()).error(LockLostException.class));
+    assertRefused(env.run(lock.extend(TTL)).error(LockLostException.class));
   }
 
   @Test
-  void soIsOneThatHasRefusedItAndIsSilentSince() {
+  void lossReasonStaysRefusedAfterLaterTransientErrors() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
-    v.pass(lock.remaining().dividedBy(2));
-    v.store.always(StoreOperation.EXTEND, TROUBLE);
+    env.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
+    env.pass(lock.remaining().dividedBy(2));
+    env.store.always(StoreOperation.EXTEND, TRANSIENT_ERROR);
 
-    v.pass(lock.remaining());
+    env.pass(lock.remaining());
 
     assertRefused(probe.error(LockLostException.class));
   }
@@ -245,150 +239,143 @@ class KeepAliveTest {
   }
 
   @Test
-  void aRefusalThatPassesIsNoLoss() {
+  void lockSurvivesSinglePermissionError() {
     Lock lock = lock();
-    v.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    env.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(TTL.multipliedBy(3));
+    env.pass(TTL.multipliedBy(3));
 
     assertThat(probe.isPending()).isTrue();
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void refreshUnderWayAtTheDeadlineMakesItUnreachable() {
+  void refreshInFlightAtDeadlineGivesReasonUnreachable() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, swallowed());
-    v.pass(lock.remaining().minusMillis(1));
+    env.store.always(StoreOperation.EXTEND, neverReplies());
+    env.pass(lock.remaining().minusMillis(1));
 
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
-    v.pass(Duration.ofMillis(1));
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
+    env.pass(Duration.ofMillis(1));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
   }
 
   @Test
-  @DisplayName("B18: keys that are gone are a loss at the next refresh")
-  void missingKeysAreALossAtTheNextRefresh() {
-    SignalProbe<Object> probe = v.run(lock().keepAlive());
-    v.get(v.locker.forceRelease("a"));
+  void missingKeyIsDetectedAtNextRefresh() {
+    SignalProbe<Object> probe = env.run(lock().keepAlive());
+    env.get(env.locker.forceRelease("a"));
 
-    v.pass(PERIOD);
-
-    assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
-  }
-
-  @Test
-  @DisplayName("B18: a foreign holder is a loss at the next refresh, and keeps the keys")
-  void foreignHolderIsALossAtTheNextRefresh() {
-    SignalProbe<Object> probe = v.run(lock().keepAlive());
-    v.get(v.locker.forceRelease("a"));
-    Lock others = v.get(v.another().acquire("a", Duration.ofMinutes(1)));
-
-    v.pass(PERIOD);
+    env.pass(PERIOD);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
-    assertThat(v.get(others.ttl())).isEqualTo(Duration.ofMinutes(1).minus(PERIOD));
   }
 
   @Test
-  void noRefreshIsSentOnceTheLockIsLost() {
-    v.run(lock().keepAlive());
-    v.get(v.locker.forceRelease("a"));
-    v.pass(PERIOD);
-    long sent = v.store.count(StoreOperation.EXTEND);
+  void otherHolderIsDetectedAtNextRefreshAndKeepsItsTtl() {
+    SignalProbe<Object> probe = env.run(lock().keepAlive());
+    env.get(env.locker.forceRelease("a"));
+    Lock otherLock = env.get(env.another().acquire("a", Duration.ofMinutes(1)));
 
-    v.pass(Duration.ofMinutes(1));
+    env.pass(PERIOD);
 
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
+    assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
+    assertThat(env.get(otherLock.ttl())).isEqualTo(Duration.ofMinutes(1).minus(PERIOD));
   }
 
   @Test
-  @DisplayName("B08: no refresh carries the deadline past maxHold")
-  void maxHoldEndsTheLock() {
+  void noRefreshIsSentAfterLoss() {
+    env.run(lock().keepAlive());
+    env.get(env.locker.forceRelease("a"));
+    env.pass(PERIOD);
+    long sent = env.store.count(StoreOperation.EXTEND);
+
+    env.pass(Duration.ofMinutes(1));
+
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
+  }
+
+  @Test
+  void lockIsLostAtMaxHold() {
     Duration limit = Duration.ofMinutes(1);
     Lock lock = lock(LockOptions.of(TTL).maxHold(limit));
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(limit.minusMillis(3).minus(TTL.dividedBy(100)));
+    env.pass(limit.minusMillis(3).minus(TTL.dividedBy(100)));
     assertThat(probe.isPending()).isTrue();
-    v.pass(TTL.dividedBy(100).plusMillis(3));
+    env.pass(TTL.dividedBy(100).plusMillis(3));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.MAX_HOLD);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void withoutAutoRefreshTheLockExpires() {
+  void lockExpiresWithoutAutoRefresh() {
     Lock lock = lock(LockOptions.of(TTL).autoRefresh(false));
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
-    assertThat(v.store.count(StoreOperation.EXTEND)).isZero();
+    assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
   }
 
   @Test
-  void releaseIsSignalledToSubscribersOfKeepAlive() {
+  void releaseIsSignalledToKeepAliveSubscribers() {
     Lock lock = lock();
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.run(lock.release());
+    env.run(lock.release());
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
-    assertThat(v.observed.count("lost")).isZero();
+    assertThat(env.observed.count("lost")).isZero();
   }
 
   @Test
-  void keepingALostLockAliveFailsAtOnce() {
+  void keepAliveOfLostLockFailsImmediately() {
     Lock lock = lock();
-    v.pass(TTL);
+    env.pass(TTL);
 
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
   }
 
   @Test
-  @DisplayName("B20: at most one refresh is under way, however slow the store is")
-  void atMostOneRefreshIsUnderWay() {
+  void atMostOneRefreshIsInFlight() {
     Lock lock = lock();
-    HeldBack slow = HeldBack.answer();
-    v.store.next(StoreOperation.EXTEND, slow);
-    v.run(lock.keepAlive());
+    HeldBack slow = HeldBack.reply();
+    env.store.next(StoreOperation.EXTEND, slow);
+    env.run(lock.keepAlive());
 
-    v.pass(PERIOD.plusSeconds(1));
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(1);
+    env.pass(PERIOD.plusSeconds(1));
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
     slow.letThrough();
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  @DisplayName("B20: subscribing again while a refresh is under way sends no second one")
-  void subscribingAgainSendsNoSecondRefresh() {
+  void resubscribingWithRefreshInFlightSendsNoSecondRefresh() {
     Lock lock = lock();
-    v.store.always(StoreOperation.EXTEND, HeldBack.answer());
-    SignalProbe<Object> first = v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    env.store.always(StoreOperation.EXTEND, HeldBack.reply());
+    SignalProbe<Object> first = env.run(lock.keepAlive());
+    env.pass(PERIOD);
 
     first.cancel();
-    v.run(lock.keepAlive());
+    env.run(lock.keepAlive());
 
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(1);
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
   }
 
   @Test
-  @DisplayName(
-      "B13: after a pause longer than the lease the loss is signalled and nothing is refreshed")
-  void pauseLongerThanTheLeaseIsALoss() {
+  void lockIsLostIfNoRefreshSucceedsWithinTtl() {
     VirtualLocker paused = new VirtualLocker();
     Lock lock = paused.get(paused.locker.acquire("a", TTL));
     SignalProbe<Object> probe = paused.run(lock.keepAlive());
-    paused.store.always(StoreOperation.EXTEND, swallowed());
+    paused.store.always(StoreOperation.EXTEND, neverReplies());
 
     paused.pass(TTL.multipliedBy(2));
 
@@ -397,38 +384,36 @@ class KeepAliveTest {
   }
 
   @Test
-  @DisplayName("B01 B19: no refresh is sent once release has begun, even if one was under way")
-  void noRefreshOnceReleaseHasBegun() {
+  void noRefreshIsSentAfterReleaseStarts() {
     Lock lock = lock();
     HeldBack slow = HeldBack.call();
-    v.store.next(StoreOperation.EXTEND, slow);
-    v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    env.store.next(StoreOperation.EXTEND, slow);
+    env.run(lock.keepAlive());
+    env.pass(PERIOD);
 
-    v.run(lock.release());
+    env.run(lock.release());
     slow.letThrough();
-    v.pass(Duration.ofMinutes(1));
+    env.pass(Duration.ofMinutes(1));
 
-    assertThat(v.store.count(StoreOperation.EXTEND)).isEqualTo(1);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  @DisplayName("B01: a refresh that has just been decided on does not follow the release")
-  void refreshDoesNotFollowTheRelease() {
+  void refreshRacingWithReleaseDoesNotOutliveHoldAtLeast() {
     Duration minimum = Duration.ofSeconds(5);
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(minimum));
-    v.store.next(StoreOperation.EXTEND, afterReleaseOf(lock));
-    v.run(lock.keepAlive());
+    env.store.next(StoreOperation.EXTEND, afterReleaseOf(lock));
+    env.run(lock.keepAlive());
 
-    v.pass(minimum.minusMillis(1));
+    env.pass(minimum.minusMillis(1));
     assertThat(lock.isValid()).isFalse();
-    assertThat(v.isFree("a")).isFalse();
-    v.pass(Duration.ofMillis(2)); // what is left of it is rounded up
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isFalse();
+    env.pass(Duration.ofMillis(2)); // the remainder of holdAtLeast is rounded up
+    assertThat(env.isFree("a")).isTrue();
   }
 
-  /** The release begins when the refresh is about to be sent. */
+  /** Starts the release just before the refresh is sent. */
   private static ScriptedStore.CallOutcome afterReleaseOf(Lock lock) {
     return new ScriptedStore.CallOutcome() {
       @Override
@@ -440,84 +425,79 @@ class KeepAliveTest {
   }
 
   @Test
-  @DisplayName("B19: a slow refresh does not lengthen what holdAtLeast leaves behind")
-  void slowRefreshDoesNotLengthenHoldAtLeast() {
+  void slowRefreshDoesNotOutliveHoldAtLeast() {
     Duration minimum = Duration.ofSeconds(5);
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(minimum));
     HeldBack slow = HeldBack.call();
-    v.store.next(StoreOperation.EXTEND, slow);
-    v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    env.store.next(StoreOperation.EXTEND, slow);
+    env.run(lock.keepAlive());
+    env.pass(PERIOD);
 
-    v.run(lock.release());
+    env.run(lock.release());
     slow.letThrough();
-    v.pass(minimum.minus(PERIOD).plusMillis(1));
+    env.pass(minimum.minus(PERIOD).plusMillis(1));
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  @DisplayName("B19: a release that keeps nothing does not wait for a refresh")
-  void releaseThatKeepsNothingDoesNotWaitForARefresh() {
+  void releaseAfterHoldAtLeastDoesNotWaitForRefresh() {
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(Duration.ofMillis(1)));
-    v.store.next(StoreOperation.EXTEND, swallowed());
-    v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    env.store.next(StoreOperation.EXTEND, neverReplies());
+    env.run(lock.keepAlive());
+    env.pass(PERIOD);
 
-    v.run(lock.release());
+    env.run(lock.release());
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  @DisplayName("B19: a refresh without an answer holds the release up for a command's time only")
-  void refreshWithoutAnAnswerDoesNotKeepTheLock() {
+  void refreshWithoutReplyDelaysReleaseAtMostCommandTimeout() {
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(PERIOD.plusMillis(1_500)));
-    v.store.next(StoreOperation.EXTEND, swallowed());
-    v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    env.store.next(StoreOperation.EXTEND, neverReplies());
+    env.run(lock.keepAlive());
+    env.pass(PERIOD);
 
-    v.run(lock.release());
-    assertThat(v.isFree("a")).isFalse();
-    v.pass(Duration.ofSeconds(2));
+    env.run(lock.release());
+    assertThat(env.isFree("a")).isFalse();
+    env.pass(Duration.ofSeconds(2));
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  @DisplayName("B16 B17: a loss without subscribers reaches no hook for dropped errors")
-  void lossWithoutSubscribersIsNotDropped() {
+  void lossWithoutSubscribersDoesNotReachOnErrorDropped() {
     List<Throwable> dropped = new CopyOnWriteArrayList<>();
     Hooks.onErrorDropped(dropped::add);
     Lock lock = lock();
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
-    v.pass(PERIOD);
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
+    env.pass(PERIOD);
     probe.cancel();
     lock.release().subscribe();
 
-    v.pass(Duration.ofMinutes(1));
+    env.pass(Duration.ofMinutes(1));
 
     assertThat(dropped).isEmpty();
   }
 
   @Test
-  @DisplayName("B08: a handle that was dropped is warned of once, and forgotten")
-  void droppedHandleIsWarnedOfOnce() {
+  void leakedHandleLogsOneWarningAndIsNotReleasedAtClose() {
     try (CapturedLog log = new CapturedLog()) {
       lock();
-      v.pass(TTL.multipliedBy(3));
+      env.pass(TTL.multipliedBy(3));
 
       assertThat(log.lines("WARN")).singleElement().asString().contains("[a]");
     }
-    assertThat(v.run(v.locker.close()).error).isNull();
-    assertThat(v.store.count(StoreOperation.RELEASE)).isZero();
+    assertThat(env.run(env.locker.close()).error).isNull();
+    assertThat(env.store.count(StoreOperation.RELEASE)).isZero();
   }
 
   @Test
-  void handleThatWasUsedIsNotReportedAsLeaked() {
+  void usedHandleIsNotReportedAsLeaked() {
     try (CapturedLog log = new CapturedLog()) {
-      v.run(lock().keepAlive()).cancel();
-      v.pass(TTL);
+      env.run(lock().keepAlive()).cancel();
+      env.pass(TTL);
 
       assertThat(log.lines("WARN"))
           .singleElement()
@@ -528,14 +508,14 @@ class KeepAliveTest {
   }
 
   @Test
-  void nothingIsScheduledOnceTheLockIsReleased() {
+  void nothingIsScheduledAfterRelease() {
     Lock lock = lock();
-    v.run(lock.keepAlive());
-    v.pass(PERIOD);
-    v.run(lock.release());
+    env.run(lock.keepAlive());
+    env.pass(PERIOD);
+    env.run(lock.release());
 
-    v.pass(Duration.ofMinutes(2));
+    env.pass(Duration.ofMinutes(2));
 
-    assertThat(v.isIdle()).isTrue();
+    assertThat(env.isIdle()).isTrue();
   }
 }

@@ -13,12 +13,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class KeySuffixWarningTest {
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private List<String> warningsFor(String... keys) {
     try (CapturedLog log = new CapturedLog()) {
       for (String key : keys) {
-        assertThat(v.get(v.get(v.locker.acquire(List.of("a", key))).release())).isTrue();
+        assertThat(env.get(env.get(env.locker.acquire(List.of("a", key))).release())).isTrue();
       }
       return log.lines("WARN").stream().filter(line -> line.contains("auxiliary")).toList();
     }
@@ -41,7 +41,7 @@ class KeySuffixWarningTest {
 
   @ParameterizedTest
   @MethodSource("suffixes")
-  void keyWithAnAuxiliarySuffixIsLockedWithOneWarning(String suffix) {
+  void keyWithAuxiliarySuffixIsLockedWithOneWarning(String suffix) {
     assertThat(warningsFor("emails" + suffix, "emails" + suffix, "jobs" + suffix))
         .singleElement()
         .asString()
@@ -49,7 +49,7 @@ class KeySuffixWarningTest {
   }
 
   @Test
-  void similarKeysNeitherCauseNorSuppressTheWarning() {
+  void similarKeysNeitherCauseNorSuppressWarning() {
     assertThat(
             warningsFor(
                 "queue", ":queue", "a-queue", "a:queues", "a:queue:42", "a:fence:1", "a\nb:queue"))

@@ -34,8 +34,8 @@ class LateParkedReplyTest {
   private final ReactiveLocker locker = locker(parking(store));
   private final ReactiveLocker other = locker(store);
 
-  private ReactiveLocker locker(LockStore over) {
-    return ReactiveLocker.builder(over).timer(time).publishOn(Schedulers.immediate()).build();
+  private ReactiveLocker locker(LockStore delegate) {
+    return ReactiveLocker.builder(delegate).timer(time).publishOn(Schedulers.immediate()).build();
   }
 
   private LockStore parking(LockStore view) {
@@ -64,7 +64,7 @@ class LateParkedReplyTest {
   }
 
   @Test
-  void grantDoesNotReleaseALaterLockWithTheSameToken() {
+  void lateGrantDoesNotReleaseLaterLockWithSameToken() {
     Lock first = granted(other.acquire("a", FAIR).toFuture());
     CompletableFuture<Lock> waiter = locker.acquire("a", FAIR).toFuture();
     assertThat(first.release().toFuture()).isCompleted();
@@ -80,7 +80,7 @@ class LateParkedReplyTest {
   }
 
   @Test
-  void entryFromAnAttemptAfterTheGrantIsRemovedWhenTheReleaseFindsTheLockLost() {
+  void queueEntryCreatedAfterGrantIsRemovedWhenReleaseFindsLoss() {
     granted(other.acquire("a", FAIR).toFuture());
     CompletableFuture<Lock> waiter = locker.acquire("a", FAIR).toFuture();
     // The store has granted the key, lost it to another holder and queued the waiter again.
@@ -92,7 +92,7 @@ class LateParkedReplyTest {
   }
 
   @Test
-  void refusalDoesNotParkASuccessorWithAShortTtl() {
+  void lateRefusalDoesNotParkSuccessorWithShortTtl() {
     granted(other.acquire("a", FAIR).toFuture());
     CompletableFuture<Lock> leaving = locker.acquire("a", FAIR).toFuture();
     LockOptions brief = LockOptions.of(Duration.ofMillis(100)).fair(true);
@@ -107,7 +107,7 @@ class LateParkedReplyTest {
   }
 
   @Test
-  void parkedAttemptIsEndedIfTheSuccessorCannotUseItsGrant() {
+  void parkedAttemptIsEndedIfSuccessorCannotUseItsGrant() {
     Lock held = granted(other.acquire("a", FAIR).toFuture());
     CompletableFuture<Lock> leaving = locker.acquire("a", FAIR).toFuture();
     CompletableFuture<Lock> successor = locker.acquire("a", FAIR.fenced(true)).toFuture();

@@ -23,12 +23,12 @@ class LimitsTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker v =
+  private final VirtualLocker env =
       new VirtualLocker(builder -> builder.maxWaiters(3).maxAwaitedKeySets(2).maxRequestBytes(10));
 
   private SignalProbe<Lock> waitFor(String key) {
-    v.run(v.another().tryAcquire(key, OPTIONS));
-    return v.run(v.locker.acquire(key, OPTIONS));
+    env.run(env.another().tryAcquire(key, OPTIONS));
+    return env.run(env.locker.acquire(key, OPTIONS));
   }
 
   private static void assertRejected(SignalProbe<Lock> probe, String limit) {
@@ -38,7 +38,7 @@ class LimitsTest {
   }
 
   @Test
-  void waiterBeyondTheLimitIsRejected() {
+  void waiterBeyondLimitIsRejected() {
     List<SignalProbe<Lock>> admitted = List.of(waitFor("a"), waitFor("a"), waitFor("b"));
 
     assertRejected(waitFor("a"), "maxWaiters=3");
@@ -46,25 +46,25 @@ class LimitsTest {
   }
 
   @Test
-  void keySetBeyondTheLimitIsRejectedAndLeavesNothing() {
+  void keySetBeyondLimitIsRejectedAndLeavesNoState() {
     waitFor("a");
     waitFor("b");
 
     assertRejected(waitFor("c"), "maxAwaitedKeySets=2");
-    assertThat(v.lines()).isEqualTo(2);
-    assertThat(v.store.wakeUpSubscribers()).isEqualTo(2);
+    assertThat(env.queueCount()).isEqualTo(2);
+    assertThat(env.store.wakeUpSubscribers()).isEqualTo(2);
     assertThat(waitFor("a").isPending()).isTrue();
   }
 
   @Test
-  void capacityReturnsAfterGrantCancellationAndTimeout() {
+  void capacityIsRestoredAfterGrantCancellationAndTimeout() {
     SignalProbe<Lock> granted = waitFor("a");
     SignalProbe<Lock> cancelled = waitFor("b");
     waitFor("b");
-    v.get(v.locker.forceRelease("a"));
+    env.get(env.locker.forceRelease("a"));
     assertThat(granted.values).hasSize(1);
-    v.cancel(cancelled);
-    v.pass(OPTIONS.waitAtMost());
+    env.cancel(cancelled);
+    env.pass(OPTIONS.waitAtMost());
 
     assertThat(List.of(waitFor("c"), waitFor("c"), waitFor("d"))).allMatch(SignalProbe::isPending);
     assertRejected(waitFor("d"), "maxWaiters=3");
@@ -74,54 +74,54 @@ class LimitsTest {
   void freeKeysAndSingleAttemptsAreNotLimited() {
     List.of("a", "a", "b").forEach(this::waitFor);
 
-    assertThat(v.get(v.locker.acquire("free", OPTIONS)).isValid()).isTrue();
-    assertThat(v.run(v.locker.tryAcquire("a", OPTIONS)).end).isEqualTo(SignalType.ON_COMPLETE);
+    assertThat(env.get(env.locker.acquire("free", OPTIONS)).isValid()).isTrue();
+    assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).end).isEqualTo(SignalType.ON_COMPLETE);
   }
 
   @Test
   void burstOfReadersIsLimitedOnceItHasToWait() {
-    v.get(v.another().acquire("a", OPTIONS));
-    HeldBack refusal = HeldBack.answer();
-    v.store.next(ScriptedStore.StoreOperation.ACQUIRE, refusal);
+    env.get(env.another().acquire("a", OPTIONS));
+    HeldBack refusal = HeldBack.reply();
+    env.store.next(ScriptedStore.StoreOperation.ACQUIRE, refusal);
     List<SignalProbe<Lock>> readers =
-        Stream.generate(() -> v.run(v.locker.acquire("a", OPTIONS.shared(true))))
+        Stream.generate(() -> env.run(env.locker.acquire("a", OPTIONS.shared(true))))
             .limit(200)
             .toList();
 
     refusal.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(readers.subList(0, 3)).allMatch(SignalProbe::isPending);
     readers.subList(3, 200).forEach(reader -> assertRejected(reader, "maxWaiters=3"));
   }
 
   @Test
-  void waitersHeldBackForAStarvingWaiterAreLimited() {
-    v.get(v.another().acquire("b", OPTIONS));
-    v.store.next(ScriptedStore.StoreOperation.ACQUIRE, HeldBack.answer());
-    v.run(v.locker.acquire(List.of("a", "b"), OPTIONS));
+  void waitersHeldBackForStarvingWaiterAreLimited() {
+    env.get(env.another().acquire("b", OPTIONS));
+    env.store.next(ScriptedStore.StoreOperation.ACQUIRE, HeldBack.reply());
+    env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));
     for (int overtakes = 0; overtakes < 8; overtakes++) {
-      v.get(v.locker.withLock("a", OPTIONS, Mono.just(1)));
+      env.get(env.locker.withLock("a", OPTIONS, Mono.just(1)));
     }
-    v.run(v.locker.acquire(List.of("a", "c"), OPTIONS));
-    v.run(v.locker.acquire(List.of("a", "d"), OPTIONS));
+    env.run(env.locker.acquire(List.of("a", "c"), OPTIONS));
+    env.run(env.locker.acquire(List.of("a", "d"), OPTIONS));
 
-    assertRejected(v.run(v.locker.acquire(List.of("a", "e"), OPTIONS)), "maxAwaitedKeySets=2");
+    assertRejected(env.run(env.locker.acquire(List.of("a", "e"), OPTIONS)), "maxAwaitedKeySets=2");
   }
 
   @Test
   void requestSizeCountsUtf8BytesOfKeysAndMetadata() {
     List<String> keys = List.of("abcd", "efgh");
-    assertThat(v.get(v.locker.acquire(keys, OPTIONS.metadata("é"))).isValid()).isTrue();
+    assertThat(env.get(env.locker.acquire(keys, OPTIONS.metadata("é"))).isValid()).isTrue();
 
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> v.locker.acquire(keys, OPTIONS.metadata("é!")))
+        .isThrownBy(() -> env.locker.acquire(keys, OPTIONS.metadata("é!")))
         .withMessageContainingAll("maxRequestBytes=10", "11 bytes");
   }
 
   @Test
   void limitsMustBePositive() {
-    ReactiveLocker.Builder builder = ReactiveLocker.builder(v.memory);
+    ReactiveLocker.Builder builder = ReactiveLocker.builder(env.memory);
     assertThatThrownBy(() -> builder.maxWaiters(0))
         .hasMessage("maxWaiters must be at least 1, was 0");
     assertThatIllegalArgumentException().isThrownBy(() -> builder.maxAwaitedKeySets(-1));

@@ -18,32 +18,32 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.SignalType;
 
-/** What the locker adds to the store's listing. */
+/** Checks the behavior that the locker adds to the store's {@code list}. */
 class ListTest {
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private ReactiveLocker lockerListing(Flux<LockInfo> locks) {
     LockStore store =
-        new DelegatingLockStore(v.store) {
+        new DelegatingLockStore(env.store) {
           @Override
           public Flux<LockInfo> list(String prefix) {
             return locks;
           }
         };
-    return ReactiveLocker.builder(store).timer(v.time).publishOn(v.time).build();
+    return ReactiveLocker.builder(store).timer(env.time).publishOn(env.time).build();
   }
 
   @Test
   void slowSubscriberReceivesAllLocks() {
-    ReactiveLocker other = v.another();
-    IntStream.range(0, 100).forEach(i -> v.get(other.acquire("job:" + i, Duration.ofHours(1))));
-    SignalProbe<LockInfo> listing = v.run(v.locker.list("job:"), 1);
-    v.pass(Duration.ofMinutes(1));
+    ReactiveLocker other = env.another();
+    IntStream.range(0, 100).forEach(i -> env.get(other.acquire("job:" + i, Duration.ofHours(1))));
+    SignalProbe<LockInfo> listing = env.run(env.locker.list("job:"), 1);
+    env.pass(Duration.ofMinutes(1));
     assertThat(listing.values).hasSize(1);
 
     listing.requestUnbounded();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(listing.values).hasSize(100);
     assertThat(listing.end).isEqualTo(SignalType.ON_COMPLETE);
@@ -53,29 +53,29 @@ class ListTest {
   void storeFailureBecomesLockStoreException() {
     StoreFailure failure = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "no SCAN", null);
 
-    SignalProbe<LockInfo> listing = v.run(lockerListing(Flux.error(failure)).list("a"));
+    SignalProbe<LockInfo> listing = env.run(lockerListing(Flux.error(failure)).list("a"));
 
     assertThat(listing.error(LockStoreException.class)).hasMessage("could not list locks: no SCAN");
   }
 
   @Test
-  void storeIsPromptedToCheckItsConnectionWhileTheScanRuns() {
-    SignalProbe<LockInfo> listing = v.run(lockerListing(Flux.never()).list("a"));
-    v.pass(Duration.ofSeconds(4));
-    v.cancel(listing);
-    v.pass(Duration.ofSeconds(4));
+  void storeIsPromptedToCheckConnectionDuringScan() {
+    SignalProbe<LockInfo> listing = env.run(lockerListing(Flux.never()).list("a"));
+    env.pass(Duration.ofSeconds(4));
+    env.cancel(listing);
+    env.pass(Duration.ofSeconds(4));
 
-    assertThat(v.store.overdue()).hasSize(2);
+    assertThat(env.store.overdue()).hasSize(2);
   }
 
   @Test
-  void closeEndsRunningAndLaterListings() {
+  void closeFailsRunningAndLaterListings() {
     ReactiveLocker locker = lockerListing(Flux.never());
-    SignalProbe<LockInfo> running = v.run(locker.list("a"));
+    SignalProbe<LockInfo> running = env.run(locker.list("a"));
 
-    v.run(locker.close());
+    env.run(locker.close());
 
     assertThat(running.error).isInstanceOf(LockerClosedException.class);
-    assertThat(v.run(locker.list("a")).error).isInstanceOf(LockerClosedException.class);
+    assertThat(env.run(locker.list("a")).error).isInstanceOf(LockerClosedException.class);
   }
 }

@@ -2,7 +2,7 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
-import static io.monolock.engine.ScriptedStore.answers;
+import static io.monolock.engine.ScriptedStore.replies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -14,49 +14,49 @@ import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** A key of others may live for longer than a long counts in nanoseconds. */
+/** Another holder's TTL can be too long to fit into a {@code long} of nanoseconds. */
 class LongForeignTtlTest {
 
-  private static final Duration LONG = Duration.ofMillis(10_000_000_000_000L);
+  private static final Duration HUGE_TTL = Duration.ofMillis(10_000_000_000_000L);
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(5)).waitAtMost(Duration.ofSeconds(60));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   /** The key is free again after the first attempt. */
   private void refuseOnce() {
-    v.store.next(ACQUIRE, answers(new Grant.Busy(Optional.of(LONG))));
+    env.store.next(ACQUIRE, replies(new Grant.Busy(Optional.of(HUGE_TTL))));
   }
 
   @Test
-  void waiterAsksAgainWhenItIsWoken() {
+  void waiterRetriesOnWakeUp() {
     refuseOnce();
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", OPTIONS));
-    v.store.wakeUp("a");
-    v.pass(Duration.ofMillis(10));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
+    env.store.wakeUp("a");
+    env.pass(Duration.ofMillis(10));
 
     assertThat(waiter.values).hasSize(1);
   }
 
   @Test
-  void waiterAsksAgainAsItsRetrySpecSays() {
+  void waiterRetriesAccordingToRetrySpec() {
     refuseOnce();
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", OPTIONS));
-    v.pass(Duration.ofSeconds(2));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(waiter.values).hasSize(1);
   }
 
   @Test
-  void theKeyIsBusyForOneThatDoesNotWait() {
+  void singleAttemptReportsKeyAsBusy() {
     refuseOnce();
-    SignalProbe<Lock> trying = v.run(v.locker.tryAcquire("a", OPTIONS));
+    SignalProbe<Lock> trying = env.run(env.locker.tryAcquire("a", OPTIONS));
     refuseOnce();
-    SignalProbe<Lock> once = v.run(v.locker.acquire("b", OPTIONS.waitAtMost(Duration.ZERO)));
+    SignalProbe<Lock> once = env.run(env.locker.acquire("b", OPTIONS.waitAtMost(Duration.ZERO)));
 
     assertThat(trying.values).isEmpty();
     assertThat(trying.error).isNull();
     assertThat(trying.end).as("end").isNotNull();
-    assertThat(once.error(LockNotAcquiredException.class).retryAfter()).contains(LONG);
+    assertThat(once.error(LockNotAcquiredException.class).retryAfter()).contains(HUGE_TTL);
   }
 }

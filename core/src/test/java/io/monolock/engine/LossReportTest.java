@@ -21,7 +21,7 @@ class LossReportTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   static Stream<LockOptions> variants() {
     return Stream.of(
@@ -35,50 +35,50 @@ class LossReportTest {
 
   @ParameterizedTest
   @MethodSource("variants")
-  void releaseReportsAMissingKey(LockOptions options) {
-    Lock lock = v.get(v.locker.acquire(List.of("a", "b"), options));
-    v.get(v.memory.forceRelease("b"));
+  void releaseReportsMissingKey(LockOptions options) {
+    Lock lock = env.get(env.locker.acquire(List.of("a", "b"), options));
+    env.get(env.memory.forceRelease("b"));
 
-    assertThat(v.get(lock.release())).isFalse();
+    assertThat(env.get(lock.release())).isFalse();
 
-    assertThat(v.observed.events).containsOnlyOnce("lost [a, b] TAKEN");
+    assertThat(env.observed.events).containsOnlyOnce("lost [a, b] TAKEN");
   }
 
   @Test
-  void transferReportsAMissingKey() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS.fenced(true)));
-    var waiter = v.run(v.locker.acquire("a", OPTIONS.fenced(true)));
-    v.get(v.memory.forceRelease("a"));
+  void transferReportsMissingKey() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS.fenced(true)));
+    var waiter = env.run(env.locker.acquire("a", OPTIONS.fenced(true)));
+    env.get(env.memory.forceRelease("a"));
 
-    assertThat(v.get(lock.release())).isFalse();
+    assertThat(env.get(lock.release())).isFalse();
 
     assertThat(waiter.value().isValid()).isTrue();
-    assertThat(v.observed.events).containsOnlyOnce("lost [a] TAKEN");
+    assertThat(env.observed.events).containsOnlyOnce("lost [a] TAKEN");
   }
 
   @Test
-  void releaseAtTheDeadlineReportsTheExpiryBeforeItsTimerRuns() {
+  void releaseAtDeadlineReportsExpiryBeforeTimerRuns() {
     // Subscribed first, so that it precedes the locker's timer at the same instant.
     Sinks.One<Lock> granted = Sinks.one();
-    v.run(
-        Mono.delay(Grant.trustedFor(OPTIONS.ttl()), v.time)
+    env.run(
+        Mono.delay(Grant.trustedFor(OPTIONS.ttl()), env.time)
             .then(granted.asMono().flatMap(Lock::release)));
-    granted.tryEmitValue(v.get(v.locker.acquire("a", OPTIONS)));
+    granted.tryEmitValue(env.get(env.locker.acquire("a", OPTIONS)));
 
-    v.pass(OPTIONS.ttl());
+    env.pass(OPTIONS.ttl());
 
-    assertThat(v.observed.events).containsOnlyOnce("lost [a] EXPIRED");
+    assertThat(env.observed.events).containsOnlyOnce("lost [a] EXPIRED");
   }
 
   @Test
-  void retriedReleaseThatFindsItsOwnEffectIsNotALoss() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    v.store.next(RELEASE, ScriptedStore.answerLost());
+  void retriedReleaseDoesNotReportItsOwnEffectAsLoss() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    env.store.next(RELEASE, ScriptedStore.replyLost());
 
-    var released = v.run(lock.release());
-    v.pass(Duration.ofSeconds(1));
+    var released = env.run(lock.release());
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(released.value()).isTrue();
-    assertThat(v.observed.count("lost")).isZero();
+    assertThat(env.observed.count("lost")).isZero();
   }
 }

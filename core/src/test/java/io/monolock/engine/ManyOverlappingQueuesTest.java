@@ -23,95 +23,95 @@ class ManyOverlappingQueuesTest {
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(30)).retry(Retry.fixedDelay(99, Duration.ofHours(1)));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @Test
-  void freeKeyReachesAWaiterBehindManyThatLackAnotherKey() {
-    Lock hot = v.get(v.locker.acquire("hot", OPTIONS));
+  void freeKeyReachesWaiterBehindManyThatLackAnotherKey() {
+    Lock hot = env.get(env.locker.acquire("hot", OPTIONS));
     for (int i = 0; i < QUEUES; i++) {
-      v.run(v.locker.acquire(List.of("hot", "blocked", "own" + i), OPTIONS));
+      env.run(env.locker.acquire(List.of("hot", "blocked", "own" + i), OPTIONS));
     }
-    SignalProbe<Lock> youngest = v.run(v.locker.acquire(List.of("hot", "free"), OPTIONS));
+    SignalProbe<Lock> youngest = env.run(env.locker.acquire(List.of("hot", "free"), OPTIONS));
 
-    v.get(v.locker.acquire("blocked", OPTIONS));
-    long attempts = v.store.count(ACQUIRE);
+    env.get(env.locker.acquire("blocked", OPTIONS));
+    long attempts = env.store.count(ACQUIRE);
 
-    v.get(hot.release());
+    env.get(hot.release());
 
     assertThat(youngest.values).hasSize(1);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 1);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(attempts + 1);
   }
 
   @Test
   void grantOnSeveralCommonKeysCountsAsOneOvertake() {
     List<String> common = List.of("a", "b", "c", "d");
-    Lock first = v.get(v.locker.acquire("a", OPTIONS));
-    v.run(v.locker.acquire(List.of("a", "b", "c", "d", "blocked"), OPTIONS));
-    v.get(v.locker.acquire("blocked", OPTIONS));
-    v.get(first.release());
+    Lock first = env.get(env.locker.acquire("a", OPTIONS));
+    env.run(env.locker.acquire(List.of("a", "b", "c", "d", "blocked"), OPTIONS));
+    env.get(env.locker.acquire("blocked", OPTIONS));
+    env.get(first.release());
 
     for (int i = 1; i < 8; i++) {
-      assertThat(v.get(v.locker.withLock(common, OPTIONS, Mono.just(i)))).isEqualTo(i);
+      assertThat(env.get(env.locker.withLock(common, OPTIONS, Mono.just(i)))).isEqualTo(i);
     }
-    assertThat(v.run(v.locker.acquire(common, OPTIONS)).isPending()).isTrue();
+    assertThat(env.run(env.locker.acquire(common, OPTIONS)).isPending()).isTrue();
   }
 
   @Test
   void reenteringDoesNotCountAsOvertaking() {
-    LockOptions own = OPTIONS.token("0123456789abcdefghijkl");
-    v.get(v.locker.acquire("held", own));
-    v.run(v.locker.acquire(List.of("held", "free"), OPTIONS));
+    LockOptions withToken = OPTIONS.token("0123456789abcdefghijkl");
+    env.get(env.locker.acquire("held", withToken));
+    env.run(env.locker.acquire(List.of("held", "free"), OPTIONS));
 
     for (int i = 0; i < 20; i++) {
-      v.get(v.locker.acquire("held", own));
+      env.get(env.locker.acquire("held", withToken));
     }
 
-    assertThat(v.run(v.locker.tryAcquire("free", OPTIONS)).values).hasSize(1);
+    assertThat(env.run(env.locker.tryAcquire("free", OPTIONS)).values).hasSize(1);
   }
 
   /** The store may order fair waiters differently, so holding some back could idle the lock. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void fairWaitersAreNotHeldBackForAnOlderFairWaiter(boolean readers) {
+  void fairWaitersAreNotHeldBackForOlderFairWaiter(boolean readers) {
     LockOptions fair = readers ? OPTIONS.shared(true) : OPTIONS.fair(true);
-    v.store.next(ACQUIRE, HeldBack.call());
-    v.run(v.locker.acquire(List.of("hot", "delayed"), fair));
+    env.store.next(ACQUIRE, HeldBack.call());
+    env.run(env.locker.acquire(List.of("hot", "delayed"), fair));
 
     for (int i = 0; i < 20; i++) {
-      assertThat(v.get(v.locker.withLock(List.of("hot", "own" + i), fair, Mono.just(i))))
+      assertThat(env.get(env.locker.withLock(List.of("hot", "own" + i), fair, Mono.just(i))))
           .isEqualTo(i);
     }
   }
 
   @Test
-  void releaseAsksForOneFairWaiterAndThenReachesAnOrdinaryWaiter() {
-    v.get(v.another().acquire("remote", OPTIONS));
-    Lock hot = v.get(v.locker.acquire("hot", OPTIONS));
+  void releaseTriggersOneFairAttemptAndThenServesDefaultWaiter() {
+    env.get(env.another().acquire("remote", OPTIONS));
+    Lock hot = env.get(env.locker.acquire("hot", OPTIONS));
     for (int i = 0; i < 20; i++) {
-      v.run(v.locker.acquire(List.of("hot", "remote", "own" + i), OPTIONS.fair(true)));
+      env.run(env.locker.acquire(List.of("hot", "remote", "own" + i), OPTIONS.fair(true)));
     }
-    SignalProbe<Lock> ordinary = v.run(v.locker.acquire(List.of("hot", "free"), OPTIONS));
-    v.pass(Duration.ofMillis(50));
-    long attempts = v.store.count(ACQUIRE);
+    SignalProbe<Lock> ordinary = env.run(env.locker.acquire(List.of("hot", "free"), OPTIONS));
+    env.pass(Duration.ofMillis(50));
+    long attempts = env.store.count(ACQUIRE);
 
-    v.get(hot.release());
+    env.get(hot.release());
 
     assertThat(ordinary.values).hasSize(1);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts + 2);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(attempts + 2);
   }
 
   @Test
-  void wakeUpCausesOneAttemptAmongWaitersWithTheirOwnTokens() {
-    v.get(v.another().acquire("hot", OPTIONS));
+  void wakeUpCausesOneAttemptAmongCallerSuppliedTokens() {
+    env.get(env.another().acquire("hot", OPTIONS));
     for (int i = 0; i < QUEUES; i++) {
-      v.run(v.locker.acquire("hot", OPTIONS.token("%022d".formatted(i))));
+      env.run(env.locker.acquire("hot", OPTIONS.token("%022d".formatted(i))));
     }
-    v.pass(Duration.ofMillis(10));
-    v.store.always(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), v.time));
+    env.pass(Duration.ofMillis(10));
+    env.store.always(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(1), env.time));
 
-    v.store.wakeUp("hot");
-    v.pass(Duration.ofMillis(50));
+    env.store.wakeUp("hot");
+    env.pass(Duration.ofMillis(50));
 
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(QUEUES + 1);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(QUEUES + 1);
   }
 }

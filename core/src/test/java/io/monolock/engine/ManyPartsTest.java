@@ -18,12 +18,16 @@ import reactor.core.publisher.Mono;
 class ManyPartsTest extends InVirtualTime {
 
   private final ReactiveLocker locker =
-      builder(new ByFirstLetter(new DistantStore(memory, Duration.ofNanos(1_000), time))).build();
+      builder(
+              new FirstLetterPartitionedStore(
+                  new LatencyStore(memory, Duration.ofNanos(1_000), time)))
+          .build();
 
   @ParameterizedTest
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
-  void tenTimesThePartsTakeAboutTenTimesTheAllocation(boolean refused, boolean ownToken) {
-    LockOptions options = ownToken ? locker.defaults().token("t".repeat(22)) : locker.defaults();
+  void allocationGrowsLinearlyWithNumberOfParts(boolean refused, boolean callerSuppliedToken) {
+    LockOptions options =
+        callerSuppliedToken ? locker.defaults().token("t".repeat(22)) : locker.defaults();
     if (refused) {
       run(another().acquire("\u9999"));
     }

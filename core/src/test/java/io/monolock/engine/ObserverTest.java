@@ -39,14 +39,14 @@ class ObserverTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  private final VirtualLocker v = new VirtualLocker();
-  private final RecordingObserver observed = v.observed;
+  private final VirtualLocker env = new VirtualLocker();
+  private final RecordingObserver observed = env.observed;
 
   @Test
-  void oneLockIsReportedFromItsGrantToItsRelease() {
-    v.run(v.locker.withLock("a", TTL, Mono.delay(Duration.ofSeconds(4), v.time)));
+  void lockIsReportedFromGrantToRelease() {
+    env.run(env.locker.withLock("a", TTL, Mono.delay(Duration.ofSeconds(4), env.time)));
 
-    v.pass(Duration.ofSeconds(4));
+    env.pass(Duration.ofSeconds(4));
 
     assertThat(observed.events)
         .containsExactly("acquired [a] attempts=1", "refreshed [a]", "released [a] wasOurs=true");
@@ -56,20 +56,20 @@ class ObserverTest {
 
   @Test
   void idsDistinguishAcquisitions() {
-    v.get(v.locker.acquire("a", TTL));
-    v.get(v.locker.acquire("b", TTL));
+    env.get(env.locker.acquire("a", TTL));
+    env.get(env.locker.acquire("b", TTL));
 
     assertThat(observed.ids).doesNotHaveDuplicates().hasSize(2);
   }
 
   @Test
-  void waitingIsReportedOnceAndBeforeTheGrant() {
-    Lock other = v.get(v.another().acquire("a", TTL));
-    v.run(v.locker.acquire("a", TTL));
-    v.pass(Duration.ofSeconds(3));
+  void waitingIsReportedOnceBeforeGrant() {
+    Lock other = env.get(env.another().acquire("a", TTL));
+    env.run(env.locker.acquire("a", TTL));
+    env.pass(Duration.ofSeconds(3));
     other.release().subscribe();
 
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(observed.events).hasSize(2);
     assertThat(observed.events.get(0)).isEqualTo("waiting [a]");
@@ -78,7 +78,7 @@ class ObserverTest {
   }
 
   @Test
-  void anAcquisitionIsNotReportedAsWaitingAfterItsEnd() {
+  void waitingIsNotReportedAfterAcquisitionEnds() {
     List<String> events = new CopyOnWriteArrayList<>();
     SignalProbe<Lock> second = new SignalProbe<>();
     LockObserver cancelling =
@@ -95,27 +95,27 @@ class ObserverTest {
             events.add("notAcquired");
           }
         };
-    VirtualLocker v =
+    VirtualLocker env =
         new VirtualLocker(
             builder -> builder.publishOn(Schedulers.immediate()).observer(cancelling));
-    v.get(v.another().acquire("a", TTL));
-    ScriptedStore.HeldBack refusal = ScriptedStore.HeldBack.answer();
-    v.store.next(StoreOperation.ACQUIRE, refusal);
+    env.get(env.another().acquire("a", TTL));
+    ScriptedStore.HeldBack refusal = ScriptedStore.HeldBack.reply();
+    env.store.next(StoreOperation.ACQUIRE, refusal);
     LockOptions shared = LockOptions.of(TTL).shared(true);
-    v.run(v.locker.acquire("a", shared));
-    v.locker.acquire("a", shared).subscribe(second);
+    env.run(env.locker.acquire("a", shared));
+    env.locker.acquire("a", shared).subscribe(second);
 
-    refusal.letThrough(); // which counts for both
+    refusal.letThrough(); // the refusal applies to both readers
 
     assertThat(events).containsExactly("waiting", "waiting", "notAcquired");
   }
 
   @Test
   void failedRefreshIsReportedWithItsReason() {
-    v.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.SERVER_STATE, true));
-    v.run(v.get(v.locker.acquire("a", TTL)).keepAlive());
+    env.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.SERVER_STATE, true));
+    env.run(env.get(env.locker.acquire("a", TTL)).keepAlive());
 
-    v.pass(TTL.dividedBy(2));
+    env.pass(TTL.dividedBy(2));
 
     assertThat(observed.events).contains("refreshFailed [a]", "refreshed [a]");
     assertThat(observed.reasons)
@@ -126,52 +126,54 @@ class ObserverTest {
   }
 
   @Test
-  void lossIsReportedBeforeTheReleaseThatFollowsIt() {
-    v.run(v.locker.withLock("a", TTL, Mono.never()));
-    v.get(v.locker.forceRelease("a"));
+  void lossIsReportedBeforeRelease() {
+    env.run(env.locker.withLock("a", TTL, Mono.never()));
+    env.get(env.locker.forceRelease("a"));
 
-    v.pass(TTL.dividedBy(3));
+    env.pass(TTL.dividedBy(3));
 
     assertThat(observed.events)
         .containsExactly("acquired [a] attempts=1", "lost [a] TAKEN", "released [a] wasOurs=false");
   }
 
   @Test
-  void grantThatIsNotDeliveredIsReportedAsAbandoned() {
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.answer();
-    v.store.next(StoreOperation.ACQUIRE, held);
-    v.run(v.locker.acquire("a", TTL)).cancel();
+  void undeliveredGrantIsReportedAsAbandoned() {
+    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
+    env.store.next(StoreOperation.ACQUIRE, held);
+    env.run(env.locker.acquire("a", TTL)).cancel();
 
     held.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(observed.events).containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
   }
 
   @Test
-  void grantThatComesWhileTheSubscriberCancelsIsReportedAfterTheEndOfTheWait() {
-    VirtualLocker v = new VirtualLocker(builder -> builder.publishOn(Schedulers.immediate()));
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.answer();
-    v.store.next(
+  void grantDuringCancelIsReportedAfterNotAcquired() {
+    VirtualLocker env = new VirtualLocker(builder -> builder.publishOn(Schedulers.immediate()));
+    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
+    env.store.next(
         StoreOperation.ACQUIRE,
-        ScriptedStore.answers(new Grant.Busy(Optional.of(Duration.ofHours(1)))),
+        ScriptedStore.replies(new Grant.Busy(Optional.of(Duration.ofHours(1)))),
         held);
     Retry retry =
         Retry.from(
             failures ->
-                failures.delayElements(Duration.ofSeconds(1), v.time).doOnCancel(held::letThrough));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", LockOptions.of(TTL).retry(retry)));
-    v.pass(Duration.ofSeconds(1));
+                failures
+                    .delayElements(Duration.ofSeconds(1), env.time)
+                    .doOnCancel(held::letThrough));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", LockOptions.of(TTL).retry(retry)));
+    env.pass(Duration.ofSeconds(1));
 
     waiter.cancel();
 
-    assertThat(v.observed.events)
+    assertThat(env.observed.events)
         .containsExactly("waiting [a]", "notAcquired [a] attempts=2", "abandoned [a]");
   }
 
   @Test
-  void whatTheObserverThrowsIsLoggedAndGoesNoFurther() {
-    VirtualLocker v =
+  void observerErrorIsLoggedAndNotPropagated() {
+    VirtualLocker env =
         new VirtualLocker(
             b ->
                 b.observer(
@@ -184,13 +186,13 @@ class ObserverTest {
                     }));
 
     try (CapturedLog log = new CapturedLog()) {
-      assertThat(v.get(v.locker.withLock("a", TTL, Mono.just(1)))).isEqualTo(1);
+      assertThat(env.get(env.locker.withLock("a", TTL, Mono.just(1)))).isEqualTo(1);
       assertThat(log.lines("WARN")).singleElement().asString().contains("observer");
     }
   }
 
   @RepeatedTest(20)
-  void callsForOneLockAreInOrderOnRealThreads() throws Exception {
+  void eventsOfOneLockAreOrderedOnRealThreads() throws Exception {
     int locks = 100;
     CountDownLatch released = new CountDownLatch(locks);
     List<String> calls = new CopyOnWriteArrayList<>();
@@ -224,10 +226,10 @@ class ObserverTest {
   }
 
   @Test
-  void askedIsTheFirstCallAndHasTheContextOfTheSubscriber() {
+  void askedIsFirstEventAndCarriesSubscriberContext() {
     Set<Long> ids = ConcurrentHashMap.newKeySet();
     List<String> calls = new CopyOnWriteArrayList<>();
-    VirtualLocker v =
+    VirtualLocker env =
         new VirtualLocker(
             builder ->
                 builder.observer(
@@ -246,7 +248,7 @@ class ObserverTest {
                       }
                     }));
 
-    v.run(v.locker.acquire("a", TTL).contextWrite(Context.of("trace", "t1")));
+    env.run(env.locker.acquire("a", TTL).contextWrite(Context.of("trace", "t1")));
 
     assertThat(calls).containsExactly("asked [a]t1", "acquired [a]");
     assertThat(ids).hasSize(1);
@@ -267,7 +269,7 @@ class ObserverTest {
       request(1);
     }
 
-    void releaseWhatCame() {
+    void releaseIfReceived() {
       if (lock != null) {
         lock.release().block();
       }
@@ -275,11 +277,11 @@ class ObserverTest {
   }
 
   @Test
-  void cancellationIsReportedAsSuch() {
-    v.get(v.another().acquire("a", TTL));
-    v.run(v.locker.acquire("a", TTL)).cancel();
-    v.run(v.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ZERO)));
-    v.time.advanceTime();
+  void notAcquiredReasonDistinguishesCancellation() {
+    env.get(env.another().acquire("a", TTL));
+    env.run(env.locker.acquire("a", TTL)).cancel();
+    env.run(env.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ZERO)));
+    env.time.advanceTime();
 
     assertThat(observed.reasons)
         .extracting(reason -> ((LockNotAcquiredException) reason).isCancelled())

@@ -24,7 +24,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-/** A downstream {@code onErrorContinue} affects the caller's body and nothing of the locker. */
+/** A downstream {@code onErrorContinue} affects the caller's body but not the locker. */
 class OnErrorContinueTest {
 
   /** Fails inside an operator that supports onErrorContinue, as a custom store might. */
@@ -39,55 +39,56 @@ class OnErrorContinueTest {
 
   static Stream<Named<BiConsumer<VirtualLocker, Lock>>> states() {
     return Stream.of(
-        Named.of("busy", (v, lock) -> v.run(lock.keepAlive())),
-        Named.of("lost", (v, lock) -> v.get(v.memory.forceRelease(KEY))),
-        Named.of("closed", (v, lock) -> v.run(v.locker.close())),
+        Named.of("busy", (env, lock) -> env.run(lock.keepAlive())),
+        Named.of("lost", (env, lock) -> env.get(env.memory.forceRelease(KEY))),
+        Named.of("closed", (env, lock) -> env.run(env.locker.close())),
         Named.of(
             "failing",
-            (v, lock) ->
+            (env, lock) ->
                 Stream.of(StoreOperation.values())
-                    .forEach(operation -> v.store.always(operation, FAILS_IN_FLAT_MAP))));
+                    .forEach(operation -> env.store.always(operation, FAILS_IN_FLAT_MAP))));
   }
 
   @ParameterizedTest
   @MethodSource("states")
-  void publishersOfLockersAndLocksEndAlike(BiConsumer<VirtualLocker, Lock> state) {
+  void lockerAndLockPublishersIgnoreOnErrorContinue(BiConsumer<VirtualLocker, Lock> state) {
     assertImmuneToOnErrorContinue(ReactiveLocker.class, () -> subject(state, false));
     assertImmuneToOnErrorContinue(Lock.class, () -> subject(state, true));
   }
 
   private static Subject subject(BiConsumer<VirtualLocker, Lock> state, boolean handle) {
-    VirtualLocker v = new VirtualLocker();
-    Lock lock = v.get(v.locker.acquire(KEY));
-    state.accept(v, lock);
+    VirtualLocker env = new VirtualLocker();
+    Lock lock = env.get(env.locker.acquire(KEY));
+    state.accept(env, lock);
     return new Subject(
-        handle ? lock : v.locker,
+        handle ? lock : env.locker,
         call -> {
-          var probe = v.run(call);
-          v.pass(Duration.ofMinutes(1));
+          var probe = env.run(call);
+          env.pass(Duration.ofMinutes(1));
           return probe;
         });
   }
 
   @Test
-  void errorOfARetrySpecEndsTheWait() {
-    VirtualLocker v = new VirtualLocker();
-    v.get(v.another().acquire("a"));
+  void retrySpecErrorStillEndsWait() {
+    VirtualLocker env = new VirtualLocker();
+    env.get(env.another().acquire("a"));
     Retry givesUp =
         Retry.from(signals -> signals.concatMap(any -> Mono.error(new ArithmeticException())));
-    LockOptions options = v.locker.defaults().retry(givesUp);
+    LockOptions options = env.locker.defaults().retry(givesUp);
 
-    var waiter = v.run(v.locker.acquire("a", options).onErrorContinue((error, element) -> {}));
+    var waiter = env.run(env.locker.acquire("a", options).onErrorContinue((error, element) -> {}));
 
     assertThat(waiter.error).isInstanceOf(ArithmeticException.class);
   }
 
   @Test
   void bodyStillSkipsItsFailedElements() {
-    VirtualLocker v = new VirtualLocker();
+    VirtualLocker env = new VirtualLocker();
     Flux<Integer> quotients = Flux.just(1, 0, 2).map(divisor -> 2 / divisor);
 
-    var probe = v.run(v.locker.withLockMany("a", quotients).onErrorContinue((error, zero) -> {}));
+    var probe =
+        env.run(env.locker.withLockMany("a", quotients).onErrorContinue((error, zero) -> {}));
 
     assertThat(probe.values).containsExactly(2, 1);
   }

@@ -12,14 +12,14 @@ import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
-/** Input beyond a limit is refused before it is encoded or copied. */
+/** Oversized input is rejected before it is encoded or copied. */
 class OversizedInputTest extends InVirtualTime {
 
   private static final String TEXT = "é".repeat(2_000_000);
 
   private final ReactiveLocker locker = another();
 
-  private static void assertRefusedCheaply(ThrowingCallable call, String message) {
+  private static void assertRejectedCheaply(ThrowingCallable call, String message) {
     long bytes =
         Allocation.of(
             () ->
@@ -31,18 +31,18 @@ class OversizedInputTest extends InVirtualTime {
 
   @Test
   void longMetadataIsNotEncoded() {
-    assertRefusedCheaply(() -> locker.defaults().metadata(TEXT), "was 4,000,000");
+    assertRejectedCheaply(() -> locker.defaults().metadata(TEXT), "was 4,000,000");
   }
 
   @Test
-  void longPrefixIsNotSentAsAPattern() {
-    assertRefusedCheaply(() -> locker.list(TEXT), "has 2,000,000 characters");
+  void longPrefixIsNotSentAsPattern() {
+    assertRejectedCheaply(() -> locker.list(TEXT), "has 2,000,000 characters");
   }
 
   @Test
   void manyKeysAreNotSorted() {
     List<String> keys = IntStream.range(0, 100_000).mapToObj(Integer::toString).toList();
 
-    assertRefusedCheaply(() -> locker.acquire(keys, locker.defaults()), "but got 100000");
+    assertRejectedCheaply(() -> locker.acquire(keys, locker.defaults()), "but got 100000");
   }
 }

@@ -24,18 +24,19 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
-/** A caller that cannot get the next part of its lock gives the others back. */
+/** A caller that cannot acquire the next part of its lock releases the parts that it holds. */
 class PartPatienceTest extends InVirtualTime {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(ofMinutes(60)).waitAtMost(ofMinutes(10));
   private static final List<String> BOTH = List.of("a", "b");
 
-  private final ScriptedStore store = new ScriptedStore(new ByFirstLetter(memory));
+  private final ScriptedStore store = new ScriptedStore(new FirstLetterPartitionedStore(memory));
   private final ReactiveLocker locker = builder(store).build();
 
-  private ReactiveLocker distantLocker() {
-    return builder(new ByFirstLetter(new DistantStore(memory, ofMillis(1), time))).build();
+  private ReactiveLocker lockerWithLatency() {
+    return builder(new FirstLetterPartitionedStore(new LatencyStore(memory, ofMillis(1), time)))
+        .build();
   }
 
   private Mono<Long> work(Duration length) {
@@ -54,10 +55,10 @@ class PartPatienceTest extends InVirtualTime {
     "20, true, false",
     "20, false, true"
   })
-  void nestedCallerGetsTheEarlierPart(int callers, boolean fair, boolean sameLocker) {
+  void nestedCallerAcquiresEarlierPart(int callers, boolean fair, boolean sameLocker) {
     LockOptions options = OPTIONS.fair(fair);
-    ReactiveLocker together = distantLocker();
-    ReactiveLocker nesting = sameLocker ? together : distantLocker();
+    ReactiveLocker together = lockerWithLatency();
+    ReactiveLocker nesting = sameLocker ? together : lockerWithLatency();
     Mono<Integer> inner = nesting.withLock("a", options.waitAtMost(ofSeconds(2)), Mono.just(1));
     var nested = run(nesting.withLock("b", options, work(ofMillis(300)).then(inner)));
     pass(ofMillis(10));
@@ -74,9 +75,9 @@ class PartPatienceTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void earlierPartStaysFreeWhileTheNextIsBusyOrSilent(boolean silent) {
-    if (silent) {
-      store.next(ACQUIRE, ScriptedStore.works()).always(ACQUIRE, ScriptedStore.swallowed());
+  void earlierPartStaysFreeWhileNextPartIsBusyOrUnresponsive(boolean unresponsive) {
+    if (unresponsive) {
+      store.next(ACQUIRE, ScriptedStore.succeeds()).always(ACQUIRE, ScriptedStore.neverReplies());
     } else {
       block("b");
     }
@@ -93,8 +94,8 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @Test
-  void singleAttemptOnASilentPartFreesTheEarlierOneAndStillEnds() {
-    store.next(ACQUIRE, ScriptedStore.works()).always(ACQUIRE, ScriptedStore.swallowed());
+  void singleAttemptOnUnresponsivePartFreesEarlierPartAndFails() {
+    store.next(ACQUIRE, ScriptedStore.succeeds()).always(ACQUIRE, ScriptedStore.neverReplies());
     var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
 
     pass(ofMillis(1_500));
@@ -106,7 +107,8 @@ class PartPatienceTest extends InVirtualTime {
 
   @Test
   void singleAttemptIsNotRefusedByItsOwnSlowAttempt() {
-    store.next(ACQUIRE, ScriptedStore.works(), ScriptedStore.answersAfter(ofMillis(1_700), time));
+    store.next(
+        ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(ofMillis(1_700), time));
 
     var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
     pass(ofSeconds(3));
@@ -116,7 +118,7 @@ class PartPatienceTest extends InVirtualTime {
 
   @Test
   void slowStoreCausesNoRestart() {
-    store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1_600), time));
+    store.always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1_600), time));
 
     var waiter = run(locker.acquire(List.of("a", "b", "c"), OPTIONS));
     pass(ofMillis(3 * 1_600));
@@ -125,8 +127,8 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @Test
-  void backlogBehindALongHoldOfTheLaterPartClears() {
-    List<ReactiveLocker> fleet = Stream.generate(this::distantLocker).limit(5).toList();
+  void backlogClearsAfterLongHoldOfLaterPart() {
+    List<ReactiveLocker> fleet = Stream.generate(this::lockerWithLatency).limit(5).toList();
     run(another().withLock("b", OPTIONS, work(ofSeconds(5))));
     List<SignalProbe<Long>> calls = new ArrayList<>();
 
@@ -140,7 +142,7 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @Test
-  void lockIsGrantedWithANewTokenOnceTheMissingPartIsFree() {
+  void lockIsGrantedWithNewTokenOnceMissingPartIsFree() {
     Lock blocker = block("b");
     var waiter = run(locker.acquire(BOTH, OPTIONS));
     String firstToken = store.tokens().get(0);
@@ -155,7 +157,7 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @Test
-  void callerWithItsOwnTokenKeepsItsParts() {
+  void callerSuppliedTokenKeepsItsParts() {
     block("b");
     run(locker.acquire(BOTH, OPTIONS.token("t".repeat(22))));
 
@@ -167,16 +169,16 @@ class PartPatienceTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void callerKeepsItsRankForTheMissingPart(boolean fair) {
+  void callerKeepsQueuePositionForMissingPart(boolean fair) {
     LockOptions options = OPTIONS.fair(fair);
-    ReactiveLocker first = distantLocker();
+    ReactiveLocker first = lockerWithLatency();
     Lock blocker = block("b");
     List<String> served = new ArrayList<>();
     run(first.withLock(BOTH, options, Mono.fromRunnable(() -> served.add("both"))));
     pass(ofMillis(100));
     run(first.withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
     if (fair) {
-      run(distantLocker().withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
+      run(lockerWithLatency().withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
     }
     pass(ofSeconds(2));
     assertThat(isFree("a")).isTrue();
@@ -189,14 +191,14 @@ class PartPatienceTest extends InVirtualTime {
 
   @ParameterizedTest
   @CsvSource({"10, false", "10, true", "2000, false", "2000, true", "20000, false", "20000, true"})
-  void callerGetsItsTurnWhileOthersKeepEachPartBusy(int holdMillis, boolean fair) {
+  void callerIsNotStarvedWhileOthersKeepEachPartBusy(int holdMillis, boolean fair) {
     LockOptions options = OPTIONS.fair(fair);
     for (String key : List.of("a", "a", "b", "b")) {
-      run(distantLocker().withLock(key, options, work(ofMillis(holdMillis))).repeat().then());
+      run(lockerWithLatency().withLock(key, options, work(ofMillis(holdMillis))).repeat().then());
       pass(ofMillis(holdMillis / 3));
     }
 
-    var both = run(distantLocker().withLock(BOTH, options, Mono.just(1)));
+    var both = run(lockerWithLatency().withLock(BOTH, options, Mono.just(1)));
     pass(ofMillis(1_000 + 20L * holdMillis));
 
     assertThat(both.value()).isOne();
@@ -204,8 +206,8 @@ class PartPatienceTest extends InVirtualTime {
 
   @ParameterizedTest
   @CsvSource({"1, 10", "1, 30", "1, 100", "5, 100"})
-  void longQueueForALaterPartKeepsItsThroughput(int lockers, int firstKeys) {
-    List<ReactiveLocker> fleet = Stream.generate(this::distantLocker).limit(lockers).toList();
+  void longQueueForLaterPartKeepsThroughput(int lockers, int firstKeys) {
+    List<ReactiveLocker> fleet = Stream.generate(this::lockerWithLatency).limit(lockers).toList();
     AtomicInteger served = new AtomicInteger();
     for (int i = 0; i < 3 * firstKeys; i++) {
       List<String> keys = List.of("a" + i / 3, "hot");
@@ -215,12 +217,12 @@ class PartPatienceTest extends InVirtualTime {
 
     pass(ofSeconds(30));
 
-    assertThat(served).as("of 600 without any latency").hasValueGreaterThan(480);
+    assertThat(served).as("callers served, of 600 without latency").hasValueGreaterThan(480);
   }
 
   @Test
-  void queueThatKeepsMovingHoldsTheEarlierPartForThreeSecondsAtMost() {
-    ReactiveLocker busy = distantLocker();
+  void earlierPartIsHeldAtMostThreeSecondsWhileQueueAdvances() {
+    ReactiveLocker busy = lockerWithLatency();
     for (int i = 0; i < 100; i++) {
       run(busy.withLock("b", OPTIONS, work(ofMillis(100))));
     }

@@ -7,7 +7,7 @@ import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.TRANSFER;
 import static io.monolock.engine.ScriptedStore.executedButFails;
 import static io.monolock.engine.ScriptedStore.fails;
-import static io.monolock.engine.ScriptedStore.works;
+import static io.monolock.engine.ScriptedStore.succeeds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -38,14 +38,14 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-/** Locks on a store that can take only the keys with the same first letter in one call. */
+/** Locks on a store that partitions keys by their first letter. */
 class PartitionedLockTest extends InVirtualTime {
 
   private static final Duration TTL = Duration.ofSeconds(3);
   private static final LockOptions OPTIONS = LockOptions.of(TTL).waitAtMost(Duration.ofMinutes(1));
   private static final List<String> KEYS = List.of("c", "b", "a");
 
-  private final ScriptedStore store = new ScriptedStore(new ByFirstLetter(memory));
+  private final ScriptedStore store = new ScriptedStore(new FirstLetterPartitionedStore(memory));
   private final RecordingObserver observed = new RecordingObserver();
   private final ReactiveLocker locker = builder(store).observer(observed).build();
 
@@ -59,7 +59,7 @@ class PartitionedLockTest extends InVirtualTime {
     pass(Duration.ofMillis(20));
   }
 
-  /** The caller starts over when it gets "c", which must be blocked. */
+  /** The caller restarts when it acquires "c", which the test must have blocked. */
   private SignalProbe<Integer> waitForCAndLoseB(LockOptions options) {
     var caller = run(locker.withLock(List.of("b", "c"), options, Mono.just(1)));
     run(memory.forceRelease("b"));
@@ -67,7 +67,7 @@ class PartitionedLockTest extends InVirtualTime {
     return caller;
   }
 
-  private List<String> held() {
+  private List<String> heldKeys() {
     return Stream.of("a", "b", "c").filter(key -> !isFree(key)).toList();
   }
 
@@ -86,7 +86,7 @@ class PartitionedLockTest extends InVirtualTime {
     assertThat(ttl("c")).isEqualTo(Duration.ofHours(1));
     assertThat(run(lock.ttl()).value()).isEqualTo(TTL);
     assertThat(run(lock.release()).value()).isTrue();
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
     assertThat(observed.events)
         .containsExactly("acquired [a, b, c] attempts=3", "released [a, b, c] wasOurs=true");
   }
@@ -99,7 +99,7 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void fencingIsRefusedWithTheReason() {
+  void fencingIsRejectedWithReason() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> locker.acquire(KEYS, OPTIONS.fenced(true)))
         .withMessageContaining("no single counter")
@@ -107,18 +107,18 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void anotherProcessAttachesWithTheToken() {
+  void otherProcessAttachesWithToken() {
     String token = run(locker.acquire(KEYS, OPTIONS)).value().token();
-    ReactiveLocker other = builder(new ByFirstLetter(memory)).build();
+    ReactiveLocker other = builder(new FirstLetterPartitionedStore(memory)).build();
 
     assertThat(run(other.attach(List.of("a", "d"), token, OPTIONS)).values).isEmpty();
     assertThat(run(run(other.attach(KEYS, token, OPTIONS)).value().release()).value()).isTrue();
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"timeout", "single attempt", "cancellation", "close"})
-  void acquisitionThatEndsEarlyLeavesNothing(String end) {
+  void acquisitionThatEndsEarlyReleasesAllParts(String end) {
     block("c");
     LockOptions options =
         OPTIONS
@@ -133,7 +133,7 @@ class PartitionedLockTest extends InVirtualTime {
     }
 
     assertThat(waiter.isPending()).isFalse();
-    assertThat(held()).containsExactly("c");
+    assertThat(heldKeys()).containsExactly("c");
     assertThat(observed.reasons)
         .singleElement()
         .matches(e -> ((LockException) e).keys().size() == 3);
@@ -141,28 +141,28 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void partWhoseReplyWasLostIsReleasedToo() {
-    store.next(ACQUIRE, works(), executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, false));
+  void partWithLostReplyIsReleased() {
+    store.next(ACQUIRE, succeeds(), executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, false));
 
     run(locker.acquire(KEYS, OPTIONS)).error(LockStoreException.class);
 
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
   }
 
   @Test
-  void failureKeepsTheKeysThatASuppliedTokenAlreadyHad() {
-    LockOptions own = OPTIONS.token("t".repeat(22));
-    Lock outer = run(locker.acquire("a", own)).value();
+  void failureKeepsKeysAlreadyHeldByCallerSuppliedToken() {
+    LockOptions withToken = OPTIONS.token("t".repeat(22));
+    Lock outer = run(locker.acquire("a", withToken)).value();
     block("c");
 
-    assertThat(run(locker.tryAcquire(KEYS, own)).values).isEmpty();
+    assertThat(run(locker.tryAcquire(KEYS, withToken)).values).isEmpty();
 
-    assertThat(held()).containsExactly("a", "c");
+    assertThat(heldKeys()).containsExactly("a", "c");
     assertThat(outer.isValid()).isTrue();
   }
 
   @Test
-  void waitingUsesUpNeitherTheTtlNorTheHoldLimits() {
+  void waitingConsumesNeitherTtlNorHoldLimits() {
     Lock blocker = block("c");
     var waiter =
         run(
@@ -174,7 +174,7 @@ class PartitionedLockTest extends InVirtualTime {
                     .maxHold(TTL)
                     .holdAtLeast(TTL.multipliedBy(2))));
     pass(Duration.ofMillis(20_500));
-    assertThat(held()).hasSize(3);
+    assertThat(heldKeys()).hasSize(3);
 
     unblock(blocker);
 
@@ -188,7 +188,7 @@ class PartitionedLockTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 2_000})
-  void partThatIsLostWhileWaitingIsAcquiredAgainWithANewToken(int millisUntilGrant) {
+  void partLostWhileWaitingIsReacquiredWithNewToken(int millisUntilGrant) {
     Lock blocker = block("c");
     var waiter = run(locker.acquire(KEYS, OPTIONS));
     String firstToken = store.tokens().get(0);
@@ -202,11 +202,11 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void timeSpentOnABusyPartEndsAsNotAcquired() {
+  void timeoutAfterWaitingForBusyPartFailsAsNotAcquired() {
     Lock blocker = block("a");
     var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofMillis(60))));
     pass(Duration.ofMillis(40));
-    store.next(ACQUIRE, works(), ScriptedStore.HeldBack.answer());
+    store.next(ACQUIRE, succeeds(), ScriptedStore.HeldBack.reply());
 
     unblock(blocker);
 
@@ -215,12 +215,12 @@ class PartitionedLockTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void losingOnePartCancelsTheWorkAndReleasesTheRest(boolean inAScope) {
+  void losingOnePartCancelsWorkAndReleasesOtherParts(boolean scoped) {
     List<List<String>> heldAtCancellation = new ArrayList<>();
-    Mono<String> work = Mono.<String>never().doOnCancel(() -> heldAtCancellation.add(held()));
+    Mono<String> work = Mono.<String>never().doOnCancel(() -> heldAtCancellation.add(heldKeys()));
     var call =
         run(
-            inAScope
+            scoped
                 ? locker.withLock(KEYS, OPTIONS, work)
                 : locker.acquire(KEYS, OPTIONS).flatMap(lock -> lock.whileHeld(work)));
     pass(TTL.multipliedBy(3));
@@ -230,12 +230,12 @@ class PartitionedLockTest extends InVirtualTime {
 
     assertThat(call.error(LockLostException.class).keys()).hasSize(3);
     assertThat(heldAtCancellation).containsExactly(List.of("a", "c"));
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
     assertThat(observed.count("lost [a, b, c] TAKEN")).isOne();
   }
 
   @Test
-  void failingPartDoesNotHideTheLossOfAnother() {
+  void failingPartDoesNotHideLossOfOtherPart() {
     Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
     run(memory.forceRelease("c"));
     store.next(EXTEND, fails(StoreProblem.Reason.UNAVAILABLE, true));
@@ -244,20 +244,20 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void releaseIsRepeatedForAPartThatFailed() {
+  void releaseIsRetriedForFailedPart() {
     Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
-    store.next(RELEASE, works(), fails(StoreProblem.Reason.UNAVAILABLE, true));
+    store.next(RELEASE, succeeds(), fails(StoreProblem.Reason.UNAVAILABLE, true));
 
     var release = run(lock.release());
-    assertThat(held()).containsExactly("b");
+    assertThat(heldKeys()).containsExactly("b");
     pass(Duration.ofMillis(100));
 
     assertThat(release.value()).isTrue();
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
   }
 
   @Test
-  void localWaitersOfEveryPartGoOnAtOnce() {
+  void localWaitersOfAllPartsAreServedImmediately() {
     Lock lock = run(locker.acquire(List.of("a1", "a2", "b"), OPTIONS)).value();
     var both = run(locker.acquire(List.of("a1", "a2"), OPTIONS));
     var single = run(locker.acquire("b", OPTIONS));
@@ -269,8 +269,8 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void releaseRetiresTheQueuesOfAllParts() {
-    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time));
+  void releaseRemovesQueuesOfAllParts() {
+    store.next(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(1), time));
     var split = run(locker.acquire(KEYS, OPTIONS));
     var behind = run(locker.acquire("a", OPTIONS));
     pass(Duration.ofMillis(1));
@@ -282,8 +282,8 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void tokenOfAFailedAcquisitionIsNotHandedOn() {
-    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(1), time));
+  void tokenOfFailedAcquisitionIsNotReused() {
+    store.next(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(1), time));
     var split = run(locker.acquire(KEYS, OPTIONS));
     var sameKeys = run(locker.acquire(KEYS, OPTIONS));
     store.next(ACQUIRE, fails(StoreProblem.Reason.PERMISSION, false));
@@ -295,22 +295,22 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void releaseIsNotRepeatedForPartsThatAreDone() {
-    LockOptions own = OPTIONS.token("t".repeat(22));
-    Lock lock = run(locker.acquire(List.of("a", "b"), own)).value();
-    store.next(RELEASE, works()).always(RELEASE, fails(StoreProblem.Reason.UNAVAILABLE, true));
+  void releaseIsNotRepeatedForReleasedParts() {
+    LockOptions withToken = OPTIONS.token("t".repeat(22));
+    Lock lock = run(locker.acquire(List.of("a", "b"), withToken)).value();
+    store.next(RELEASE, succeeds()).always(RELEASE, fails(StoreProblem.Reason.UNAVAILABLE, true));
     run(lock.release());
 
-    Lock again = run(locker.acquire("a", own)).value();
+    Lock again = run(locker.acquire("a", withToken)).value();
     store.heal(RELEASE);
     pass(Duration.ofSeconds(1));
 
-    assertThat(held()).containsExactly("a");
+    assertThat(heldKeys()).containsExactly("a");
     assertThat(again.isValid()).isTrue();
   }
 
   @Test
-  void lossThatOnlyTheReleaseFindsIsReportedOnce() {
+  void lossDetectedByReleaseIsReportedOnce() {
     Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
     run(memory.forceRelease("a"));
     run(memory.forceRelease("b"));
@@ -324,19 +324,19 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void silentPartDoesNotHideTheLossOfAnother() {
+  void unresponsivePartDoesNotHideLossOfOtherPart() {
     Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
     run(memory.forceRelease("c"));
-    store.next(EXTEND, ScriptedStore.swallowed());
+    store.next(EXTEND, ScriptedStore.neverReplies());
 
     run(lock.extend(TTL)).error(LockLostException.class);
   }
 
   @Test
-  void silentPartIsAStoreErrorEvenAfterAShortWait() {
+  void unresponsivePartCausesStoreErrorEvenAfterShortWait() {
     Lock blocker = block("a");
     var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    store.next(ACQUIRE, works(), ScriptedStore.swallowed());
+    store.next(ACQUIRE, succeeds(), ScriptedStore.neverReplies());
 
     unblock(blocker);
     pass(Duration.ofSeconds(1));
@@ -345,7 +345,7 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void callerThatStartsOverKeepsNoLaterPart() {
+  void restartingCallerKeepsNoLaterPart() {
     Lock blocker = block("c");
     var waiter = run(locker.acquire(KEYS, OPTIONS.token("t".repeat(22))));
     run(memory.forceRelease("a"));
@@ -354,12 +354,12 @@ class PartitionedLockTest extends InVirtualTime {
     unblock(blocker);
 
     assertThat(waiter.isPending()).isTrue();
-    assertThat(held()).containsExactly("a");
+    assertThat(heldKeys()).containsExactly("a");
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void unreachablePartFreesTheRestUnlessAnotherProcessMayHaveAttached(boolean tokenWasRead) {
+  void unreachablePartFreesOtherPartsUnlessTokenWasRead(boolean tokenWasRead) {
     Lock lock = run(locker.acquire(KEYS, OPTIONS)).value();
     if (tokenWasRead) {
       assertThat(lock.token()).hasSize(22);
@@ -370,14 +370,15 @@ class PartitionedLockTest extends InVirtualTime {
     pass(TTL);
 
     alive.error(LockLostException.class);
-    assertThat(held()).hasSize(tokenWasRead ? 3 : 0);
+    assertThat(heldKeys()).hasSize(tokenWasRead ? 3 : 0);
   }
 
   @Test
-  void loopWithChangingFirstKeysTakesTurnsOnASharedOne() {
-    LockStore near = new ByFirstLetter(new DistantStore(memory, Duration.ofNanos(100_000), time));
+  void loopWithChangingFirstKeyYieldsCommonKeyToOtherProcess() {
+    LockStore near =
+        new FirstLetterPartitionedStore(new LatencyStore(memory, Duration.ofNanos(100_000), time));
     ReactiveLocker looping = builder(near).build();
-    ReactiveLocker distant = builder(new DistantStore(memory, Duration.ofMillis(2), time)).build();
+    ReactiveLocker distant = builder(new LatencyStore(memory, Duration.ofMillis(2), time)).build();
     run(
         Flux.range(0, 100_000)
             .concatMap(
@@ -398,7 +399,7 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void waitersForALaterPartAreServedInArrivalOrder() {
+  void waitersForLaterPartAreServedInFifoOrder() {
     Lock blocker = run(locker.acquire("b", OPTIONS)).value();
     List<Integer> served = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
@@ -413,7 +414,7 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void onlyTheFirstWaiterForALaterPartAsksTheStore() {
+  void onlyFirstWaiterForLaterPartSendsAttempts() {
     block("b");
     for (int i = 0; i < 100; i++) {
       run(locker.acquire(List.of("a" + i, "b"), OPTIONS));
@@ -425,7 +426,7 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void singleAttemptDoesNotOvertakeAWaiterForALaterPart() {
+  void singleAttemptDoesNotOvertakeWaiterForLaterPart() {
     block("b");
     run(locker.acquire("b", OPTIONS));
     run(memory.forceRelease("b"));
@@ -434,8 +435,8 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void grantForAWaiterThatLeftDoesNotGiveItsTokenToTheNext() {
-    store.next(ACQUIRE, works(), ScriptedStore.answersAfter(Duration.ofMillis(5), time));
+  void tokenGrantedToCancelledWaiterIsNotReused() {
+    store.next(ACQUIRE, succeeds(), ScriptedStore.repliesAfter(Duration.ofMillis(5), time));
     var leaving = run(locker.acquire(List.of("a", "b"), OPTIONS));
     var next = run(locker.acquire("b", OPTIONS));
 
@@ -443,12 +444,12 @@ class PartitionedLockTest extends InVirtualTime {
     pass(Duration.ofMillis(20));
 
     assertThat(next.value().token()).isNotEqualTo(store.tokens().get(0));
-    assertThat(held()).containsExactly("b");
+    assertThat(heldKeys()).containsExactly("b");
   }
 
   @Test
-  void grantForALaterPartServesItsOwnWaiter() {
-    store.next(ACQUIRE, ScriptedStore.answersAfter(Duration.ofMillis(50), time));
+  void grantForLaterPartServesItsOwnWaiter() {
+    store.next(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(50), time));
     var head = run(locker.acquire("b", OPTIONS.permits(3)));
 
     var split = run(locker.acquire(List.of("a", "b"), OPTIONS.permits(3)));
@@ -459,11 +460,11 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void callerThatStartsOverDoesNotStrandTheAttemptOfALaterPart() {
+  void restartingCallerDoesNotStrandAttemptForLaterPart() {
     Lock blocker = block("c");
     var restarting = waitForCAndLoseB(OPTIONS);
-    var slow = ScriptedStore.answersAfter(Duration.ofMillis(50), time);
-    store.next(ACQUIRE, slow, works(), slow);
+    var slow = ScriptedStore.repliesAfter(Duration.ofMillis(50), time);
+    store.next(ACQUIRE, slow, succeeds(), slow);
     LockOptions permit = OPTIONS.permits(3).ttl(Duration.ofHours(1));
     run(locker.withLock("b", permit, Mono.just(1)));
     var split = run(locker.withLock(List.of("a", "b"), permit, Mono.just(1)));
@@ -476,50 +477,50 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void unansweredAttemptIsCleanedUpAlthoughTheEarlierPartWasLost() {
+  void attemptInDoubtIsCleanedUpAfterEarlierPartWasLost() {
     Lock blocker = block("b");
     var ahead = run(locker.acquire("b", OPTIONS));
     var split = run(locker.acquire(List.of("a", "b"), OPTIONS));
     run(memory.forceRelease("a"));
     pass(Duration.ofSeconds(2));
     run(blocker.release());
-    store.always(ACQUIRE, ScriptedStore.answerLost());
+    store.always(ACQUIRE, ScriptedStore.replyLost());
     cancel(ahead);
     store.wakeUp("b");
     pass(Duration.ofMillis(20));
-    assertThat(held()).containsExactly("b");
+    assertThat(heldKeys()).containsExactly("b");
 
     cancel(split);
     pass(Duration.ofMillis(20));
 
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
   }
 
   @Test
-  void laterPartThatLosesItsPlaceAfterALostReplyBlocksNoOne() {
+  void displacedLaterPartWithLostReplyBlocksNoCaller() {
     Lock blocker = block("c");
     var restarting = waitForCAndLoseB(OPTIONS);
-    store.next(ACQUIRE, works(), ScriptedStore.answerLost());
+    store.next(ACQUIRE, succeeds(), ScriptedStore.replyLost());
     LockOptions slowRetry =
         OPTIONS.ttl(Duration.ofHours(1)).retry(Retry.fixedDelay(9, Duration.ofMillis(500)));
     var split = run(locker.withLock(List.of("a", "b"), slowRetry, Mono.just(1)));
-    assertThat(held()).containsExactly("a", "b", "c");
+    assertThat(heldKeys()).containsExactly("a", "b", "c");
 
     unblock(blocker);
     pass(Duration.ofSeconds(2));
 
     assertThat(restarting.value()).isOne();
     assertThat(split.value()).isOne();
-    assertThat(held()).isEmpty();
+    assertThat(heldKeys()).isEmpty();
   }
 
   @Test
-  void laterPartThatLosesItsPlaceAfterARefusalKeepsItsEarlierParts() {
+  void displacedLaterPartKeepsEarlierPartsAfterRefusal() {
     LockOptions shared = OPTIONS.shared(true);
-    var quick = ScriptedStore.answersAfter(Duration.ofMillis(5), time);
-    var slow = ScriptedStore.answersAfter(Duration.ofMillis(50), time);
-    var refused = ScriptedStore.answers(new Grant.Busy(Optional.of(TTL)));
-    store.next(ACQUIRE, quick, works(), slow, refused);
+    var quick = ScriptedStore.repliesAfter(Duration.ofMillis(5), time);
+    var slow = ScriptedStore.repliesAfter(Duration.ofMillis(50), time);
+    var refused = ScriptedStore.replies(new Grant.Busy(Optional.of(TTL)));
+    store.next(ACQUIRE, quick, succeeds(), slow, refused);
     run(locker.acquire("b", shared));
     run(locker.acquire("b", shared));
     var split = run(locker.acquire(List.of("a", "b"), shared));
@@ -531,15 +532,15 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void permitsAreNotTransferredToAnExclusiveLaterPart() {
+  void permitsAreNotTransferredToExclusiveLaterPart() {
     LockOptions permit = OPTIONS.permits(3);
     LockOptions lasting = permit.ttl(Duration.ofHours(1));
     Lock blocker = block("c");
     var restarting = waitForCAndLoseB(permit);
     Lock first = run(locker.acquire("b", lasting)).value();
     Lock second = run(locker.acquire("b", lasting)).value();
-    var slow = ScriptedStore.answersAfter(Duration.ofMillis(200), time);
-    store.next(ACQUIRE, works(), slow, works(), slow).next(TRANSFER, slow);
+    var slow = ScriptedStore.repliesAfter(Duration.ofMillis(200), time);
+    store.next(ACQUIRE, succeeds(), slow, succeeds(), slow).next(TRANSFER, slow);
     var split = run(locker.withLock(List.of("a", "b"), OPTIONS, Mono.just(1)));
     unblock(blocker);
 
@@ -552,12 +553,12 @@ class PartitionedLockTest extends InVirtualTime {
   }
 
   @Test
-  void permitCallerDoesNotOvertakeAnEarlierFairWaiterOnALaterPart() {
+  void permitCallerDoesNotOvertakeFairWaiterOnLaterPart() {
     LockOptions permit = OPTIONS.permits(3);
     Lock holder = run(another().acquire("b", permit)).value();
     var fair = run(another().acquire("b", OPTIONS.fair(true)));
     pass(Duration.ofMillis(50));
-    ReactiveLocker late = builder(new ByFirstLetter(memory)).build();
+    ReactiveLocker late = builder(new FirstLetterPartitionedStore(memory)).build();
 
     var split = run(late.acquire(List.of("a", "b"), permit));
     pass(Duration.ofMillis(500));
@@ -572,12 +573,12 @@ class PartitionedLockTest extends InVirtualTime {
   /** The TTL outlasts the test, so a key that is kept by mistake makes a caller time out. */
   @ParameterizedTest
   @MethodSource("seeds")
-  void randomCallersAllFinishOnOneTokenAndLeaveNothing(int seed) {
+  void randomCallersFinishWithOneTokenAndLeakNothing(int seed) {
     Random random = new Random(seed);
     List<ReactiveLocker> lockers =
         Stream.of(1, 3)
-            .map(millis -> new DistantStore(memory, Duration.ofMillis(millis), time))
-            .map(distant -> builder(new ByFirstLetter(distant)).build())
+            .map(millis -> new LatencyStore(memory, Duration.ofMillis(millis), time))
+            .map(distant -> builder(new FirstLetterPartitionedStore(distant)).build())
             .toList();
     LockOptions base = OPTIONS.ttl(Duration.ofHours(1));
     List<LockOptions> modes =
@@ -589,7 +590,7 @@ class PartitionedLockTest extends InVirtualTime {
                 base.permits(3).weight(2))
             .subList(seed % 5, seed % 5 + 1 + random.nextInt(5 - seed % 5));
     boolean losesKeys = seed % 3 == 0;
-    List<SignalProbe<Duration>> patient = new ArrayList<>();
+    List<SignalProbe<Duration>> uncancelled = new ArrayList<>();
     for (int i = 0; i < 40; i++) {
       List<String> keys = new ArrayList<>(List.of("a", "a" + i, "b", "c"));
       Collections.shuffle(keys, random);
@@ -603,11 +604,11 @@ class PartitionedLockTest extends InVirtualTime {
       if (random.nextInt(3) == 0) {
         run(call.take(Duration.ofMillis(random.nextInt(60)), time));
       } else {
-        patient.add(run(call));
+        uncancelled.add(run(call));
       }
       pass(Duration.ofMillis(random.nextInt(6)));
       if (losesKeys) {
-        // Callers that start over overtake the attempts of younger ones.
+        // Restarting callers overtake the attempts of younger callers.
         run(
             Mono.delay(Duration.ofMillis(random.nextInt(600)), time)
                 .then(memory.forceRelease("b")));
@@ -619,7 +620,7 @@ class PartitionedLockTest extends InVirtualTime {
 
     pass(Duration.ofSeconds(20));
 
-    assertThat(patient).allMatch(call -> call.value().toMinutes() > 50 || losesKeys);
+    assertThat(uncancelled).allMatch(call -> call.value().toMinutes() > 50 || losesKeys);
     assertThat(run(Flux.fromIterable(KEYS).concatMap(memory::list)).values).isEmpty();
     assertThat(lockers).allMatch(each -> ((StoreLocker) each).queues().size() == 0);
   }

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
-/** How many waiters for a semaphore talk to the store. */
+/** Checks how many waiters for a semaphore send attempts to the store. */
 class PermitWindowTest extends InVirtualTime {
 
   private static final LockOptions OPTIONS =
@@ -31,15 +31,15 @@ class PermitWindowTest extends InVirtualTime {
 
   private final AtomicInteger attempts = new AtomicInteger();
 
-  private ReactiveLocker.Builder distant() {
-    return builder(new DistantStore(memory, ofMillis(5), time, attempts));
+  private ReactiveLocker.Builder builderWithLatency() {
+    return builder(new LatencyStore(memory, ofMillis(5), time, attempts));
   }
 
   @ParameterizedTest
   @CsvSource({"false, 1, 2", "false, 3, 2", "true, 1, 1", "true, 3, 1"})
-  void fullSemaphoreHasAFixedNumberOfEntries(boolean approximate, int maxWeight, int entries) {
+  void fullSemaphoreHasFixedNumberOfQueueEntries(boolean approximate, int maxWeight, int entries) {
     run(another().acquire("a", OPTIONS.permits(100).weight(100)));
-    ReactiveLocker locker = distant().approximatePermitOrder(approximate).build();
+    ReactiveLocker locker = builderWithLatency().approximatePermitOrder(approximate).build();
 
     for (int i = 0; i < 200; i++) {
       run(locker.acquire("a", OPTIONS.permits(100).weight(1 + i % maxWeight)));
@@ -51,12 +51,12 @@ class PermitWindowTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void attemptsPerGrantDoNotGrowWithThePermits(int keyCount) {
+  void attemptsPerGrantDoNotGrowWithPermitCount(int keyCount) {
     List<String> keys = List.of("a", "b").subList(0, keyCount);
     LockOptions permit = OPTIONS.permits(32);
     List<Lock> held =
         IntStream.range(0, 32).mapToObj(i -> run(another().acquire(keys, permit)).value()).toList();
-    ReactiveLocker locker = distant().build();
+    ReactiveLocker locker = builderWithLatency().build();
     var waiters = IntStream.range(0, 100).mapToObj(i -> run(locker.acquire(keys, permit))).toList();
     pass(ofSeconds(5));
     attempts.set(0);
@@ -71,9 +71,9 @@ class PermitWindowTest extends InVirtualTime {
   }
 
   @Test
-  void backlogIsAdmittedInAFewRoundTripsOnceThereIsRoom() {
+  void backlogIsAdmittedInFewRoundTripsOncePermitsAreFree() {
     Lock drain = run(another().acquire("a", OPTIONS)).value();
-    ReactiveLocker locker = distant().build();
+    ReactiveLocker locker = builderWithLatency().build();
     var waiters =
         IntStream.range(0, 100)
             .mapToObj(i -> run(locker.acquire("a", OPTIONS.permits(100))))
@@ -88,12 +88,12 @@ class PermitWindowTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void mixedWeightsEnterAFreeSemaphoreTogetherAndInOrder(boolean repliesAreReordered) {
+  void mixedWeightsAcquireFreeSemaphoreTogetherAndInOrder(boolean repliesAreReordered) {
     Random random = new Random(1);
     ScriptedStore store = new ScriptedStore(memory);
     for (int i = 0; i < 1_000; i++) {
       int jitter = repliesAreReordered ? random.nextInt(3) : 0;
-      store.next(ACQUIRE, ScriptedStore.answersAfter(ofMillis(10 + jitter), time));
+      store.next(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(10 + jitter), time));
     }
     ReactiveLocker locker = builder(store).build();
     List<Integer> served = new ArrayList<>();
@@ -110,8 +110,8 @@ class PermitWindowTest extends InVirtualTime {
   }
 
   @Test
-  void waiterThatTimesOutBehindServedOnesIsNotToldOfAStoreTimeout() {
-    ReactiveLocker locker = distant().build();
+  void timeoutBehindServedWaitersIsNotReportedAsStoreError() {
+    ReactiveLocker locker = builderWithLatency().build();
     LockOptions options = OPTIONS.permits(10_000).waitAtMost(ofMillis(25));
 
     var waiters = IntStream.range(0, 200).mapToObj(i -> run(locker.acquire("a", options))).toList();
@@ -125,7 +125,7 @@ class PermitWindowTest extends InVirtualTime {
   void approximateOrderStarvesNoProcess() {
     List<AtomicInteger> served = new ArrayList<>();
     for (int callers : new int[] {4, 8, 16, 64}) {
-      ReactiveLocker locker = distant().approximatePermitOrder(true).build();
+      ReactiveLocker locker = builderWithLatency().approximatePermitOrder(true).build();
       AtomicInteger count = new AtomicInteger();
       served.add(count);
       Mono<Long> call =

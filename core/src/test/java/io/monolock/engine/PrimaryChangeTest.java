@@ -22,19 +22,19 @@ class PrimaryChangeTest {
   private static final Duration TTL = Duration.ofSeconds(30);
   private static final LockOptions OPTIONS = LockOptions.of(TTL);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private void failOver() {
-    v.store.changePrimary();
-    v.pass(Duration.ZERO);
+    env.store.changePrimary();
+    env.pass(Duration.ZERO);
   }
 
   @Test
-  void missingLocksAreLostAtOnce() {
-    Lock manual = v.get(v.locker.acquire("manual", OPTIONS));
-    Lock reader = v.get(v.locker.acquire("reader", OPTIONS.shared(true)));
-    SignalProbe<Object> scope = v.run(v.locker.withLock("scoped", OPTIONS, Mono.never()));
-    List.of("manual", "reader", "scoped").forEach(key -> v.get(v.memory.forceRelease(key)));
+  void missingLocksAreLostImmediately() {
+    Lock manual = env.get(env.locker.acquire("manual", OPTIONS));
+    Lock reader = env.get(env.locker.acquire("reader", OPTIONS.shared(true)));
+    SignalProbe<Object> scope = env.run(env.locker.withLock("scoped", OPTIONS, Mono.never()));
+    List.of("manual", "reader", "scoped").forEach(key -> env.get(env.memory.forceRelease(key)));
 
     failOver();
 
@@ -45,70 +45,70 @@ class PrimaryChangeTest {
   }
 
   @Test
-  void unreplicatedTtlIsRestoredWithoutMovingTheDeadline() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    v.pass(Duration.ofSeconds(10));
-    v.get(v.memory.release(LockKeys.of("a"), lock.token(), Duration.ofSeconds(1)));
+  void unreplicatedTtlIsRestoredWithoutMovingDeadline() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    env.pass(Duration.ofSeconds(10));
+    env.get(env.memory.release(LockKeys.of("a"), lock.token(), Duration.ofSeconds(1)));
     Duration remaining = lock.remaining();
 
     failOver();
 
     assertThat(lock.remaining()).isEqualTo(remaining);
-    assertThat(v.get(lock.ttl())).isBetween(remaining, Duration.ofSeconds(20));
+    assertThat(env.get(lock.ttl())).isBetween(remaining, Duration.ofSeconds(20));
   }
 
   @Test
   void failedCheckIsRetried() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    v.get(v.memory.forceRelease("a"));
-    v.store.next(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    env.get(env.memory.forceRelease("a"));
+    env.store.next(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
     failOver();
     assertThat(lock.isValid()).isTrue();
 
-    v.pass(Duration.ofMillis(250));
+    env.pass(Duration.ofMillis(250));
 
     assertThat(lock.isValid()).isFalse();
   }
 
   @Test
-  void unverifiedLeaseIsNotHandedToTheNextWaiter() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    SignalProbe<Lock> next = v.run(v.locker.acquire("a", OPTIONS));
-    v.get(v.memory.forceRelease("a"));
-    v.get(v.another().acquire("a", OPTIONS));
-    v.store.always(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+  void unverifiedLeaseIsNotHandedToNextWaiter() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    SignalProbe<Lock> next = env.run(env.locker.acquire("a", OPTIONS));
+    env.get(env.memory.forceRelease("a"));
+    env.get(env.another().acquire("a", OPTIONS));
+    env.store.always(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
     failOver();
 
-    assertThat(v.get(lock.release())).isFalse();
+    assertThat(env.get(lock.release())).isFalse();
     assertThat(next.isPending()).isTrue();
   }
 
   @Test
-  void extensionThatWasInFlightIsRepeatedOnTheNewPrimary() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    HeldBack response = HeldBack.answer();
-    v.store.next(EXTEND, response);
-    v.run(lock.extend(Duration.ofHours(1)));
-    v.get(v.memory.release(LockKeys.of("a"), lock.token(), TTL));
+  void extensionInFlightIsRepeatedOnNewPrimary() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    HeldBack reply = HeldBack.reply();
+    env.store.next(EXTEND, reply);
+    env.run(lock.extend(Duration.ofHours(1)));
+    env.get(env.memory.release(LockKeys.of("a"), lock.token(), TTL));
     failOver();
 
-    response.letThrough();
+    reply.letThrough();
 
-    assertThat(v.get(lock.ttl())).isGreaterThan(lock.remaining());
+    assertThat(env.get(lock.ttl())).isGreaterThan(lock.remaining());
   }
 
   @Test
-  void grantThatWasInFlightIsVerifiedToo() {
-    HeldBack grant = HeldBack.answer();
-    v.store.next(ScriptedStore.StoreOperation.ACQUIRE, grant);
-    SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS));
-    v.get(v.memory.forceRelease("a"));
-    v.get(v.another().acquire("a", OPTIONS));
-    v.pass(Duration.ofMillis(1));
+  void grantInFlightIsVerified() {
+    HeldBack grant = HeldBack.reply();
+    env.store.next(ScriptedStore.StoreOperation.ACQUIRE, grant);
+    SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
+    env.get(env.memory.forceRelease("a"));
+    env.get(env.another().acquire("a", OPTIONS));
+    env.pass(Duration.ofMillis(1));
     failOver();
 
     grant.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(probe.values).noneMatch(Lock::isValid);
   }

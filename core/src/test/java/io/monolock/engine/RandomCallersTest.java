@@ -34,7 +34,7 @@ class RandomCallersTest {
   private final ReactiveLocker locker = ReactiveLocker.create(store);
   private final Map<String, Lock> holders = new ConcurrentHashMap<>();
   private final AtomicInteger overlaps = new AtomicInteger();
-  private final AtomicInteger open = new AtomicInteger();
+  private final AtomicInteger pendingCalls = new AtomicInteger();
 
   private void callAtRandom(Random random) {
     for (int i = 0; i < CALLS; i++) {
@@ -43,10 +43,10 @@ class RandomCallersTest {
       if (keys.isEmpty()) {
         keys.add("a");
       }
-      open.incrementAndGet();
+      pendingCalls.incrementAndGet();
       Disposable call =
           call(keys, options(random), random)
-              .doFinally(end -> open.decrementAndGet())
+              .doFinally(end -> pendingCalls.decrementAndGet())
               .subscribe(any -> {}, e -> {});
       if (random.nextInt(3) == 0) {
         LockSupport.parkNanos(random.nextInt(300_000));
@@ -96,7 +96,7 @@ class RandomCallersTest {
   }
 
   @Test
-  void locksExcludeEachOtherAndNothingIsLeftInTheEnd() throws InterruptedException {
+  void locksAreMutuallyExclusiveAndLeakNothing() throws InterruptedException {
     List<Thread> callers =
         IntStream.range(0, 4)
             .mapToObj(seed -> new Thread(() -> callAtRandom(new Random(seed))))
@@ -110,7 +110,7 @@ class RandomCallersTest {
         .atMost(Duration.ofSeconds(10))
         .untilAsserted(
             () -> {
-              assertThat(open).as("calls without an end").hasValue(0);
+              assertThat(pendingCalls).as("calls that have not terminated").hasValue(0);
               assertThat(locker.activity()).isEmpty();
               assertThat(KEYS).allMatch(key -> store.inspect(key).blockOptional().isEmpty());
             });

@@ -18,7 +18,7 @@ class RecentContentionTest extends InVirtualTime {
 
   /** Returns whether the next call is subscribed to wake-ups while its first attempt is pending. */
   private boolean subscribesFirst() {
-    store.next(ScriptedStore.StoreOperation.ACQUIRE, ScriptedStore.answersAfter(ofMillis(1), time));
+    store.next(ScriptedStore.StoreOperation.ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1), time));
     var call = run(locker.acquire("a", fair));
     boolean subscribed = store.wakeUpSubscribers() > 0;
     pass(ofMillis(1));
@@ -27,7 +27,7 @@ class RecentContentionTest extends InVirtualTime {
   }
 
   @Test
-  void onlyTheCallAfterAContendedOneSubscribesBeforeItsFirstAttempt() {
+  void onlyCallAfterContentionSubscribesBeforeFirstAttempt() {
     assertThat(subscribesFirst()).isFalse();
     Lock other = run(another().acquire("a")).value();
     var waiter = run(locker.acquire("a", fair));

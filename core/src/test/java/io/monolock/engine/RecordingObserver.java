@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Records each call as words: {@code "acquired [a] attempts=1"}. */
+/** Records each event as a string, such as {@code "acquired [a] attempts=1"}. */
 public final class RecordingObserver implements LockObserver {
 
   public final List<String> events = new CopyOnWriteArrayList<>();
@@ -21,8 +21,8 @@ public final class RecordingObserver implements LockObserver {
     events.add(event);
   }
 
-  public long count(String beginning) {
-    return events.stream().filter(event -> event.startsWith(beginning)).count();
+  public long count(String prefix) {
+    return events.stream().filter(event -> event.startsWith(prefix)).count();
   }
 
   @Override

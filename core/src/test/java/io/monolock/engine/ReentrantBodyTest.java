@@ -19,71 +19,71 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxSink;
 import reactor.core.publisher.Sinks;
 
-/** Bodies that emit from within a call of their own subscriber. */
+/** Bodies that emit from within a call to their own subscriber. */
 class ReentrantBodyTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final Sinks.Many<Integer> events = Sinks.many().multicast().directBestEffort();
-  private final List<Integer> got = new CopyOnWriteArrayList<>();
+  private final List<Integer> received = new CopyOnWriteArrayList<>();
 
-  /** The consumer of a number up to four causes the next one, as in an event bus. */
+  /** Subscribes a consumer that emits the next number, up to 4, as an event bus handler might. */
   private void consume(Flux<Integer> elements) {
     elements.subscribe(
         number -> {
-          got.add(number);
+          received.add(number);
           if (number < 4) {
             events.tryEmitNext(number + 1);
           }
         });
-    v.time.advanceTime();
+    env.time.advanceTime();
     assertThat(events.tryEmitNext(0)).isEqualTo(Sinks.EmitResult.OK);
-    v.time.advanceTime();
+    env.time.advanceTime();
   }
 
   @Test
-  void elementsThatTheConsumerCausesArriveInOrderFromAScope() {
-    consume(v.locker.withLockMany("a", OPTIONS, lock -> events.asFlux()));
+  void reentrantElementsArriveInOrderInWithLockMany() {
+    consume(env.locker.withLockMany("a", OPTIONS, lock -> events.asFlux()));
 
-    assertThat(got).containsExactly(0, 1, 2, 3, 4);
+    assertThat(received).containsExactly(0, 1, 2, 3, 4);
   }
 
   @Test
-  void elementsThatTheConsumerCausesArriveInOrderWhileALockIsHeld() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
+  void reentrantElementsArriveInOrderInWhileHeldMany() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
     consume(lock.whileHeldMany(events.asFlux()));
 
-    assertThat(got).containsExactly(0, 1, 2, 3, 4);
+    assertThat(received).containsExactly(0, 1, 2, 3, 4);
   }
 
   @Test
-  void elementsThatARequestCausesArriveInOrderWhenTheyAreRequestedOneByOne() {
-    OneByOne consumer = new OneByOne();
-    v.locker.withLockMany("a", OPTIONS, lock -> emittingWithinRequest()).subscribe(consumer);
-    v.time.advanceTime();
+  void elementsEmittedWithinRequestArriveInOrder() {
+    OneByOneSubscriber consumer = new OneByOneSubscriber();
+    env.locker.withLockMany("a", OPTIONS, lock -> emittingWithinRequest()).subscribe(consumer);
+    env.time.advanceTime();
 
-    assertThat(got).containsExactly(0, 1, 2, 3, 4);
+    assertThat(received).containsExactly(0, 1, 2, 3, 4);
     assertThat(consumer.isDisposed()).as("completed").isTrue();
   }
 
   @Test
-  void elementsThatAPushingBodyEmitsWithinARequestArriveInOrder() {
-    OneByOne consumer = new OneByOne();
-    v.locker.withLockMany("a", OPTIONS, lock -> pushing()).subscribe(consumer);
-    v.time.advanceTime();
+  void elementsPushedWithinRequestArriveInOrder() {
+    OneByOneSubscriber consumer = new OneByOneSubscriber();
+    env.locker.withLockMany("a", OPTIONS, lock -> pushing()).subscribe(consumer);
+    env.time.advanceTime();
 
-    assertThat(got).containsExactly(0, 1, 2, 3, 4);
+    assertThat(received).containsExactly(0, 1, 2, 3, 4);
     assertThat(consumer.isDisposed()).as("completed").isTrue();
   }
 
   @Test
-  void whatTheConsumerThrowsAtAnElementThatWaitedIsItsEndThoughTheBodyHasCompleted() {
-    Error own = new NoClassDefFoundError("own");
+  void consumerErrorOnQueuedElementWinsOverBodyCompletion() {
+    Error consumerError = new NoClassDefFoundError("own");
     AtomicReference<Subscriber<? super Integer>> body = new AtomicReference<>();
     SignalProbe<Integer> probe =
-        v.run(
-            v.locker
+        env.run(
+            env.locker
                 .<Integer>withLockMany(
                     "a",
                     OPTIONS,
@@ -95,18 +95,18 @@ class ReentrantBodyTest {
                 .map(
                     number -> {
                       if (number == 1) {
-                        throw own;
+                        throw consumerError;
                       }
                       body.get().onNext(1);
                       body.get().onComplete();
                       return number;
                     }));
 
-    assertThat(probe.error).isSameAs(own);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(probe.error).isSameAs(consumerError);
+    assertThat(env.isFree("a")).isTrue();
   }
 
-  /** Five numbers, each of them emitted in the thread that requests it. */
+  /** Emits five numbers, each on the thread that requests it. */
   private static Publisher<Integer> emittingWithinRequest() {
     return subscriber ->
         subscriber.onSubscribe(
@@ -147,8 +147,8 @@ class ReentrantBodyTest {
         FluxSink.OverflowStrategy.IGNORE);
   }
 
-  /** Requests the next element when it has got one. */
-  private final class OneByOne extends BaseSubscriber<Integer> {
+  /** Requests one element at a time. */
+  private final class OneByOneSubscriber extends BaseSubscriber<Integer> {
 
     @Override
     protected void hookOnSubscribe(Subscription subscription) {
@@ -157,7 +157,7 @@ class ReentrantBodyTest {
 
     @Override
     protected void hookOnNext(Integer number) {
-      got.add(number);
+      received.add(number);
       request(1);
     }
   }

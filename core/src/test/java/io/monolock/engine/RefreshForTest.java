@@ -14,31 +14,31 @@ class RefreshForTest {
 
   private static final Duration TTL = Duration.ofSeconds(30);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @ParameterizedTest
   @CsvSource({"true, 1", "true, 29", "false, 1", "false, 29"})
-  void replacesMaxHoldAndAFixedLease(boolean autoRefresh, int afterSeconds) {
+  void refreshForOverridesMaxHoldAndDisabledAutoRefresh(boolean autoRefresh, int afterSeconds) {
     Lock lock =
-        v.get(v.locker.acquire("a", LockOptions.of(TTL).maxHold(TTL).autoRefresh(autoRefresh)));
-    var alive = v.run(lock.keepAlive());
-    v.pass(Duration.ofSeconds(afterSeconds));
+        env.get(env.locker.acquire("a", LockOptions.of(TTL).maxHold(TTL).autoRefresh(autoRefresh)));
+    var alive = env.run(lock.keepAlive());
+    env.pass(Duration.ofSeconds(afterSeconds));
 
     lock.refreshFor(Duration.ofMinutes(5));
-    v.pass(Duration.ofSeconds(299));
+    env.pass(Duration.ofSeconds(299));
     assertThat(lock.isValid()).isTrue();
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(alive.error).hasMessageContaining("MAX_HOLD");
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void refreshesNothingUnlessTheLockIsKeptAlive() {
-    Lock lock = v.get(v.locker.acquire("a", TTL));
+  void refreshForHasNoEffectWithoutKeepAlive() {
+    Lock lock = env.get(env.locker.acquire("a", TTL));
 
     lock.refreshFor(Duration.ofHours(1));
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(lock.isValid()).isFalse();
   }

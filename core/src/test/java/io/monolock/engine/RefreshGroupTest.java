@@ -52,23 +52,23 @@ class RefreshGroupTest {
 
   private record Call(Mode mode, List<Extension> extensions) {}
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final List<Call> calls = new ArrayList<>();
   private BiFunction<String, Mono<Boolean>, Mono<Boolean>> perKey = (key, call) -> call;
   private UnaryOperator<Flux<Extension.Result>> perCall = UnaryOperator.identity();
-  private final ReactiveLocker locker = locker(new Recording(v.memory, Mode.EXCLUSIVE));
+  private final ReactiveLocker locker = locker(new RecordingStore(env.memory, Mode.EXCLUSIVE));
 
-  private final class Recording extends DelegatingLockStore {
+  private final class RecordingStore extends DelegatingLockStore {
     private final Mode mode;
 
-    Recording(LockStore store, Mode mode) {
+    RecordingStore(LockStore store, Mode mode) {
       super(store);
       this.mode = mode;
     }
 
     @Override
     public LockStore in(Mode other) {
-      return new Recording(store.in(other), other);
+      return new RecordingStore(store.in(other), other);
     }
 
     @Override
@@ -88,22 +88,24 @@ class RefreshGroupTest {
   }
 
   private ReactiveLocker locker(LockStore store) {
-    return ReactiveLocker.builder(store).timer(v.time).publishOn(v.time).build();
+    return ReactiveLocker.builder(store).timer(env.time).publishOn(env.time).build();
   }
 
-  private List<Lock> keep(String prefix, int count, LockOptions options) {
-    return IntStream.range(0, count).mapToObj(i -> keep(locker, prefix + i, options)).toList();
+  private List<Lock> acquireAndKeepAlive(String prefix, int count, LockOptions options) {
+    return IntStream.range(0, count)
+        .mapToObj(i -> acquireAndKeepAlive(locker, prefix + i, options))
+        .toList();
   }
 
-  private Lock keep(ReactiveLocker owner, String key, LockOptions options) {
-    Lock lock = v.get(owner.acquire(key, options));
-    v.run(lock.keepAlive());
+  private Lock acquireAndKeepAlive(ReactiveLocker owner, String key, LockOptions options) {
+    Lock lock = env.get(owner.acquire(key, options));
+    env.run(lock.keepAlive());
     return lock;
   }
 
   private List<Call> callsDuring(Duration time) {
     calls.clear();
-    v.pass(time);
+    env.pass(time);
     return List.copyOf(calls);
   }
 
@@ -113,7 +115,7 @@ class RefreshGroupTest {
 
   @Test
   void sameGroupsAreRefreshedInEveryPeriod() {
-    keep("key", LOCKS, OPTIONS);
+    acquireAndKeepAlive("key", LOCKS, OPTIONS);
 
     List<List<Extension>> first = members(callsDuring(PERIOD));
 
@@ -125,22 +127,22 @@ class RefreshGroupTest {
 
   @Test
   void laterLocksJoinExistingGroups() {
-    keep("early", LOCKS, OPTIONS);
-    v.pass(PERIOD);
-    keep("late", LOCKS, OPTIONS);
+    acquireAndKeepAlive("early", LOCKS, OPTIONS);
+    env.pass(PERIOD);
+    acquireAndKeepAlive("late", LOCKS, OPTIONS);
 
     assertThat(callsDuring(PERIOD)).hasSizeLessThanOrEqualTo(SLOTS);
   }
 
   @Test
   void groupHasAtMost128Members() {
-    keep("key", 200 * SLOTS, OPTIONS);
+    acquireAndKeepAlive("key", 200 * SLOTS, OPTIONS);
 
     assertThat(members(callsDuring(PERIOD)).stream().mapToInt(List::size).max()).hasValue(128);
   }
 
   @Test
-  void eachLockIsRefreshedThroughTheViewOfItsMode() {
+  void eachLockIsRefreshedThroughStoreViewOfItsMode() {
     Map<String, LockOptions> byPrefix =
         Map.of(
             "d",
@@ -151,14 +153,15 @@ class RefreshGroupTest {
             OPTIONS.shared(true),
             "p",
             OPTIONS.permits(3));
-    byPrefix.forEach((prefix, options) -> keep(prefix, 100, options));
+    byPrefix.forEach((prefix, options) -> acquireAndKeepAlive(prefix, 100, options));
 
     assertThat(callsDuring(PERIOD))
         .isNotEmpty()
         .allSatisfy(
             call ->
                 assertThat(call.extensions)
-                    .map(one -> byPrefix.get(one.keys().asList().get(0).substring(0, 1)))
+                    .map(
+                        extension -> byPrefix.get(extension.keys().asList().get(0).substring(0, 1)))
                     .map(options -> new Mode(options.permits(), options.fair()))
                     .containsOnly(call.mode));
   }
@@ -176,39 +179,39 @@ class RefreshGroupTest {
 
   @ParameterizedTest
   @MethodSource("faults")
-  void failingLockIsLostAtItsDeadlineAndSparesItsGroup(UnaryOperator<Mono<Boolean>> fault) {
-    List<Lock> others = keep("key", LOCKS, OPTIONS);
-    Lock failing = v.get(locker.acquire("failing", OPTIONS));
-    var loss = v.run(failing.keepAlive());
-    v.pass(TTL);
+  void failingLockIsLostAtDeadlineWithoutAffectingGroup(UnaryOperator<Mono<Boolean>> fault) {
+    List<Lock> others = acquireAndKeepAlive("key", LOCKS, OPTIONS);
+    Lock failing = env.get(locker.acquire("failing", OPTIONS));
+    var loss = env.run(failing.keepAlive());
+    env.pass(TTL);
     perKey = (key, call) -> key.equals("failing") ? fault.apply(call) : call;
 
-    v.pass(failing.remaining().minusNanos(1));
+    env.pass(failing.remaining().minusNanos(1));
     assertThat(loss.isPending()).isTrue();
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
 
     assertThat(loss.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
     assertThat(others).allMatch(lock -> lock.remaining().compareTo(TTL.dividedBy(2)) > 0);
   }
 
   @Test
-  void lockWithoutAResultIsRetried() {
-    Lock lock = keep(locker, "key", OPTIONS);
+  void lockWithoutResultIsRetried() {
+    Lock lock = acquireAndKeepAlive(locker, "key", OPTIONS);
     perCall = results -> calls.size() == 1 ? Flux.empty() : results;
 
     assertThat(callsDuring(PERIOD.plusMillis(20))).hasSize(2);
-    v.pass(TTL);
+    env.pass(TTL);
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
   void locksThatFailTogetherRetryTogetherAndThenReturnToRegularGroups() {
-    List<Lock> locks = keep("key", LOCKS, OPTIONS);
+    List<Lock> locks = acquireAndKeepAlive("key", LOCKS, OPTIONS);
     int groups = callsDuring(PERIOD).size();
     perCall = results -> Flux.error(outage());
     List<Call> failed = callsDuring(PERIOD.plusSeconds(1));
     perCall = UnaryOperator.identity();
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(failed.size()).isBetween(2 * groups, 10 * groups);
     assertThat(locks).allMatch(Lock::isValid);
@@ -216,14 +219,14 @@ class RefreshGroupTest {
   }
 
   @Test
-  void limitThatIsRaisedDuringAShortenedRefreshTakesEffectAfterIt() {
-    Lock lock = keep(locker, "key", OPTIONS.maxHold(TTL.plusSeconds(1)));
-    perKey = (key, call) -> call.delayElement(Duration.ofSeconds(1), v.time);
-    v.pass(PERIOD);
+  void limitRaisedDuringShortenedRefreshAppliesAfterReply() {
+    Lock lock = acquireAndKeepAlive(locker, "key", OPTIONS.maxHold(TTL.plusSeconds(1)));
+    perKey = (key, call) -> call.delayElement(Duration.ofSeconds(1), env.time);
+    env.pass(PERIOD);
     calls.clear();
 
     lock.refreshFor(Duration.ofHours(1));
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(members(calls)).singleElement().matches(all -> all.get(0).ttl().equals(TTL));
   }
@@ -240,28 +243,28 @@ class RefreshGroupTest {
                   if (method.getName().equals("extend")) {
                     extended.add(args[0]);
                   }
-                  return method.invoke(v.memory, args);
+                  return method.invoke(env.memory, args);
                 });
-    keep(locker(proxy), "key", OPTIONS);
+    acquireAndKeepAlive(locker(proxy), "key", OPTIONS);
 
-    v.pass(PERIOD.multipliedBy(2));
+    env.pass(PERIOD.multipliedBy(2));
 
     assertThat(extended).containsExactly(LockKeys.of("key"), LockKeys.of("key"));
   }
 
   @Test
   void generatedSubclassThatInterceptsExtendSeesEveryRefresh() {
-    Store$Generated store = new Store$Generated(v.memory);
-    keep(locker(store), "key", OPTIONS);
+    Store$Generated store = new Store$Generated(env.memory);
+    acquireAndKeepAlive(locker(store), "key", OPTIONS);
 
-    v.pass(PERIOD.multipliedBy(2));
+    env.pass(PERIOD.multipliedBy(2));
 
     assertThat(store.extensions).isEqualTo(2);
   }
 
   @Test
-  void errorThatCannotBePrintedDoesNotStopRefreshing() {
-    Lock lock = keep(locker, "key", OPTIONS);
+  void errorWithThrowingGetMessageDoesNotStopRefresh() {
+    Lock lock = acquireAndKeepAlive(locker, "key", OPTIONS);
     RuntimeException unprintable =
         new RuntimeException() {
           @Override
@@ -270,39 +273,39 @@ class RefreshGroupTest {
           }
         };
     perKey = (key, call) -> Mono.error(unprintable);
-    v.pass(PERIOD);
+    env.pass(PERIOD);
     perKey = (key, call) -> call;
 
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void frequentCallsOfRefreshForDoNotPostponeARefreshThatIsDue() {
+  void frequentRefreshForCallsDoNotPostponeDueRefresh() {
     Scheduler lagging =
-        new ForwardingScheduler(v.time) {
+        new ForwardingScheduler(env.time) {
           @Override
           public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
             return super.schedule(task, unit.toNanos(delay) + 50_000_000, TimeUnit.NANOSECONDS);
           }
         };
     Lock lock =
-        keep(
-            ReactiveLocker.builder(v.memory).timer(lagging).publishOn(v.time).build(),
+        acquireAndKeepAlive(
+            ReactiveLocker.builder(env.memory).timer(lagging).publishOn(env.time).build(),
             "key",
             OPTIONS);
 
     for (int i = 0; i < 1_000; i++) {
       lock.refreshFor(PERIOD);
-      v.pass(Duration.ofMillis(20));
+      env.pass(Duration.ofMillis(20));
     }
 
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void endOfAGroupDuringItsRefreshDoesNotInterruptTheStoreCall() throws Exception {
+  void endingGroupDuringRefreshDoesNotInterruptStoreCall() throws Exception {
     CountDownLatch refreshing = new CountDownLatch(2);
     CountDownLatch ended = new CountDownLatch(1);
     CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
@@ -340,13 +343,13 @@ class RefreshGroupTest {
    * Cancelling a scheduled task takes the scheduler's lock, for which an event loop must not wait.
    */
   @Test
-  void releaseLeavesItToTheIntervalToEndItself() {
+  void releaseLetsIntervalDisposeItself() {
     AtomicInteger disposed = new AtomicInteger();
     Scheduler counting =
-        new ForwardingScheduler(v.time) {
+        new ForwardingScheduler(env.time) {
           @Override
           public Worker createWorker() {
-            Worker worker = v.time.createWorker();
+            Worker worker = env.time.createWorker();
             return new Worker() {
               @Override
               public Disposable schedule(Runnable task) {
@@ -368,27 +371,27 @@ class RefreshGroupTest {
           }
         };
     ReactiveLocker owner =
-        ReactiveLocker.builder(v.memory).timer(counting).publishOn(v.time).build();
-    Lock lock = keep(owner, "key", OPTIONS);
-    v.pass(TTL);
+        ReactiveLocker.builder(env.memory).timer(counting).publishOn(env.time).build();
+    Lock lock = acquireAndKeepAlive(owner, "key", OPTIONS);
+    env.pass(TTL);
     disposed.set(0);
 
-    v.get(lock.release());
+    env.get(lock.release());
     assertThat(disposed).hasValue(0);
 
-    v.pass(PERIOD);
+    env.pass(PERIOD);
     assertThat(disposed).as("the group's interval and the timer wheel's").hasValue(2);
   }
 
   @Test
-  void intervalsEndWithTheLastLock() {
-    List<Lock> locks = keep("key", LOCKS, OPTIONS);
-    v.pass(TTL);
+  void intervalsEndWithLastLock() {
+    List<Lock> locks = acquireAndKeepAlive("key", LOCKS, OPTIONS);
+    env.pass(TTL);
 
-    locks.forEach(lock -> v.run(lock.release()));
-    v.pass(Duration.ofMinutes(2));
+    locks.forEach(lock -> env.run(lock.release()));
+    env.pass(Duration.ofMinutes(2));
 
-    assertThat(v.isIdle()).isTrue();
+    assertThat(env.isIdle()).isTrue();
     assertThat(calls).isNotEmpty();
     assertThat(callsDuring(TTL)).isEmpty();
   }

@@ -16,18 +16,18 @@ class ReleaseAndKeepTest {
   private static final Duration HOUR = Duration.ofHours(1);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private Duration ttl() {
-    return v.get(v.memory.inspect("a")).remaining().orElseThrow();
+    return env.get(env.memory.inspect("a")).remaining().orElseThrow();
   }
 
   @Test
-  void keyStaysLockedEvenForALocalWaiter() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    var waiter = v.run(v.locker.acquire("a", OPTIONS));
+  void keyStaysLockedEvenForLocalWaiter() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    var waiter = env.run(env.locker.acquire("a", OPTIONS));
 
-    assertThat(v.get(lock.releaseAndKeepFor(HOUR))).isTrue();
+    assertThat(env.get(lock.releaseAndKeepFor(HOUR))).isTrue();
 
     assertThat(lock.isValid()).isFalse();
     assertThat(waiter.isPending()).isTrue();
@@ -35,36 +35,36 @@ class ReleaseAndKeepTest {
   }
 
   @Test
-  void longerMinimumOfTheOptionsStillApplies() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS.holdAtLeast(HOUR)));
-    v.get(lock.releaseAndKeepFor(Duration.ofSeconds(1)));
+  void longerHoldAtLeastStillApplies() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS.holdAtLeast(HOUR)));
+    env.get(lock.releaseAndKeepFor(Duration.ofSeconds(1)));
     assertThat(ttl()).isEqualTo(HOUR);
   }
 
   @Test
-  void releasedHandleDoesNotKeepTheKeyOfItsSuccessor() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    var successor = v.run(v.locker.acquire("a", OPTIONS));
-    v.get(lock.release());
+  void releasedHandleDoesNotKeepKeyOfSuccessor() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    var successor = env.run(env.locker.acquire("a", OPTIONS));
+    env.get(lock.release());
 
-    v.get(lock.releaseAndKeepFor(HOUR));
-    v.get(successor.value().release());
+    env.get(lock.releaseAndKeepFor(HOUR));
+    env.get(successor.value().release());
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void negativeTimeIsRejectedAtTheCall() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
-    assertThatThrownBy(() -> v.run(lock.releaseAndKeepFor(HOUR.negated())))
+  void negativeDurationIsRejectedAtAssembly() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    assertThatThrownBy(() -> env.run(lock.releaseAndKeepFor(HOUR.negated())))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("PT-1H");
     assertThat(lock.isValid()).isTrue();
   }
 
   @Test
-  void handleWithoutAnImplementationDoesNotReleaseEarly() {
-    Lock lock = v.get(v.locker.acquire("a", OPTIONS));
+  void defaultImplementationFailsInsteadOfReleasingEarly() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
     InvocationHandler handler =
         (proxy, method, args) ->
             method.isDefault()
@@ -75,9 +75,9 @@ class ReleaseAndKeepTest {
             Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Lock.class}, handler);
 
-    assertThat(v.run(wrapper.releaseAndKeepFor(HOUR)).error)
+    assertThat(env.run(wrapper.releaseAndKeepFor(HOUR)).error)
         .isInstanceOf(UnsupportedOperationException.class);
-    assertThat(v.get(wrapper.releaseAndKeepFor(Duration.ZERO))).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.get(wrapper.releaseAndKeepFor(Duration.ZERO))).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 }

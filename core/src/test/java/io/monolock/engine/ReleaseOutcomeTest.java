@@ -20,7 +20,9 @@ import org.junit.jupiter.params.provider.EnumSource.Mode;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** A store whose transfer is a release that works and an acquisition that does not. */
+/**
+ * The result of a release when the store's transfer releases the keys but fails to acquire them.
+ */
 class ReleaseOutcomeTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
@@ -38,15 +40,15 @@ class ReleaseOutcomeTest {
     return probe;
   }
 
-  /** The next one has another ttl, so that the keys go to it by a command. */
-  private void assertReleaseSaysTrue(StoreProblem.Reason reason) {
+  /** The waiter uses a different TTL, which forces a transfer instead of a local handoff. */
+  private void assertReleaseReturnsTrue(StoreProblem.Reason reason) {
     Lock lock = run(locker.acquire("a", OPTIONS)).value();
     run(locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(20))));
     store.reason = reason;
     SignalProbe<Boolean> release = run(lock.release());
     time.advanceTimeBy(Duration.ofMillis(1));
 
-    assertThat(release.value()).as("answer of release").isTrue();
+    assertThat(release.value()).as("result of release").isTrue();
     assertThat(observed.events).contains("released [a] wasOurs=true");
   }
 
@@ -54,21 +56,21 @@ class ReleaseOutcomeTest {
   @EnumSource(
       mode = Mode.EXCLUDE,
       names = {"TIMEOUT", "UNKNOWN_OUTCOME", "NOT_REPLICATED"})
-  void releaseOfAHeldLockIsTrueThoughTheNextAcquisitionIsRefused(StoreProblem.Reason reason) {
-    assertReleaseSaysTrue(reason);
+  void releaseReturnsTrueIfNextAcquisitionFails(StoreProblem.Reason reason) {
+    assertReleaseReturnsTrue(reason);
   }
 
   @ParameterizedTest
   @EnumSource(names = {"TIMEOUT", "UNKNOWN_OUTCOME", "NOT_REPLICATED"})
-  void releaseOfAHeldLockIsTrueThoughTheNextAcquisitionIsInDoubt(StoreProblem.Reason reason) {
-    assertReleaseSaysTrue(reason);
+  void releaseReturnsTrueIfNextAcquisitionIsInDoubt(StoreProblem.Reason reason) {
+    assertReleaseReturnsTrue(reason);
   }
 
   @ParameterizedTest
   @EnumSource(
       mode = Mode.EXCLUDE,
-      names = {"PERMISSION", "MISUSE"}) // which do not pass, and are told as they are
-  void releaseOfALostLockIsTrueWhenItHasFreedTheKeys(StoreProblem.Reason reason) {
+      names = {"PERMISSION", "MISUSE"}) // permanent errors, which are propagated
+  void releaseOfLostLockReturnsTrueIfKeysWereFreed(StoreProblem.Reason reason) {
     Lock lock = run(locker.acquire("a", OPTIONS.ttl(Duration.ofMillis(60)))).value();
     run(locker.acquire("a", OPTIONS));
     time.advanceTimeBy(Duration.ofMillis(58));
@@ -77,10 +79,10 @@ class ReleaseOutcomeTest {
     SignalProbe<Boolean> release = run(lock.release());
     time.advanceTimeBy(Duration.ofMillis(1));
 
-    assertThat(release.value()).as("answer of release").isTrue();
+    assertThat(release.value()).as("result of release").isTrue();
   }
 
-  /** Acquires as long as there is no reason not to. */
+  /** Fails acquisitions once a reason is set. */
   private final class FailingStore extends DelegatingLockStore {
     private StoreProblem.Reason reason;
 

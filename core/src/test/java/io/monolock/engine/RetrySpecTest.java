@@ -22,7 +22,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -39,26 +38,26 @@ class RetrySpecTest {
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(10));
   private static final Duration MS_100 = Duration.ofMillis(100);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final List<Long> attemptedAt = new ArrayList<>();
 
   @BeforeEach
-  void anotherHolderHasTheLock() {
-    v.get(v.another().tryAcquire("a", Duration.ofHours(1)));
-    v.store.always(
+  void holdInOtherProcess() {
+    env.get(env.another().tryAcquire("a", Duration.ofHours(1)));
+    env.store.always(
         ACQUIRE,
         new ScriptedStore.CallOutcome() {
           @Override
           public <T> Mono<T> of(Mono<T> call) {
-            attemptedAt.add(v.time.now(TimeUnit.MILLISECONDS));
+            attemptedAt.add(env.time.now(TimeUnit.MILLISECONDS));
             return call;
           }
         });
   }
 
   private SignalProbe<Lock> waitWith(Retry retry) {
-    SignalProbe<Lock> probe = v.run(v.locker.acquire("a", OPTIONS.retry(retry)));
-    v.pass(Duration.ofSeconds(10));
+    SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
+    env.pass(Duration.ofSeconds(10));
     return probe;
   }
 
@@ -67,10 +66,10 @@ class RetrySpecTest {
         .isInstanceOfSatisfying(
             LockNotAcquiredException.class,
             busy -> assertThat(busy.attempts()).isEqualTo(attempts));
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(attempts);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(attempts);
   }
 
-  static Stream<Retry> specsOfThreeRetries() {
+  static Stream<Retry> specsWithThreeRetries() {
     return Stream.of(
         Retry.max(3),
         Retry.maxInARow(3),
@@ -92,9 +91,8 @@ class RetrySpecTest {
   }
 
   @ParameterizedTest
-  @MethodSource("specsOfThreeRetries")
-  @DisplayName("B127: as many attempts as the spec says, and the final error is ours")
-  void anySpecIsFollowedToItsEnd(Retry retry) {
+  @MethodSource("specsWithThreeRetries")
+  void exhaustedSpecFailsWithNotAcquiredAfterAllAttempts(Retry retry) {
     SignalProbe<Lock> probe = waitWith(retry);
 
     assertGaveUp(probe, 4);
@@ -102,28 +100,28 @@ class RetrySpecTest {
   }
 
   @Test
-  void aSpecThatCompletesAtOnceAllowsOneAttempt() {
+  void immediatelyCompletingSpecAllowsOneAttempt() {
     assertGaveUp(waitWith(Retry.from(failures -> Flux.empty())), 1);
   }
 
   @Test
-  void fixedDelaysAreMeasuredByTheTimerOfTheLocker() {
+  void fixedDelaysUseLockerTimer() {
     waitWith(Retry.fixedDelay(3, MS_100));
 
     assertThat(attemptedAt).containsExactly(0L, 100L, 200L, 300L);
   }
 
   @Test
-  void backoffGrowsUpToItsMaximum() {
+  void backoffGrowsUpToMaximum() {
     waitWith(Retry.backoff(5, MS_100).maxBackoff(Duration.ofMillis(400)).jitter(0));
 
     assertThat(attemptedAt).containsExactly(0L, 100L, 300L, 700L, 1_100L, 1_500L);
   }
 
   @Test
-  void aSpecWithoutDelayIsGivenOneMillisecond() {
-    v.run(v.locker.acquire("a", OPTIONS.retry(Retry.indefinitely()).waitAtMost(MS_100)));
-    v.pass(Duration.ofSeconds(10));
+  void specWithoutDelayRetriesEveryMillisecond() {
+    env.run(env.locker.acquire("a", OPTIONS.retry(Retry.indefinitely()).waitAtMost(MS_100)));
+    env.pass(Duration.ofSeconds(10));
 
     assertThat(attemptedAt)
         .startsWith(LongStream.range(0, 100).boxed().toArray(Long[]::new))
@@ -131,23 +129,23 @@ class RetrySpecTest {
   }
 
   @Test
-  void waitAtMostEndsASpecThatGoesOn() {
+  void waitAtMostEndsUnboundedSpec() {
     SignalProbe<Lock> probe =
-        v.run(
-            v.locker.acquire(
+        env.run(
+            env.locker.acquire(
                 "a",
                 OPTIONS
                     .retry(Retry.fixedDelay(Long.MAX_VALUE, MS_100))
                     .waitAtMost(Duration.ofMillis(250))));
-    v.pass(Duration.ofSeconds(10));
+    env.pass(Duration.ofSeconds(10));
 
     assertGaveUp(probe, 3);
   }
 
   @Test
-  void theSpecSeesEachFailureAndItsNumber() {
+  void specReceivesEachFailureAndRetryCount() {
     List<String> seen = new ArrayList<>();
-    v.store.next(ACQUIRE, ScriptedStore.works(), ScriptedStore.fails(UNAVAILABLE, true));
+    env.store.next(ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.fails(UNAVAILABLE, true));
     waitWith(
         Retry.fixedDelay(2, MS_100)
             .doBeforeRetry(
@@ -158,136 +156,134 @@ class RetrySpecTest {
   }
 
   @Test
-  void theSpecSeesTheContextOfTheSubscriber() {
+  void specSeesSubscriberContext() {
     List<Object> seen = new ArrayList<>();
     Retry retry =
         Retry.fixedDelay(1, MS_100)
             .doBeforeRetry(failed -> seen.add(failed.retryContextView().get("user")));
-    v.run(
-        v.locker
+    env.run(
+        env.locker
             .acquire("a", OPTIONS.retry(retry))
             .contextWrite(context -> context.put("user", "alice")));
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(seen).containsExactly("alice");
   }
 
   @Test
-  void aFilterThatRejectsABusyLockEndsTheWait() {
+  void filterRejectingBusyLockEndsWait() {
     assertGaveUp(waitWith(Retry.indefinitely().filter(e -> e instanceof LockStoreException)), 1);
   }
 
   @Test
-  void aFilterThatRejectsStoreTroubleEndsTheWait() {
-    v.store.always(ACQUIRE, ScriptedStore.fails(UNAVAILABLE, true));
+  void filterRejectingStoreErrorEndsWait() {
+    env.store.always(ACQUIRE, ScriptedStore.fails(UNAVAILABLE, true));
     SignalProbe<Lock> probe =
         waitWith(Retry.indefinitely().filter(e -> e instanceof LockNotAcquiredException));
 
     assertThat(probe.error).isInstanceOf(LockStoreException.class);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(1);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(1);
   }
 
   @Test
-  void anExceptionThatTheUserMakesOfExhaustionIsDelivered() {
-    IllegalStateException own = new IllegalStateException("own");
+  void customExhaustionExceptionIsPropagated() {
+    IllegalStateException expected = new IllegalStateException("own");
 
-    assertThat(waitWith(Retry.max(1).onRetryExhaustedThrow((spec, failed) -> own)).error)
-        .isSameAs(own);
+    assertThat(waitWith(Retry.max(1).onRetryExhaustedThrow((spec, failed) -> expected)).error)
+        .isSameAs(expected);
   }
 
   @Test
-  void anErrorOfTheCompanionIsDelivered() {
-    IllegalStateException own = new IllegalStateException("own");
+  void companionErrorIsPropagated() {
+    IllegalStateException expected = new IllegalStateException("own");
 
-    assertThat(waitWith(Retry.from(failures -> failures.then(Mono.error(own)))).isPending())
+    assertThat(waitWith(Retry.from(failures -> failures.then(Mono.error(expected)))).isPending())
         .isFalse();
-    assertThat(waitWith(Retry.from(failures -> Flux.error(own))).error).isSameAs(own);
+    assertThat(waitWith(Retry.from(failures -> Flux.error(expected))).error).isSameAs(expected);
   }
 
   @Test
-  void aSpecThatThrowsEndsTheWaitWithItsException() {
-    IllegalStateException own = new IllegalStateException("own");
+  void exceptionFromGenerateCompanionIsPropagated() {
+    IllegalStateException expected = new IllegalStateException("own");
     Retry retry =
         new Retry() {
           @Override
           public Publisher<?> generateCompanion(Flux<RetrySignal> failures) {
-            throw own;
+            throw expected;
           }
         };
 
-    assertThat(waitWith(retry).error).isSameAs(own);
+    assertThat(waitWith(retry).error).isSameAs(expected);
   }
 
   @Test
-  void aFilterThatThrowsEndsTheWaitWithItsException() {
-    IllegalStateException own = new IllegalStateException("own");
+  void exceptionFromFilterIsPropagated() {
+    IllegalStateException expected = new IllegalStateException("own");
 
     assertThat(
             waitWith(
                     Retry.indefinitely()
                         .filter(
                             e -> {
-                              throw own;
+                              throw expected;
                             }))
                 .error)
-        .isSameAs(own);
+        .isSameAs(expected);
   }
 
   @Test
-  void aCallbackThatThrowsEndsTheWaitWithItsException() {
-    IllegalStateException own = new IllegalStateException("own");
+  void exceptionFromCallbackIsPropagated() {
+    IllegalStateException expected = new IllegalStateException("own");
 
     assertThat(
             waitWith(
                     Retry.indefinitely()
                         .doBeforeRetry(
                             failed -> {
-                              throw own;
+                              throw expected;
                             }))
                 .error)
-        .isSameAs(own);
+        .isSameAs(expected);
   }
 
   @Test
-  @DisplayName(
-      "B128: a backoff whose minimum is above its maximum ends the wait, and nothing leaks")
-  void aBackoffThatContradictsItselfEndsTheWait() {
+  void backoffWithMinimumAboveMaximumEndsWait() {
     SignalProbe<Lock> probe =
         waitWith(Retry.backoff(3, Duration.ofSeconds(1)).maxBackoff(Duration.ofMillis(10)));
 
     assertThat(probe.isPending()).isFalse();
     assertThat(probe.error).isNotNull();
-    assertThat(v.run(v.locker.close()).end).isNotNull();
+    assertThat(env.run(env.locker.close()).end).isNotNull();
   }
 
   @Test
-  void theCompanionOfACancelledWaitIsCancelled() {
+  void cancellingWaitCancelsCompanion() {
     List<String> seen = new ArrayList<>();
     Retry retry =
         Retry.from(failures -> failures.thenMany(Flux.never()).doOnCancel(() -> seen.add("end")));
-    v.run(v.locker.acquire("a", OPTIONS.retry(retry))).cancel();
-    v.time.advanceTime();
+    env.run(env.locker.acquire("a", OPTIONS.retry(retry))).cancel();
+    env.time.advanceTime();
 
     assertThat(seen).containsExactly("end");
   }
 
   @Test
-  void oneSpecIsSharedByManyAcquisitions() {
+  void specCanBeSharedByAcquisitions() {
     Retry retry = Retry.fixedDelay(3, MS_100);
-    SignalProbe<Lock> first = v.run(v.locker.acquire("a", OPTIONS.retry(retry)));
-    SignalProbe<Lock> second = v.run(v.locker.acquire("a", OPTIONS.retry(retry)));
-    v.pass(Duration.ofSeconds(10));
+    SignalProbe<Lock> first = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
+    SignalProbe<Lock> second = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
+    env.pass(Duration.ofSeconds(10));
 
     assertThat(((LockNotAcquiredException) first.error).attempts()).isEqualTo(4);
-    // told of the last refusal when it became the first, and then three retries
+    // It inherits the last refusal when it becomes the head, and then retries three times.
     assertThat(((LockNotAcquiredException) second.error).attempts()).isEqualTo(3);
   }
 
   @Test
-  void anAttemptAtTheEndOfTheHoldersTtlIsNotOneOfTheSpecs() {
-    v.run(v.locker.forceRelease("a"));
-    v.get(v.another().tryAcquire("a", MS_100));
-    v.store.next(ACQUIRE, ScriptedStore.works(), ScriptedStore.fails(UNAVAILABLE, true));
+  void attemptAtHolderExpiryDoesNotCountAsRetry() {
+    env.run(env.locker.forceRelease("a"));
+    env.get(env.another().tryAcquire("a", MS_100));
+    env.store.next(ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.fails(UNAVAILABLE, true));
 
     SignalProbe<Lock> probe = waitWith(Retry.fixedDelay(1, Duration.ofSeconds(1)));
 
@@ -296,52 +292,54 @@ class RetrySpecTest {
   }
 
   @Test
-  @DisplayName("G7: code of the user's Retry runs on the scheduler for users only")
-  void callbacksOfTheSpecRunOnTheSchedulerForUsers() {
-    Scheduler users = Schedulers.newSingle("users");
+  void specCallbacksRunOnPublishOnScheduler() {
+    Scheduler callbacks = Schedulers.newSingle("users");
     Scheduler timer = Schedulers.newSingle("timer");
     Scheduler eventLoop = Schedulers.newSingle("event-loop");
     Queue<String> threads = new ConcurrentLinkedQueue<>();
-    Runnable here = () -> threads.add(Thread.currentThread().getName().replaceAll("-\\d+$", ""));
+    Runnable recordThread =
+        () -> threads.add(Thread.currentThread().getName().replaceAll("-\\d+$", ""));
     ScriptedStore store =
         new ScriptedStore(InMemoryLockStore.create())
-            .always(ACQUIRE, ScriptedStore.answersOn(eventLoop));
-    ReactiveLocker locker = ReactiveLocker.builder(store).timer(timer).publishOn(users).build();
+            .always(ACQUIRE, ScriptedStore.repliesOn(eventLoop));
+    ReactiveLocker locker = ReactiveLocker.builder(store).timer(timer).publishOn(callbacks).build();
     RetryBackoffSpec delays =
         Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(5))
             .filter(
                 e -> {
-                  here.run();
+                  recordThread.run();
                   return true;
                 })
-            .doBeforeRetry(failed -> here.run())
-            .doAfterRetry(failed -> here.run())
-            .doBeforeRetryAsync(failed -> Mono.fromRunnable(here));
+            .doBeforeRetry(failed -> recordThread.run())
+            .doAfterRetry(failed -> recordThread.run())
+            .doBeforeRetryAsync(failed -> Mono.fromRunnable(recordThread));
     Retry retry =
         new Retry() {
           @Override
           public Publisher<?> generateCompanion(Flux<RetrySignal> failures) {
-            here.run();
-            return Flux.from(delays.scheduler(users).generateCompanion(failures)).doOnCancel(here);
+            recordThread.run();
+            return Flux.from(delays.scheduler(callbacks).generateCompanion(failures))
+                .doOnCancel(recordThread);
           }
         };
     try {
       Lock holder = locker.acquire("a", Duration.ofSeconds(10)).block();
       for (Retry each : List.of(delays, retry)) {
-        Mono<Lock> next = locker.acquire("a", OPTIONS.retry(each)).doOnNext(any -> here.run());
+        Mono<Lock> next =
+            locker.acquire("a", OPTIONS.retry(each)).doOnNext(any -> recordThread.run());
         Mono<Boolean> release = Mono.delay(Duration.ofMillis(50)).then(holder.release());
         holder = next.zipWith(release, (lock, released) -> lock).block();
       }
       locker
           .acquire("a", OPTIONS.retry(retry).waitAtMost(Duration.ofMillis(20)))
-          .doOnError(any -> here.run())
+          .doOnError(any -> recordThread.run())
           .onErrorComplete()
           .block();
       locker.close().block();
-      Mono.fromRunnable(() -> {}).subscribeOn(users).block();
+      Mono.fromRunnable(() -> {}).subscribeOn(callbacks).block();
       assertThat(Set.copyOf(threads)).containsExactly("users");
     } finally {
-      users.dispose();
+      callbacks.dispose();
       timer.dispose();
       eventLoop.dispose();
     }

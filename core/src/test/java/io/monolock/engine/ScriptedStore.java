@@ -24,8 +24,8 @@ import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Scheduler;
 
 /**
- * A store that does what a test says: the next calls of an operation can fail, be lost on their way
- * or on their way back, or be held back until they are let through. All others go to a real store.
+ * A store with scripted faults: calls can fail, lose their command or reply, or be held back until
+ * the test lets them through. Unscripted calls go to the delegate.
  */
 public final class ScriptedStore extends DelegatingLockStore {
 
@@ -41,12 +41,12 @@ public final class ScriptedStore extends DelegatingLockStore {
     CLOSE
   }
 
-  /** What becomes of one call. */
+  /** The scripted behavior of one call. */
   public interface CallOutcome {
     <T> Mono<T> of(Mono<T> call);
   }
 
-  private final Map<StoreOperation, Queue<CallOutcome>> next; // guarded by itself, as the next one
+  private final Map<StoreOperation, Queue<CallOutcome>> next; // also guards `always`
   private final Map<StoreOperation, CallOutcome> always;
   private final List<StoreOperation> calls;
   private final Sinks.Many<LockKeys> wakeUps = Sinks.many().multicast().directBestEffort();
@@ -63,7 +63,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     tokens = new CopyOnWriteArrayList<>();
   }
 
-  /** Another view, under the same script. */
+  /** Creates a view that shares the script and the recorded calls. */
   private ScriptedStore(ScriptedStore scripted, LockStore view) {
     super(view);
     next = scripted.next;
@@ -82,7 +82,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     return new ScriptedStore(this, store.weighted(weight));
   }
 
-  /** What becomes of the next calls of this operation, in this order. */
+  /** Queues outcomes for the next calls of this operation. */
   public ScriptedStore next(StoreOperation operation, CallOutcome... outcomes) {
     synchronized (next) {
       next.computeIfAbsent(operation, any -> new ArrayDeque<>()).addAll(List.of(outcomes));
@@ -90,7 +90,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     return this;
   }
 
-  /** What becomes of the other calls of this operation. */
+  /** Sets the outcome of all calls of this operation that have no queued outcome. */
   public ScriptedStore always(StoreOperation operation, CallOutcome outcome) {
     synchronized (next) {
       always.put(operation, outcome);
@@ -110,17 +110,17 @@ public final class ScriptedStore extends DelegatingLockStore {
     return calls.stream().filter(operation::equals).count();
   }
 
-  /** The tokens of all acquisitions so far, in the order of the calls. */
+  /** Returns the tokens of all acquisition attempts so far, in call order. */
   public List<String> tokens() {
     return List.copyOf(tokens);
   }
 
-  /** All calls so far, in the order of their subscription. */
+  /** Returns all calls so far, in subscription order. */
   public List<StoreOperation> calls() {
     return List.copyOf(calls);
   }
 
-  public static CallOutcome works() {
+  public static CallOutcome succeeds() {
     return new CallOutcome() {
       @Override
       public <T> Mono<T> of(Mono<T> call) {
@@ -129,7 +129,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Fails and is not executed. */
+  /** The call fails without being executed. */
   public static CallOutcome fails(StoreProblem.Reason reason, boolean isTransient) {
     return new CallOutcome() {
       @Override
@@ -139,12 +139,12 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Is executed, but fails with an unknown outcome, as when a connection breaks. */
-  public static CallOutcome answerLost() {
+  /** The call is executed but fails with an unknown outcome, as when a connection breaks. */
+  public static CallOutcome replyLost() {
     return executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, true);
   }
 
-  /** Is executed, but fails all the same. */
+  /** The call is executed but still fails. */
   public static CallOutcome executedButFails(StoreProblem.Reason reason, boolean isTransient) {
     return new CallOutcome() {
       @Override
@@ -154,8 +154,8 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Is executed, and answers some time later. */
-  public static CallOutcome answersAfter(Duration delay, Scheduler timer) {
+  /** The call is executed immediately, and its reply is delayed. */
+  public static CallOutcome repliesAfter(Duration delay, Scheduler timer) {
     return new CallOutcome() {
       @Override
       public <T> Mono<T> of(Mono<T> call) {
@@ -164,8 +164,8 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Is neither executed nor answered, ever. */
-  public static CallOutcome swallowed() {
+  /** The call is never executed and gets no reply. */
+  public static CallOutcome neverReplies() {
     return new CallOutcome() {
       @Override
       public <T> Mono<T> of(Mono<T> call) {
@@ -174,33 +174,33 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Answers this, whatever the store would say, which is not asked. */
-  public static CallOutcome answers(Object answer) {
+  /** The call gets this reply without reaching the delegate. */
+  public static CallOutcome replies(Object reply) {
     return new CallOutcome() {
       @Override
       @SuppressWarnings("unchecked")
       public <T> Mono<T> of(Mono<T> call) {
-        return Mono.just((T) answer);
+        return Mono.just((T) reply);
       }
     };
   }
 
-  /** Fails with an unknown outcome, and is executed on its own some time later. */
-  public static CallOutcome delayedOnABrokenConnection(Duration delay, Scheduler timer) {
+  /** The call fails with an unknown outcome and is executed after the delay. */
+  public static CallOutcome delayedByBrokenConnection(Duration delay, Scheduler timer) {
     return new CallOutcome() {
       @Override
       public <T> Mono<T> of(Mono<T> call) {
         return Mono.defer(
             () -> {
               call.delaySubscription(delay, timer).subscribe();
-              return answerLost().of(Mono.<T>empty());
+              return replyLost().of(Mono.<T>empty());
             });
       }
     };
   }
 
-  /** Is executed, and answers on the threads of this scheduler, as a driver's event loop does. */
-  public static CallOutcome answersOn(Scheduler eventLoop) {
+  /** The call is executed and replies on this scheduler, like a driver's event loop. */
+  public static CallOutcome repliesOn(Scheduler eventLoop) {
     return new CallOutcome() {
       @Override
       public <T> Mono<T> of(Mono<T> call) {
@@ -209,7 +209,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     };
   }
 
-  /** Waits on its way to the store until it is let through. */
+  /** Holds back a command or its reply until the test lets it through. */
   public static final class HeldBack implements CallOutcome {
     private final Sinks.Empty<Void> gate = Sinks.empty();
     private final boolean executeFirst;
@@ -218,13 +218,13 @@ public final class ScriptedStore extends DelegatingLockStore {
       this.executeFirst = executeFirst;
     }
 
-    /** Held before it is executed. */
+    /** Holds back the command before it is executed. */
     public static HeldBack call() {
       return new HeldBack(false);
     }
 
-    /** Executed at once, its answer held. */
-    public static HeldBack answer() {
+    /** Executes the command immediately and holds back its reply. */
+    public static HeldBack reply() {
       return new HeldBack(true);
     }
 
@@ -249,7 +249,7 @@ public final class ScriptedStore extends DelegatingLockStore {
   private CallOutcome outcome(StoreOperation operation) {
     synchronized (next) {
       CallOutcome scripted = next.getOrDefault(operation, new ArrayDeque<>()).poll();
-      return scripted != null ? scripted : always.getOrDefault(operation, works());
+      return scripted != null ? scripted : always.getOrDefault(operation, succeeds());
     }
   }
 
@@ -306,8 +306,8 @@ public final class ScriptedStore extends DelegatingLockStore {
     return wakeUps
         .asFlux()
         .filter(keys::equals)
-        .doOnSubscribe(subscription -> subscribed(1))
-        .doOnCancel(() -> subscribed(-1));
+        .doOnSubscribe(subscription -> addWakeUpSubscribers(1))
+        .doOnCancel(() -> addWakeUpSubscribers(-1));
   }
 
   @Override
@@ -320,11 +320,11 @@ public final class ScriptedStore extends DelegatingLockStore {
     primaryChanges.tryEmitNext("replica:6379");
   }
 
-  private synchronized void subscribed(int more) {
-    wakeUpSubscribers += more;
+  private synchronized void addWakeUpSubscribers(int delta) {
+    wakeUpSubscribers += delta;
   }
 
-  /** How many subscribers there are to wake-ups. */
+  /** Returns the current number of wake-up subscribers. */
   public synchronized int wakeUpSubscribers() {
     return wakeUpSubscribers;
   }
@@ -349,7 +349,7 @@ public final class ScriptedStore extends DelegatingLockStore {
     return scripted(StoreOperation.FORCE_RELEASE, store.forceRelease(key));
   }
 
-  /** The timeout of each report that a call had no answer in time. */
+  /** Returns the timeout of each call that was reported as overdue. */
   public List<Duration> overdue() {
     return List.copyOf(overdue);
   }

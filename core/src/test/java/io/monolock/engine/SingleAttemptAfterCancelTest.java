@@ -24,14 +24,14 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
 
-/** A single attempt is never refused because of keys that its locker is already giving up. */
+/** A single attempt is never refused because of keys that its locker is already releasing. */
 class SingleAttemptAfterCancelTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final Duration TWO_COMMAND_TIMEOUTS = Duration.ofSeconds(4);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final HeldBack slowCall = HeldBack.call();
 
   static Stream<LockOptions> variants() {
@@ -45,13 +45,13 @@ class SingleAttemptAfterCancelTest {
   }
 
   private Mono<String> tryWork(String key) {
-    return v.locker.tryWithLock(key, OPTIONS, Mono.just("done"));
+    return env.locker.tryWithLock(key, OPTIONS, Mono.just("done"));
   }
 
   private void assertSucceedsAfter(HeldBack obstacle, SignalProbe<String> attempt) {
     assertThat(attempt.isPending()).isTrue();
     obstacle.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
     assertThat(attempt.value()).isEqualTo("done");
   }
 
@@ -61,83 +61,83 @@ class SingleAttemptAfterCancelTest {
   }
 
   @Test
-  void retryAfterATimeoutGetsTheLock() {
+  void retryAfterTimeoutAcquiresLock() {
     AtomicInteger calls = new AtomicInteger();
     Mono<String> hangsOnce =
         Mono.defer(() -> calls.incrementAndGet() == 1 ? Mono.never() : Mono.just("done"));
 
-    var result = v.run(v.locker.tryWithLock("a", hangsOnce).timeout(SECOND, v.time).retry(1));
-    v.pass(SECOND);
+    var result = env.run(env.locker.tryWithLock("a", hangsOnce).timeout(SECOND, env.time).retry(1));
+    env.pass(SECOND);
 
     assertThat(result.value()).isEqualTo("done");
   }
 
   @ParameterizedTest
   @MethodSource("variants")
-  void attemptWaitsForACancelledScopeOnOverlappingKeys(LockOptions options) {
-    v.store.next(RELEASE, slowCall);
+  void attemptWaitsForCancelledScopeOnOverlappingKeys(LockOptions options) {
+    env.store.next(RELEASE, slowCall);
     Flux<Long> rows =
-        v.locker.withLockMany(List.of("a", "b"), options, Flux.interval(SECOND, v.time));
+        env.locker.withLockMany(List.of("a", "b"), options, Flux.interval(SECOND, env.time));
 
-    var attempt = v.run(rows.next().then(tryWork("b")));
-    v.pass(SECOND);
+    var attempt = env.run(rows.next().then(tryWork("b")));
+    env.pass(SECOND);
 
     assertSucceedsAfter(slowCall, attempt);
   }
 
   @Test
-  void attemptWaitsForAScopeNestedInTheCancelledOne() {
-    Flux<Long> rows = v.locker.withLockMany("c", Flux.interval(SECOND, v.time));
-    Flux<Long> nested = v.locker.withLockMany("a", v.locker.withLockMany("b", rows));
+  void attemptWaitsForScopeNestedInCancelledScope() {
+    Flux<Long> rows = env.locker.withLockMany("c", Flux.interval(SECOND, env.time));
+    Flux<Long> nested = env.locker.withLockMany("a", env.locker.withLockMany("b", rows));
 
-    var attempt = v.run(nested.next().then(tryWork("c")));
-    v.pass(SECOND);
+    var attempt = env.run(nested.next().then(tryWork("c")));
+    env.pass(SECOND);
 
     assertThat(attempt.value()).isEqualTo("done");
   }
 
   @Test
-  void attemptWaitsForACancelledAcquisitionInFlight() {
-    HeldBack grant = HeldBack.answer();
-    v.store.next(ACQUIRE, grant);
-    v.cancel(v.run(v.locker.acquire("a", OPTIONS)));
+  void attemptWaitsForCancelledAcquisitionInFlight() {
+    HeldBack grant = HeldBack.reply();
+    env.store.next(ACQUIRE, grant);
+    env.cancel(env.run(env.locker.acquire("a", OPTIONS)));
 
-    assertSucceedsAfter(grant, v.run(tryWork("a")));
+    assertSucceedsAfter(grant, env.run(tryWork("a")));
   }
 
   @Test
-  void fairAttemptWaitsForTheQueueEntryOfACancelledWaiter() {
+  void fairAttemptWaitsForQueueEntryOfCancelledWaiter() {
     LockOptions fair = OPTIONS.fair(true);
-    Lock other = v.get(v.another().acquire("a", fair));
-    var waiter = v.run(v.locker.acquire("a", fair));
-    v.pass(SECOND);
-    v.store.next(LEAVE, slowCall);
-    v.cancel(waiter);
-    v.get(other.release());
+    Lock other = env.get(env.another().acquire("a", fair));
+    var waiter = env.run(env.locker.acquire("a", fair));
+    env.pass(SECOND);
+    env.store.next(LEAVE, slowCall);
+    env.cancel(waiter);
+    env.get(other.release());
 
-    assertSucceedsAfter(slowCall, v.run(v.locker.tryWithLock("a", fair, Mono.just("done"))));
+    assertSucceedsAfter(slowCall, env.run(env.locker.tryWithLock("a", fair, Mono.just("done"))));
   }
 
   @Test
-  void attemptWaitsForAReleaseThatIsBeingRetried() {
-    v.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true), slowCall);
-    v.run(v.get(v.locker.acquire("a", OPTIONS)).release());
+  void attemptWaitsForReleaseThatIsBeingRetried() {
+    env.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true), slowCall);
+    env.run(env.get(env.locker.acquire("a", OPTIONS)).release());
 
-    var attempt = v.run(tryWork("a"));
-    v.pass(SECOND);
+    var attempt = env.run(tryWork("a"));
+    env.pass(SECOND);
 
     assertSucceedsAfter(slowCall, attempt);
   }
 
   @Test
-  void refusalStandsIfTheReleaseOutlastsTheTimeLimit() {
-    v.store.always(RELEASE, ScriptedStore.swallowed());
-    v.run(v.get(v.locker.acquire("a", OPTIONS)).release());
+  void attemptIsRefusedIfReleaseOutlastsTimeLimit() {
+    env.store.always(RELEASE, ScriptedStore.neverReplies());
+    env.run(env.get(env.locker.acquire("a", OPTIONS)).release());
 
-    var attempt = v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
-    v.pass(TWO_COMMAND_TIMEOUTS.minusMillis(1));
+    var attempt = env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
+    env.pass(TWO_COMMAND_TIMEOUTS.minusMillis(1));
     assertThat(attempt.isPending()).isTrue();
-    v.pass(Duration.ofMillis(1));
+    env.pass(Duration.ofMillis(1));
 
     assertThat(attempt.error).isInstanceOf(LockNotAcquiredException.class);
   }
@@ -145,63 +145,63 @@ class SingleAttemptAfterCancelTest {
   @Test
   void attemptIsRepeatedOnlyOnceAndIgnoresLaterReleases() {
     LockOptions shared = OPTIONS.shared(true);
-    Lock first = v.get(v.locker.acquire("a", shared));
-    Lock second = v.get(v.locker.acquire("a", shared));
-    v.store.next(RELEASE, slowCall, ScriptedStore.swallowed());
-    v.run(first.release());
-    var attempt = v.run(tryWork("a"));
-    v.run(second.release());
+    Lock first = env.get(env.locker.acquire("a", shared));
+    Lock second = env.get(env.locker.acquire("a", shared));
+    env.store.next(RELEASE, slowCall, ScriptedStore.neverReplies());
+    env.run(first.release());
+    var attempt = env.run(tryWork("a"));
+    env.run(second.release());
 
     slowCall.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertRefused(attempt);
-    assertThat(v.observed.events).contains("notAcquired [a] attempts=2");
+    assertThat(env.observed.events).contains("notAcquired [a] attempts=2");
   }
 
   @Test
-  void bodyThatFinishesAfterItsCancellationRefusesAtOnce() {
-    v.cancel(v.run(v.locker.withLock("a", OPTIONS.finishOnCancel(true), Mono.never())));
+  void attemptIsRefusedImmediatelyDuringFinishOnCancelBody() {
+    env.cancel(env.run(env.locker.withLock("a", OPTIONS.finishOnCancel(true), Mono.never())));
 
-    assertRefused(v.run(tryWork("a")));
+    assertRefused(env.run(tryWork("a")));
   }
 
   @Test
-  void releaseOfAnotherKeyDoesNotDelayARefusal() {
-    v.get(v.another().acquire("a", OPTIONS));
-    v.store.next(RELEASE, slowCall);
-    v.run(v.get(v.locker.acquire("b", OPTIONS)).release());
+  void releaseOfOtherKeyDoesNotDelayRefusal() {
+    env.get(env.another().acquire("a", OPTIONS));
+    env.store.next(RELEASE, slowCall);
+    env.run(env.get(env.locker.acquire("b", OPTIONS)).release());
 
-    assertRefused(v.run(tryWork("a")));
+    assertRefused(env.run(tryWork("a")));
   }
 
   @Test
   void waitingAttemptEndsOnCancellationAndOnClose() {
-    v.store.next(RELEASE, slowCall);
-    v.run(v.get(v.locker.acquire("a", OPTIONS)).release());
-    v.cancel(v.run(tryWork("a")));
-    var attempt = v.run(tryWork("a"));
+    env.store.next(RELEASE, slowCall);
+    env.run(env.get(env.locker.acquire("a", OPTIONS)).release());
+    env.cancel(env.run(tryWork("a")));
+    var attempt = env.run(tryWork("a"));
 
-    v.run(v.locker.close());
+    env.run(env.locker.close());
     slowCall.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(attempt.error).isInstanceOf(LockerClosedException.class);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(3);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(3);
   }
 
   @Test
-  void repeatedAttemptThatFindsLocalWaitersReportsTheEarlierRefusal() {
-    Lock held = v.get(v.locker.acquire("a", OPTIONS));
-    v.store.next(RELEASE, slowCall);
-    v.run(held.release());
-    var attempt = v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
-    v.store.next(ACQUIRE, HeldBack.call());
-    v.run(v.locker.acquire("a", OPTIONS));
-    v.run(v.locker.acquire("a", OPTIONS));
+  void repeatedAttemptBehindLocalWaitersReportsEarlierRefusal() {
+    Lock held = env.get(env.locker.acquire("a", OPTIONS));
+    env.store.next(RELEASE, slowCall);
+    env.run(held.release());
+    var attempt = env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
+    env.store.next(ACQUIRE, HeldBack.call());
+    env.run(env.locker.acquire("a", OPTIONS));
+    env.run(env.locker.acquire("a", OPTIONS));
 
     slowCall.letThrough();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
 
     assertThat(attempt.error)
         .isInstanceOfSatisfying(

@@ -23,7 +23,7 @@ class SingleAttemptRetryTest {
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
   private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(2);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   static Stream<LockOptions> variants() {
     return Stream.of(
@@ -38,47 +38,47 @@ class SingleAttemptRetryTest {
 
   @ParameterizedTest
   @MethodSource("variants")
-  void resetConnectionIsRetriedWithTheSameToken(LockOptions options) {
-    v.store.next(ACQUIRE, ScriptedStore.answerLost());
+  void attemptIsRetriedWithSameTokenAfterConnectionReset(LockOptions options) {
+    env.store.next(ACQUIRE, ScriptedStore.replyLost());
 
-    Lock lock = v.get(v.locker.tryAcquire("a", options));
+    Lock lock = env.get(env.locker.tryAcquire("a", options));
 
-    assertThat(v.store.tokens()).containsExactly(lock.token(), lock.token());
+    assertThat(env.store.tokens()).containsExactly(lock.token(), lock.token());
   }
 
   @ParameterizedTest
   @MethodSource("variants")
-  void silentConnectionIsRetriedAfterTheCommandTimeout(LockOptions options) {
-    v.store.next(ACQUIRE, ScriptedStore.swallowed());
+  void attemptIsRetriedAfterCommandTimeout(LockOptions options) {
+    env.store.next(ACQUIRE, ScriptedStore.neverReplies());
     SignalProbe<Integer> job =
-        v.run(v.locker.withLock("a", options.waitAtMost(Duration.ZERO), Mono.just(1)));
+        env.run(env.locker.withLock("a", options.waitAtMost(Duration.ZERO), Mono.just(1)));
 
-    v.pass(COMMAND_TIMEOUT.minusNanos(1));
-    assertThat(v.store.count(ACQUIRE)).isOne();
-    v.pass(Duration.ofSeconds(2));
+    env.pass(COMMAND_TIMEOUT.minusNanos(1));
+    assertThat(env.store.count(ACQUIRE)).isOne();
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(job.value()).isOne();
   }
 
   @Test
-  void busyKeyOnTheRetryCompletesEmpty() {
-    v.get(v.another().acquire("a", OPTIONS));
-    v.store.next(ACQUIRE, ScriptedStore.answerLost());
+  void retryCompletesEmptyIfKeyIsBusy() {
+    env.get(env.another().acquire("a", OPTIONS));
+    env.store.next(ACQUIRE, ScriptedStore.replyLost());
 
-    SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
+    SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
 
     assertThat(probe.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(probe.values).isEmpty();
   }
 
   @Test
-  void outcomeStaysUnknownIfTheRetryCannotConnect() {
-    v.store.next(
+  void outcomeStaysUnknownIfRetryCannotConnect() {
+    env.store.next(
         ACQUIRE,
-        ScriptedStore.answerLost(),
+        ScriptedStore.replyLost(),
         ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
 
-    SignalProbe<Lock> probe = v.run(v.locker.tryAcquire("a", OPTIONS));
+    SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
 
     assertThat(probe.error(LockStoreException.class).reason())
         .isEqualTo(StoreProblem.Reason.UNKNOWN_OUTCOME);
@@ -86,11 +86,11 @@ class SingleAttemptRetryTest {
 
   @Test
   void cancelledCallIsNotRetried() {
-    v.store.next(ACQUIRE, ScriptedStore.swallowed());
-    v.cancel(v.run(v.locker.tryAcquire("a", OPTIONS)));
+    env.store.next(ACQUIRE, ScriptedStore.neverReplies());
+    env.cancel(env.run(env.locker.tryAcquire("a", OPTIONS)));
 
-    v.pass(COMMAND_TIMEOUT.multipliedBy(2));
+    env.pass(COMMAND_TIMEOUT.multipliedBy(2));
 
-    assertThat(v.store.count(ACQUIRE)).isOne();
+    assertThat(env.store.count(ACQUIRE)).isOne();
   }
 }

@@ -44,7 +44,7 @@ class TimerWheelTest {
         "PT2M30.333S",
         "PT2H"
       })
-  void taskRunsAtItsTimeToTheNanosecond(Duration delay) {
+  void taskRunsExactlyAtDueTime(Duration delay) {
     time.advanceTimeBy(Duration.ofMillis(33));
     wheel.after(delay, runs::incrementAndGet);
 
@@ -67,7 +67,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void taskOfThePastRunsAtOnce() {
+  void overdueTaskRunsImmediately() {
     wheel.at(time.now(TimeUnit.NANOSECONDS) - 1, runs::incrementAndGet);
     time.advanceTime();
 
@@ -75,7 +75,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void everyTaskRunsOnceInOneJumpOfTwoHours() {
+  void everyTaskRunsOnceWhenClockJumpsTwoHours() {
     List<Long> ranAt = new ArrayList<>();
     for (int minute = 1; minute <= 2 * 60; minute++) {
       wheel.after(Duration.ofMinutes(minute), () -> ranAt.add(time.now(TimeUnit.MINUTES)));
@@ -97,7 +97,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void cancelledTasksAreForgottenAtOnce() {
+  void cancelledTasksAreRemovedImmediately() {
     List<Disposable> tasks = new ArrayList<>();
     for (int i = 0; i < 1_000; i++) {
       tasks.add(wheel.after(Duration.ofHours(i), runs::incrementAndGet));
@@ -109,7 +109,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void wheelStopsTickingWhenItIsEmpty() {
+  void emptyWheelStopsTicking() {
     wheel.after(Duration.ofSeconds(5), runs::incrementAndGet);
     time.advanceTimeBy(Duration.ofSeconds(6));
     long scheduled = time.getScheduledTaskCount();
@@ -120,7 +120,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void wheelTicksAgainForTheNextTask() {
+  void wheelResumesTickingForNewTask() {
     wheel.after(Duration.ofSeconds(5), runs::incrementAndGet);
     time.advanceTimeBy(Duration.ofHours(1));
 
@@ -131,7 +131,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void stoppedWheelRunsNothingAndKeepsNothing() {
+  void stoppedWheelRunsAndRetainsNoTasks() {
     wheel.after(Duration.ofMillis(50), runs::incrementAndGet);
     wheel.after(Duration.ofSeconds(5), runs::incrementAndGet);
 
@@ -144,7 +144,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void hundredThousandTasksRunAtTheirTimes() {
+  void hundredThousandTasksRunAtTheirDueTimes() {
     Random random = new Random(1);
     AtomicInteger wrong = new AtomicInteger();
     for (int i = 0; i < 100_000; i++) {
@@ -166,7 +166,7 @@ class TimerWheelTest {
   }
 
   @RepeatedTest(2)
-  void threadsThatAddAndCancelLoseNothing() throws Exception {
+  void concurrentSchedulingAndCancellingLosesNoTask() throws Exception {
     Scheduler timer = Schedulers.newSingle("wheel-test");
     ExecutorService threads = Executors.newFixedThreadPool(4);
     try {
@@ -204,7 +204,7 @@ class TimerWheelTest {
   }
 
   @Test
-  void tasksWithTheSameDueTimeRunInOrderInOneSchedulerTask() {
+  void tasksWithSameDueTimeRunInOrderInOneSchedulerTask() {
     List<Integer> order = new ArrayList<>();
     IntStream.range(0, 100).forEach(i -> wheel.after(Duration.ofMillis(50), () -> order.add(i)));
     assertThat(time.getScheduledTaskCount()).isOne();

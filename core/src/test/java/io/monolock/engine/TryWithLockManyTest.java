@@ -19,64 +19,65 @@ import reactor.core.publisher.Flux;
 
 class TryWithLockManyTest {
 
-  private final VirtualLocker v = new VirtualLocker();
-  private final LockOptions options = v.locker.defaults();
+  private final VirtualLocker env = new VirtualLocker();
+  private final LockOptions options = env.locker.defaults();
 
   @Test
-  void eachSubscriptionRunsTheBodyOrIsEmptyAfterOneAttempt() {
-    Flux<Integer> call = v.locker.tryWithLockMany("a", Flux.just(1, 2).filter(i -> !v.isFree("a")));
-    assertThat(v.get(call.collectList())).containsExactly(1, 2);
+  void eachSubscriptionRunsBodyOrIsEmptyAfterOneAttempt() {
+    Flux<Integer> call =
+        env.locker.tryWithLockMany("a", Flux.just(1, 2).filter(i -> !env.isFree("a")));
+    assertThat(env.get(call.collectList())).containsExactly(1, 2);
 
-    Lock other = v.get(v.another().acquire("a"));
-    assertThat(v.get(call.collectList())).isEmpty();
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(2);
+    Lock other = env.get(env.another().acquire("a"));
+    assertThat(env.get(call.collectList())).isEmpty();
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
 
-    v.run(other.release());
-    assertThat(v.get(call.collectList())).containsExactly(1, 2);
+    env.run(other.release());
+    assertThat(env.get(call.collectList())).containsExactly(1, 2);
   }
 
   @Test
-  void busyLockInsideTheBodyIsAnError() {
-    Flux<Lock> nested = v.locker.acquire("a", options.waitAtMost(Duration.ZERO)).flux();
+  void notAcquiredErrorFromBodyIsPropagated() {
+    Flux<Lock> nested = env.locker.acquire("a", options.waitAtMost(Duration.ZERO)).flux();
 
-    v.run(v.locker.tryWithLockMany("a", nested)).error(LockNotAcquiredException.class);
+    env.run(env.locker.tryWithLockMany("a", nested)).error(LockNotAcquiredException.class);
   }
 
   @Test
-  void storeFailureIsAnError() {
-    v.store.next(ACQUIRE, ScriptedStore.fails(StoreProblem.Reason.PERMISSION, false));
+  void storeErrorIsPropagated() {
+    env.store.next(ACQUIRE, ScriptedStore.fails(StoreProblem.Reason.PERMISSION, false));
 
-    v.run(v.locker.tryWithLockMany("a", Flux.just(1))).error(LockStoreException.class);
+    env.run(env.locker.tryWithLockMany("a", Flux.just(1))).error(LockStoreException.class);
   }
 
   @Test
-  void lossEndsTheBody() {
+  void lockLossEndsBody() {
     Duration ttl = Duration.ofSeconds(1);
     var call =
-        v.run(v.locker.tryWithLockMany("a", options.ttl(ttl).autoRefresh(false), Flux.never()));
+        env.run(env.locker.tryWithLockMany("a", options.ttl(ttl).autoRefresh(false), Flux.never()));
 
-    v.pass(ttl);
+    env.pass(ttl);
 
     call.error(LockLostException.class);
   }
 
   @Test
-  void keysAreReadAtTheCall() {
+  void keysAreCopiedAtAssembly() {
     List<String> keys = new ArrayList<>(List.of("a", "b"));
     Flux<String> call =
-        v.locker.tryWithLockMany(keys, options, lock -> Flux.fromIterable(lock.keys()));
+        env.locker.tryWithLockMany(keys, options, lock -> Flux.fromIterable(lock.keys()));
     keys.clear();
 
-    assertThat(v.run(call).values).containsExactly("a", "b");
+    assertThat(env.run(call).values).containsExactly("a", "b");
   }
 
   @Test
-  void invalidArgumentsAreRejectedAtTheCall() {
+  void invalidArgumentsAreRejectedAtAssembly() {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> v.locker.tryWithLockMany("", Flux.empty()));
+        .isThrownBy(() -> env.locker.tryWithLockMany("", Flux.empty()));
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> v.locker.tryWithLockMany("a", null, Flux.empty()));
+        .isThrownBy(() -> env.locker.tryWithLockMany("a", null, Flux.empty()));
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> v.locker.tryWithLockMany(List.of("a"), options, null));
+        .isThrownBy(() -> env.locker.tryWithLockMany(List.of("a"), options, null));
   }
 }

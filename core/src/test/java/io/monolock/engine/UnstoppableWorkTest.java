@@ -23,84 +23,84 @@ class UnstoppableWorkTest {
 
   private static final Duration TTL = Duration.ofSeconds(30);
 
-  private final VirtualLocker v = new VirtualLocker();
-  private final Lock lock = v.get(v.locker.acquire("a", LockOptions.of(TTL)));
+  private final VirtualLocker env = new VirtualLocker();
+  private final Lock lock = env.get(env.locker.acquire("a", LockOptions.of(TTL)));
   private final Sinks.Empty<Void> stopped = Sinks.empty();
 
   /** Keeps the store readable after the locker has closed. */
   @BeforeEach
   void ignoreClose() {
-    v.store.always(
+    env.store.always(
         StoreOperation.CLOSE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
   }
 
   private void stop() {
     stopped.tryEmitEmpty();
-    v.pass(Duration.ZERO);
+    env.pass(Duration.ZERO);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"complete", "error", "cancel"})
-  void lockIsRefreshedUntilTheWorkStops(String end) {
+  void lockIsRefreshedUntilWorkStops(String end) {
     Mono<String> body =
         switch (end) {
           case "complete" -> Mono.empty();
           case "error" -> Mono.error(new ArithmeticException());
           default -> Mono.never();
         };
-    v.cancel(v.run(lock.releaseAfter(body, stopped.asMono())));
+    env.cancel(env.run(lock.releaseAfter(body, stopped.asMono())));
 
-    v.pass(TTL.multipliedBy(3));
-    assertThat(v.isFree("a")).isFalse();
+    env.pass(TTL.multipliedBy(3));
+    assertThat(env.isFree("a")).isFalse();
     stop();
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void lossIsSignalledWithoutWaitingForTheWork() {
-    var scope = v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
+  void lossIsSignalledWithoutWaitingForWork() {
+    var scope = env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
 
-    v.get(v.memory.forceRelease("a"));
-    v.pass(TTL);
+    env.get(env.memory.forceRelease("a"));
+    env.pass(TTL);
 
     assertThat(scope.error).isInstanceOf(LockLostException.class);
-    assertThat(v.locker.activity()).isEmpty();
+    assertThat(env.locker.activity()).isEmpty();
   }
 
   @Test
-  void closingLockerReleasesOnceTheWorkStops() {
-    var scope = v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
-    var closed = v.run(v.locker.close());
+  void closeReleasesLockOnceWorkStops() {
+    var scope = env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
+    var closed = env.run(env.locker.close());
     assertThat(scope.error).isInstanceOf(LockerClosedException.class);
     assertThat(closed.isPending()).isTrue();
 
     stop();
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
   }
 
   @Test
-  void closingLockerAbortsOtherWorkUnderTheLock() {
-    v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
-    var nested = v.run(lock.whileHeld(Mono.never()));
+  void closeAbortsOtherWorkUnderLock() {
+    env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
+    var nested = env.run(lock.whileHeld(Mono.never()));
 
-    v.run(v.locker.close());
+    env.run(env.locker.close());
 
     assertThat(nested.error).isInstanceOf(LockerClosedException.class);
   }
 
   @Test
-  void keysExpireIfTheWorkOutlastsTheCloseTimeout() {
-    v.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
-    var closed = v.run(v.locker.close());
+  void keysExpireIfWorkOutlastsCloseTimeout() {
+    env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
+    var closed = env.run(env.locker.close());
 
-    v.pass(Duration.ofSeconds(6));
+    env.pass(Duration.ofSeconds(6));
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
 
-    v.pass(TTL);
-    assertThat(v.isFree("a")).isTrue();
+    env.pass(TTL);
+    assertThat(env.isFree("a")).isTrue();
   }
 }

@@ -16,26 +16,26 @@ class UnusableGrantTest {
 
   private static final LockOptions PERMIT = LockOptions.of(Duration.ofSeconds(30)).permits(2);
 
-  private final VirtualLocker virtual = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   @Test
-  void grantGoesToTheHeadEvenIfItsTransferIsDelayed() {
-    Lock local = virtual.get(virtual.locker.acquire("a", PERMIT));
-    Lock remote = virtual.get(virtual.another().acquire("a", PERMIT));
-    SignalProbe<Lock> head = virtual.run(virtual.locker.acquire("a", PERMIT.metadata("head")));
-    SignalProbe<Lock> next = virtual.run(virtual.locker.acquire("a", PERMIT.metadata("next")));
-    virtual.pass(Duration.ofMillis(20));
-    HeldBack delayed = HeldBack.answer();
-    virtual.store.next(TRANSFER, delayed);
-    virtual.store.always(TRANSFER, ScriptedStore.answersAfter(Duration.ofMillis(1), virtual.time));
+  void grantGoesToHeadEvenIfItsTransferIsDelayed() {
+    Lock local = env.get(env.locker.acquire("a", PERMIT));
+    Lock remote = env.get(env.another().acquire("a", PERMIT));
+    SignalProbe<Lock> head = env.run(env.locker.acquire("a", PERMIT.metadata("head")));
+    SignalProbe<Lock> next = env.run(env.locker.acquire("a", PERMIT.metadata("next")));
+    env.pass(Duration.ofMillis(20));
+    HeldBack delayed = HeldBack.reply();
+    env.store.next(TRANSFER, delayed);
+    env.store.always(TRANSFER, ScriptedStore.repliesAfter(Duration.ofMillis(1), env.time));
 
-    virtual.run(local.release());
-    virtual.run(remote.release());
-    virtual.pass(Duration.ofMillis(1_500));
+    env.run(local.release());
+    env.run(remote.release());
+    env.pass(Duration.ofMillis(1_500));
 
-    assertThat(virtual.store.count(TRANSFER)).isLessThan(5);
+    assertThat(env.store.count(TRANSFER)).isLessThan(5);
     delayed.letThrough();
-    virtual.pass(Duration.ofMillis(20));
+    env.pass(Duration.ofMillis(20));
     assertThat(head.value().isValid()).isTrue();
     assertThat(next.value().isValid()).isTrue();
   }

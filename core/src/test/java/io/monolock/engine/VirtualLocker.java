@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.function.UnaryOperator;
 import org.reactivestreams.Publisher;
 
-/** A locker in virtual time over a store that a test scripts, with a recording observer. */
+/** A test fixture: a locker in virtual time, with a scripted store and a recording observer. */
 public final class VirtualLocker extends InVirtualTime {
 
   public final ScriptedStore store = new ScriptedStore(memory);
@@ -22,18 +22,18 @@ public final class VirtualLocker extends InVirtualTime {
     locker = settings.apply(builder(store).observer(observed)).build();
   }
 
-  /** Subscribes, runs what is due now, and returns the one value. */
+  /** Subscribes, runs all due tasks, and returns the single emitted value. */
   public <T> T get(Publisher<T> publisher) {
     SignalProbe<T> probe = run(publisher);
     return probe.value();
   }
 
-  /** How many sets of keys the locker keeps a line for. */
-  int lines() {
+  /** Returns the number of wait queues in the locker. */
+  int queueCount() {
     return ((StoreLocker) locker).queues().size();
   }
 
-  /** Whether nothing is scheduled within the next hour, which passes. */
+  /** Advances time by one hour, and returns whether no task was scheduled meanwhile. */
   public boolean isIdle() {
     long before = time.getScheduledTaskCount();
     pass(Duration.ofHours(1));

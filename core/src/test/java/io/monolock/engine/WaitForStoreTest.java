@@ -3,9 +3,9 @@ package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
-import static io.monolock.engine.ScriptedStore.answerLost;
 import static io.monolock.engine.ScriptedStore.fails;
-import static io.monolock.engine.ScriptedStore.swallowed;
+import static io.monolock.engine.ScriptedStore.neverReplies;
+import static io.monolock.engine.ScriptedStore.replyLost;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -34,76 +34,76 @@ class WaitForStoreTest {
   private static final ScriptedStore.CallOutcome DOWN =
       fails(StoreProblem.Reason.UNAVAILABLE, true);
 
-  private final VirtualLocker rig = new VirtualLocker(builder -> builder.maxWaiters(2));
+  private final VirtualLocker env = new VirtualLocker(builder -> builder.maxWaiters(2));
 
   private SignalProbe<Lock> attempt(LockOptions options) {
-    return rig.run(rig.locker.tryAcquire("job", options));
+    return env.run(env.locker.tryAcquire("job", options));
   }
 
   private void recoverAfter(Duration outage) {
-    rig.pass(outage);
-    rig.store.heal(ACQUIRE);
-    rig.pass(ofSeconds(3));
+    env.pass(outage);
+    env.store.heal(ACQUIRE);
+    env.pass(ofSeconds(3));
   }
 
   @Test
-  void retryFindsTheKeyOfAnAttemptWhoseReplyWasLost() {
-    rig.store.next(ACQUIRE, answerLost()).always(ACQUIRE, DOWN).always(RELEASE, DOWN);
+  void retryFindsKeyOfAttemptWithLostReply() {
+    env.store.next(ACQUIRE, replyLost()).always(ACQUIRE, DOWN).always(RELEASE, DOWN);
     SignalProbe<Lock> call = attempt(OPTIONS);
 
     recoverAfter(ofSeconds(50));
 
-    assertThat(rig.store.tokens()).hasSizeBetween(3, 120).containsOnly(call.value().token());
+    assertThat(env.store.tokens()).hasSizeBetween(3, 120).containsOnly(call.value().token());
   }
 
   @Test
-  void firstRefusalEndsTheCall() {
-    assertThat(rig.get(rig.another().acquire("job", OPTIONS)).isValid()).isTrue();
-    rig.store.always(ACQUIRE, DOWN);
+  void firstRefusalEndsCall() {
+    assertThat(env.get(env.another().acquire("job", OPTIONS)).isValid()).isTrue();
+    env.store.always(ACQUIRE, DOWN);
     SignalProbe<Lock> call = attempt(OPTIONS);
 
     recoverAfter(ofSeconds(10));
 
     assertThat(call.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(call.values).isEmpty();
-    assertThat(rig.store.wakeUpSubscribers()).isZero();
+    assertThat(env.store.wakeUpSubscribers()).isZero();
   }
 
   @ParameterizedTest
   @CsvSource({"60, 300, 0, 60", "1, 300, 0, 2", "60, 300, 20, 10", "60, 30, 600, 15"})
-  void callFailsAtItsLimitAndLeavesNoKey(int waitForStore, int ttl, int holdAtLeast, int limit) {
-    rig.store.next(ACQUIRE, answerLost()).always(ACQUIRE, swallowed());
+  void callFailsAtTimeLimitAndLeavesNoKey(int waitForStore, int ttl, int holdAtLeast, int limit) {
+    env.store.next(ACQUIRE, replyLost()).always(ACQUIRE, neverReplies());
     SignalProbe<Lock> call =
         attempt(
             LockOptions.of(ofSeconds(ttl))
                 .waitForStore(ofSeconds(waitForStore))
                 .holdAtLeast(ofSeconds(holdAtLeast)));
 
-    rig.pass(ofSeconds(limit).minusMillis(50));
+    env.pass(ofSeconds(limit).minusMillis(50));
     assertThat(call.isPending()).isTrue();
-    rig.pass(Duration.ofMillis(100));
+    env.pass(Duration.ofMillis(100));
     assertThat(call.error(LockStoreException.class).isTransient()).isTrue();
-    rig.pass(ofSeconds(5));
-    assertThat(rig.isFree("job")).isTrue();
+    env.pass(ofSeconds(5));
+    assertThat(env.isFree("job")).isTrue();
   }
 
   @Test
   void permanentErrorIsNotRetried() {
-    rig.store.next(ACQUIRE, DOWN, DOWN, DOWN, fails(StoreProblem.Reason.MISUSE, false));
+    env.store.next(ACQUIRE, DOWN, DOWN, DOWN, fails(StoreProblem.Reason.MISUSE, false));
     SignalProbe<Lock> call = attempt(OPTIONS);
 
-    rig.pass(ofSeconds(5));
+    env.pass(ofSeconds(5));
 
     assertThat(call.error(LockStoreException.class).reason()).isEqualTo(StoreProblem.Reason.MISUSE);
   }
 
   @Test
-  void retryingCallsCountAsWaitersUntilTheyAreCancelled() {
-    rig.store.always(ACQUIRE, DOWN);
+  void retryingCallsCountAsWaitersUntilCancelled() {
+    env.store.always(ACQUIRE, DOWN);
     List<SignalProbe<Lock>> admitted = List.of(attempt(OPTIONS), attempt(OPTIONS));
     assertThat(attempt(OPTIONS).error).hasMessageContaining("maxWaiters");
 
-    admitted.forEach(rig::cancel);
+    admitted.forEach(env::cancel);
     SignalProbe<Lock> next = attempt(OPTIONS);
     recoverAfter(ofSeconds(1));
 
@@ -111,17 +111,17 @@ class WaitForStoreTest {
   }
 
   @Test
-  void ownReleaseThatTheOutageDelayedDoesNotMakeTheKeyBusy() {
+  void ownReleaseDelayedByOutageDoesNotMakeKeyBusy() {
     Lock earlier = attempt(OPTIONS).value();
-    rig.store.always(ACQUIRE, DOWN).always(RELEASE, DOWN);
-    var unused = rig.run(earlier.release());
+    env.store.always(ACQUIRE, DOWN).always(RELEASE, DOWN);
+    var unused = env.run(earlier.release());
     SignalProbe<Lock> call = attempt(OPTIONS);
 
-    rig.pass(ofSeconds(20));
-    rig.store.heal(ACQUIRE);
-    rig.pass(ofSeconds(1));
-    rig.store.heal(RELEASE);
-    rig.pass(ofSeconds(10));
+    env.pass(ofSeconds(20));
+    env.store.heal(ACQUIRE);
+    env.pass(ofSeconds(1));
+    env.store.heal(RELEASE);
+    env.pass(ofSeconds(10));
 
     assertThat(call.value().isValid()).isTrue();
   }
@@ -134,7 +134,7 @@ class WaitForStoreTest {
       AtomicInteger runs = new AtomicInteger();
       for (int instance = 0; instance < 50; instance++) {
         ScriptedStore store = new ScriptedStore(world.memory);
-        store.always(ACQUIRE, List.of(DOWN, answerLost(), swallowed()).get(random.nextInt(3)));
+        store.always(ACQUIRE, List.of(DOWN, replyLost(), neverReplies()).get(random.nextInt(3)));
         world.time.schedule(
             () -> store.heal(ACQUIRE), 5_000 + random.nextInt(50_000), TimeUnit.MILLISECONDS);
         ReactiveLocker locker =

@@ -12,7 +12,6 @@ import io.monolock.LockOptions;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
@@ -25,170 +24,168 @@ class WaitingTest {
       Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(100));
   private static final Retry ALMOST_NEVER = Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  private Lock heldByAnother(Duration ttl) {
-    return v.get(v.another().tryAcquire("a", ttl));
+  private Lock holdInOtherProcess(Duration ttl) {
+    return env.get(env.another().tryAcquire("a", ttl));
   }
 
-  private LockNotAcquiredException busy(SignalProbe<Lock> probe) {
+  private LockNotAcquiredException notAcquiredError(SignalProbe<Lock> probe) {
     assertThat(probe.error).isInstanceOf(LockNotAcquiredException.class);
     return (LockNotAcquiredException) probe.error;
   }
 
   @Test
-  void waiterTakesOverByItsRetryDelayWhenTheHolderReleases() {
-    Lock holder = heldByAnother(Duration.ofSeconds(10));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", OPTIONS.retry(EVERY_100_MS)));
-    v.pass(Duration.ofMillis(150));
-    v.get(holder.release());
+  void waiterAcquiresAtNextRetryAfterRelease() {
+    Lock holder = holdInOtherProcess(Duration.ofSeconds(10));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(EVERY_100_MS)));
+    env.pass(Duration.ofMillis(150));
+    env.get(holder.release());
 
-    v.pass(Duration.ofNanos(49_999_999));
+    env.pass(Duration.ofNanos(49_999_999));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(Duration.ofNanos(1));
+    env.pass(Duration.ofNanos(1));
     assertThat(waiter.value().isValid()).isTrue();
-    assertThat(v.observed.events).containsExactly("waiting [a]", "acquired [a] attempts=3");
+    assertThat(env.observed.events).containsExactly("waiting [a]", "acquired [a] attempts=3");
   }
 
   @Test
-  void waiterTakesOverWhenTheTtlOfTheHolderEndsThoughItsRetryDelayIsLonger() {
-    heldByAnother(Duration.ofSeconds(1));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
+  void waiterAcquiresAtHolderExpiryDespiteLongerRetryDelay() {
+    holdInOtherProcess(Duration.ofSeconds(1));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
 
-    v.pass(Duration.ofMillis(1_000));
+    env.pass(Duration.ofMillis(1_000));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(Duration.ofMillis(1));
+    env.pass(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(2);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
   }
 
   @Test
-  void waiterFollowsAHolderThatProlongsItsLease() {
-    Lock holder = heldByAnother(Duration.ofSeconds(1));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
-    v.pass(Duration.ofMillis(500));
-    v.run(holder.extend(Duration.ofSeconds(2)));
+  void waiterTracksExtendedTtlOfHolder() {
+    Lock holder = holdInOtherProcess(Duration.ofSeconds(1));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
+    env.pass(Duration.ofMillis(500));
+    env.run(holder.extend(Duration.ofSeconds(2)));
 
-    v.pass(Duration.ofMillis(2_000));
+    env.pass(Duration.ofMillis(2_000));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(Duration.ofMillis(1));
+    env.pass(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(3);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(3);
   }
 
   @Test
-  void waitAtMostIsHonouredExactly() {
-    heldByAnother(Duration.ofSeconds(10));
+  void waiterTimesOutExactlyAtWaitAtMost() {
+    holdInOtherProcess(Duration.ofSeconds(10));
     SignalProbe<Lock> waiter =
-        v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+        env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
 
-    v.pass(Duration.ofNanos(999_999_999));
+    env.pass(Duration.ofNanos(999_999_999));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(Duration.ofNanos(1));
-    assertThat(busy(waiter).waited()).isEqualTo(Duration.ofSeconds(1));
+    env.pass(Duration.ofNanos(1));
+    assertThat(notAcquiredError(waiter).waited()).isEqualTo(Duration.ofSeconds(1));
   }
 
   @Test
-  @DisplayName("B09: waiters on a lock that is never freed end, and nothing of them runs on")
-  void waiterThatGaveUpSendsNothingMore() {
-    heldByAnother(Duration.ofDays(1));
-    v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    v.pass(Duration.ofSeconds(1));
-    long sent = v.store.count(ACQUIRE);
+  void timedOutWaiterSendsNoFurtherAttempts() {
+    holdInOtherProcess(Duration.ofDays(1));
+    env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+    env.pass(Duration.ofSeconds(1));
+    long sent = env.store.count(ACQUIRE);
 
-    v.pass(Duration.ofHours(1));
+    env.pass(Duration.ofHours(1));
 
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(sent);
-    assertThat(v.run(v.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(sent);
+    assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
   }
 
   @Test
-  void theErrorHasTheAttemptsAndWhatIsLeftOfTheHoldersTtl() {
-    heldByAnother(Duration.ofSeconds(10));
+  void timeoutErrorReportsAttemptsAndRemainingHolderTtl() {
+    holdInOtherProcess(Duration.ofSeconds(10));
     SignalProbe<Lock> waiter =
-        v.run(
-            v.locker.acquire(
+        env.run(
+            env.locker.acquire(
                 "a", OPTIONS.retry(EVERY_100_MS).waitAtMost(Duration.ofMillis(1_050))));
-    v.pass(Duration.ofMillis(1_050));
+    env.pass(Duration.ofMillis(1_050));
 
-    assertThat(busy(waiter).attempts()).isEqualTo(11);
-    assertThat(v.store.count(ACQUIRE)).isEqualTo(11);
-    assertThat(busy(waiter).retryAfter()).contains(Duration.ofMillis(10_000 - 1_050));
+    assertThat(notAcquiredError(waiter).attempts()).isEqualTo(11);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(11);
+    assertThat(notAcquiredError(waiter).retryAfter()).contains(Duration.ofMillis(10_000 - 1_050));
   }
 
   @Test
-  void whatIsLeftOfTheHoldersTtlIsRightAlsoAfterLaterTroubleWithTheStore() {
-    heldByAnother(Duration.ofSeconds(10));
-    v.store.next(ACQUIRE, ScriptedStore.works());
-    v.store.always(ACQUIRE, ScriptedStore.fails(UNAVAILABLE, true));
+  void retryAfterStaysCorrectAfterLaterStoreErrors() {
+    holdInOtherProcess(Duration.ofSeconds(10));
+    env.store.next(ACQUIRE, ScriptedStore.succeeds());
+    env.store.always(ACQUIRE, ScriptedStore.fails(UNAVAILABLE, true));
     SignalProbe<Lock> waiter =
-        v.run(v.locker.acquire("a", OPTIONS.retry(EVERY_100_MS).waitAtMost(Duration.ofSeconds(2))));
-    v.pass(Duration.ofSeconds(2));
+        env.run(
+            env.locker.acquire("a", OPTIONS.retry(EVERY_100_MS).waitAtMost(Duration.ofSeconds(2))));
+    env.pass(Duration.ofSeconds(2));
 
-    assertThat(busy(waiter).retryAfter()).contains(Duration.ofSeconds(8));
+    assertThat(notAcquiredError(waiter).retryAfter()).contains(Duration.ofSeconds(8));
   }
 
   @Test
-  void theObserverIsCalledOnceForWaiting() {
-    heldByAnother(Duration.ofSeconds(10));
-    v.run(v.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    v.pass(Duration.ofSeconds(1));
+  void observerIsNotifiedOfWaitingOnce() {
+    holdInOtherProcess(Duration.ofSeconds(10));
+    env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+    env.pass(Duration.ofSeconds(1));
 
-    assertThat(v.store.count(ACQUIRE)).isGreaterThan(2);
-    assertThat(v.observed.count("waiting")).isEqualTo(1);
-    assertThat(v.observed.count("notAcquired")).isEqualTo(1);
+    assertThat(env.store.count(ACQUIRE)).isGreaterThan(2);
+    assertThat(env.observed.count("waiting")).isEqualTo(1);
+    assertThat(env.observed.count("notAcquired")).isEqualTo(1);
   }
 
   @Test
-  @DisplayName("B54: the full ttl is counted from the grant, however long the wait was")
-  void waitingIsNotTakenFromTheTtl() {
-    heldByAnother(Duration.ofSeconds(5));
-    SignalProbe<Lock> waiter = v.run(v.locker.acquire("a", LockOptions.of(Duration.ofSeconds(1))));
-    v.pass(Duration.ofMillis(5_001));
-
-    assertThat(v.get(waiter.value().ttl())).isEqualTo(Duration.ofSeconds(1));
-  }
-
-  @Test
-  @DisplayName("B56: the deadline is counted from just before the attempt that succeeded")
-  void theDeadlineIsCountedFromTheSuccessfulAttempt() {
-    heldByAnother(Duration.ofSeconds(5));
-    HeldBack slow = HeldBack.answer();
-    v.store.next(ACQUIRE, ScriptedStore.works(), slow);
+  void waitTimeDoesNotReduceTtl() {
+    holdInOtherProcess(Duration.ofSeconds(5));
     SignalProbe<Lock> waiter =
-        v.run(v.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(2)).retry(ALMOST_NEVER)));
-    v.pass(Duration.ofMillis(5_001));
-    v.pass(Duration.ofMillis(200));
+        env.run(env.locker.acquire("a", LockOptions.of(Duration.ofSeconds(1))));
+    env.pass(Duration.ofMillis(5_001));
+
+    assertThat(env.get(waiter.value().ttl())).isEqualTo(Duration.ofSeconds(1));
+  }
+
+  @Test
+  void deadlineCountsFromSuccessfulAttempt() {
+    holdInOtherProcess(Duration.ofSeconds(5));
+    HeldBack slow = HeldBack.reply();
+    env.store.next(ACQUIRE, ScriptedStore.succeeds(), slow);
+    SignalProbe<Lock> waiter =
+        env.run(env.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(2)).retry(ALMOST_NEVER)));
+    env.pass(Duration.ofMillis(5_001));
+    env.pass(Duration.ofMillis(200));
     slow.letThrough();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(waiter.value().remaining()).isEqualTo(Duration.ofMillis(2_000 - 20 - 2 - 200));
   }
 
   @Test
-  void theObserverGetsHowLongTheWinnerWaited() {
-    heldByAnother(Duration.ofSeconds(5));
-    v.run(v.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
-    v.pass(Duration.ofMillis(5_001));
+  void observerReceivesWaitDuration() {
+    holdInOtherProcess(Duration.ofSeconds(5));
+    env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
+    env.pass(Duration.ofMillis(5_001));
 
-    assertThat(v.observed.durations).containsExactly(Duration.ofMillis(5_001));
+    assertThat(env.observed.durations).containsExactly(Duration.ofMillis(5_001));
   }
 
   @Test
-  @DisplayName("B34: of many waiters, each gets the lock or an error, never both")
-  void everyWaiterEndsOnce() {
-    heldByAnother(Duration.ofMillis(500));
+  void eachWaiterGetsEitherLockOrError() {
+    holdInOtherProcess(Duration.ofMillis(500));
     LockOptions options = OPTIONS.waitAtMost(Duration.ofSeconds(3));
     int[] ends = new int[3];
     for (int i = 0; i < 50; i++) {
-      v.locker
-          .withLock("a", options, lock -> Mono.delay(Duration.ofMillis(100), v.time))
+      env.locker
+          .withLock("a", options, lock -> Mono.delay(Duration.ofMillis(100), env.time))
           .subscribe(any -> ends[0]++, e -> ends[1]++, () -> ends[2]++);
     }
-    v.pass(Duration.ofSeconds(10));
+    env.pass(Duration.ofSeconds(10));
 
     assertThat(ends[0]).isGreaterThan(2).isEqualTo(ends[2]);
     assertThat(ends[0] + ends[1]).isCloseTo(50, within(0));
-    v.get(v.another().tryAcquire("a", OPTIONS));
+    env.get(env.another().tryAcquire("a", OPTIONS));
   }
 }

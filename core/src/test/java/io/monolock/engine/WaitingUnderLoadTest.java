@@ -31,29 +31,29 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-/** Progress and shares of several lockers that compete for one key, in virtual time. */
+/** Progress and fairness among lockers that compete for one key, in virtual time. */
 class WaitingUnderLoadTest {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(ofSeconds(30))
           .retry(Retry.backoff(Long.MAX_VALUE, ofMillis(50)).maxBackoff(ofSeconds(1)).jitter(0));
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   private ReactiveLocker locker(long oneWayMicros) {
     Duration latency = Duration.ofNanos(oneWayMicros * 1_000);
-    return ReactiveLocker.builder(new DistantStore(v.memory, latency, v.time))
-        .timer(v.time)
-        .publishOn(v.time)
+    return ReactiveLocker.builder(new LatencyStore(env.memory, latency, env.time))
+        .timer(env.time)
+        .publishOn(env.time)
         .build();
   }
 
   private Mono<Long> work(long millis) {
-    return Mono.delay(ofMillis(millis), v.time);
+    return Mono.delay(ofMillis(millis), env.time);
   }
 
-  /** Makes calls at random times on random lockers, and lets the time pass. */
-  private void offer(
+  /** Makes calls at random times on random lockers, and advances time until the load ends. */
+  private void generateLoad(
       int lockers, long oneWayMicros, int perSecond, int seconds, Consumer<ReactiveLocker> call) {
     List<ReactiveLocker> fleet =
         IntStream.range(0, lockers).mapToObj(i -> locker(oneWayMicros)).toList();
@@ -61,9 +61,9 @@ class WaitingUnderLoadTest {
     for (int i = 0; i < seconds * perSecond; i++) {
       ReactiveLocker locker = fleet.get(random.nextInt(lockers));
       long delay = random.nextLong(ofSeconds(seconds).toNanos());
-      v.time.schedule(() -> call.accept(locker), delay, NANOSECONDS);
+      env.time.schedule(() -> call.accept(locker), delay, NANOSECONDS);
     }
-    v.pass(ofSeconds(seconds).minusNanos(1));
+    env.pass(ofSeconds(seconds).minusNanos(1));
   }
 
   @ParameterizedTest
@@ -74,12 +74,12 @@ class WaitingUnderLoadTest {
     "5, false, 8, 500",
     "5, false, 4, 10000"
   })
-  void throughputHoldsWhileTheSurplusTimesOut(
+  void throughputHoldsWhileExcessCallersTimeOut(
       int permits, boolean fair, int lockers, long oneWayMicros) {
     LockOptions options = OPTIONS.permits(permits).fair(fair).waitAtMost(ofSeconds(1));
     int[] served = new int[3];
 
-    offer(
+    generateLoad(
         lockers,
         oneWayMicros,
         permits == 1 ? 400 : 1_000,
@@ -88,30 +88,30 @@ class WaitingUnderLoadTest {
             locker
                 .withLock("a", options, work(10))
                 .subscribe(
-                    done -> served[(int) v.time.now(MILLISECONDS) / 1_000]++, timeout -> {}));
+                    done -> served[(int) env.time.now(MILLISECONDS) / 1_000]++, timeout -> {}));
 
     assertThat(served[2]).as(Arrays.toString(served)).isPositive().isGreaterThan(served[0] * 3 / 4);
   }
 
   @Test
-  void permitBacklogClearsAfterADrain() {
+  void permitBacklogClearsAfterExclusiveHold() {
     ReactiveLocker writer = locker(0);
-    v.time.schedule(() -> writer.withLock("a", work(500)).subscribe(), 500, MILLISECONDS);
+    env.time.schedule(() -> writer.withLock("a", work(500)).subscribe(), 500, MILLISECONDS);
     List<Long> lateWaits = new ArrayList<>();
 
-    offer(
+    generateLoad(
         16,
         10_000,
         150,
         3,
         locker -> {
-          long asked = v.time.now(MILLISECONDS);
+          long calledAt = env.time.now(MILLISECONDS);
           Mono<Long> body =
               work(20)
                   .doFirst(
                       () -> {
-                        if (asked > 1_500) {
-                          lateWaits.add(v.time.now(MILLISECONDS) - asked);
+                        if (calledAt > 1_500) {
+                          lateWaits.add(env.time.now(MILLISECONDS) - calledAt);
                         }
                       });
           locker.withLock("a", OPTIONS.permits(50), body).subscribe();
@@ -121,7 +121,7 @@ class WaitingUnderLoadTest {
   }
 
   @Test
-  void everyInstanceGetsItsShareOfADefaultLock() {
+  void everyInstanceGetsFairShareOfDefaultLock() {
     int[] served = new int[16];
     for (int i = 0; i < served.length; i++) {
       int instance = i;
@@ -131,7 +131,7 @@ class WaitingUnderLoadTest {
           .subscribe(done -> served[instance]++, timeout -> {});
     }
 
-    v.pass(ofSeconds(3));
+    env.pass(ofSeconds(3));
 
     int even = Arrays.stream(served).sum() / served.length;
     assertThat(Arrays.stream(served).min().orElseThrow()).isPositive().isGreaterThan(even * 3 / 4);
@@ -139,7 +139,7 @@ class WaitingUnderLoadTest {
 
   @ParameterizedTest
   @CsvSource({"1, false, 2", "1, false, 40", "1, true, 5", "2, false, 40", "500, false, 40"})
-  void distantInstanceGetsADefaultLockThatAnotherReacquires(
+  void distantInstanceGetsDefaultLockThatAnotherReacquires(
       int callers, boolean singleAttempts, int extraMillis) {
     ReactiveLocker near = locker(100);
     for (int i = 0; i < callers; i++) {
@@ -152,10 +152,10 @@ class WaitingUnderLoadTest {
     ReactiveLocker far = locker(100 + 500L * extraMillis);
 
     for (int i = 0; i < 5; i++) {
-      v.pass(ofMillis(333));
+      env.pass(ofMillis(333));
       SignalProbe<String> result =
-          v.run(far.withLock("a", OPTIONS.waitAtMost(ofMillis(400)), Mono.just("done")));
-      v.pass(ofMillis(500));
+          env.run(far.withLock("a", OPTIONS.waitAtMost(ofMillis(400)), Mono.just("done")));
+      env.pass(ofMillis(500));
       assertThat(result.value()).isEqualTo("done");
     }
   }
@@ -163,48 +163,48 @@ class WaitingUnderLoadTest {
   /** Returns a locker that has seen notifications work, and so queues for default locks. */
   private ReactiveLocker notifiedLocker() {
     ReactiveLocker locker = locker(100);
-    v.run(v.another().withLock("other", work(5)));
-    v.run(locker.withLock("other", work(1)));
-    v.pass(ofMillis(20));
+    env.run(env.another().withLock("other", work(5)));
+    env.run(locker.withLock("other", work(1)));
+    env.pass(ofMillis(20));
     return locker;
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 3})
-  void crashedWaitersDelayADefaultLockOnlyBriefly(int crashed) {
+  void crashedWaitersDelayDefaultLockOnlyBriefly(int crashed) {
     ReactiveLocker locker = notifiedLocker();
-    Lock held = v.get(v.another().acquire("a", OPTIONS));
-    LockStore fair = v.memory.in(new Mode(1, true));
+    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    LockStore fair = env.memory.in(new Mode(1, true));
     for (int i = 0; i < crashed; i++) {
       Turn turn = new Turn(ofSeconds(1), false);
-      v.get(fair.acquire(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false, turn));
+      env.get(fair.acquire(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false, turn));
     }
-    SignalProbe<Lock> waiter = v.run(locker.acquire("a", OPTIONS));
-    v.pass(ofMillis(20));
+    SignalProbe<Lock> waiter = env.run(locker.acquire("a", OPTIONS));
+    env.pass(ofMillis(20));
 
-    v.get(held.release());
-    v.pass(ofMillis(100));
+    env.get(held.release());
+    env.pass(ofMillis(100));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(ofMillis(250L * crashed - 100));
+    env.pass(ofMillis(250L * crashed - 100));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
 
   @Test
-  void crashedWaiterDelaysALockerThatHasJustHadItsTurnOnlyBriefly() {
+  void crashedWaiterDelaysLockerOnlyBrieflyAfterItsTimeSlice() {
     ReactiveLocker locker = locker(100);
-    v.run(locker.withLock("a", OPTIONS, work(200)));
-    v.pass(ofMillis(10));
+    env.run(locker.withLock("a", OPTIONS, work(200)));
+    env.pass(ofMillis(10));
     Turn turn = new Turn(Duration.ZERO, false);
-    LockStore fair = v.memory.in(new Mode(1, true));
-    v.get(fair.acquire(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false, turn));
-    v.pass(ofMillis(200));
+    LockStore fair = env.memory.in(new Mode(1, true));
+    env.get(fair.acquire(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false, turn));
+    env.pass(ofMillis(200));
 
     SignalProbe<Lock> waiter =
-        v.run(locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, ofSeconds(60)))));
-    v.pass(ofMillis(100));
+        env.run(locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, ofSeconds(60)))));
+    env.pass(ofMillis(100));
     assertThat(waiter.isPending()).isTrue();
-    v.pass(ofMillis(155));
+    env.pass(ofMillis(155));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -212,44 +212,44 @@ class WaitingUnderLoadTest {
   @Test
   void nestedDefaultLockDoesNotDeadlockWithFairWaitersForBothKeys() {
     ReactiveLocker locker = notifiedLocker();
-    Lock held = v.get(v.another().acquire("a", OPTIONS));
-    v.run(locker.acquire("b", OPTIONS));
-    v.pass(ofMillis(1));
+    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    env.run(locker.acquire("b", OPTIONS));
+    env.pass(ofMillis(1));
     for (int i = 0; i < 2; i++) {
-      v.run(v.another().acquire(List.of("a", "b"), OPTIONS.fair(true)));
+      env.run(env.another().acquire(List.of("a", "b"), OPTIONS.fair(true)));
     }
-    v.pass(ofMillis(20));
-    SignalProbe<Lock> inner = v.run(locker.acquire("a", OPTIONS));
-    v.pass(ofMillis(20));
+    env.pass(ofMillis(20));
+    SignalProbe<Lock> inner = env.run(locker.acquire("a", OPTIONS));
+    env.pass(ofMillis(20));
 
-    v.get(held.release());
-    v.pass(ofMillis(500));
+    env.get(held.release());
+    env.pass(ofMillis(500));
 
     assertThat(inner.value().isValid()).isTrue();
   }
 
   @Test
-  void writerThatLeavesPassesNoDeadlineToTheReaderBehindIt() {
-    Lock held = v.get(v.another().acquire("a", OPTIONS));
-    v.run(v.another().acquire("a", OPTIONS.fair(true)));
-    v.pass(ofMillis(20));
-    SignalProbe<Lock> writer = v.run(v.locker.acquire("a", OPTIONS));
-    v.run(v.locker.acquire("a", OPTIONS.shared(true)));
+  void cancelledWriterPassesNoDeadlineToNextReader() {
+    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    env.run(env.another().acquire("a", OPTIONS.fair(true)));
+    env.pass(ofMillis(20));
+    SignalProbe<Lock> writer = env.run(env.locker.acquire("a", OPTIONS));
+    env.run(env.locker.acquire("a", OPTIONS.shared(true)));
     for (int i = 0; i < 2; i++) {
-      v.store.wakeUp("a");
-      v.pass(ofMillis(20));
+      env.store.wakeUp("a");
+      env.pass(ofMillis(20));
     }
-    v.store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1), v.time));
+    env.store.always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1), env.time));
 
-    v.cancel(writer);
-    v.pass(ofSeconds(1));
+    env.cancel(writer);
+    env.pass(ofSeconds(1));
 
-    assertThat(v.store.count(ACQUIRE)).isLessThan(20);
+    assertThat(env.store.count(ACQUIRE)).isLessThan(20);
     assertThat(held.isValid()).isTrue();
   }
 
   @Test
-  void lockerThatIsFurtherAwayThanItsPauseStillTakesTurns() {
+  void lockersAlternateEvenIfLatencyExceedsYieldTime() {
     int[] served = new int[2];
     for (int i = 0; i < served.length; i++) {
       int instance = i;
@@ -259,57 +259,57 @@ class WaitingUnderLoadTest {
       }
     }
 
-    v.pass(ofSeconds(3));
+    env.pass(ofSeconds(3));
 
     assertThat(Math.min(served[0], served[1])).isGreaterThan(Math.max(served[0], served[1]) / 2);
   }
 
   @Test
-  void queuedDefaultWaiterBacksOffWhileTheStoreReportsErrors() {
-    v.get(v.another().acquire("a", OPTIONS));
-    v.run(v.locker.acquire("a", OPTIONS));
+  void queuedDefaultWaiterBacksOffDuringStoreErrors() {
+    env.get(env.another().acquire("a", OPTIONS));
+    env.run(env.locker.acquire("a", OPTIONS));
     for (int i = 0; i < 2; i++) {
-      v.store.wakeUp("a");
-      v.pass(ofMillis(20));
+      env.store.wakeUp("a");
+      env.pass(ofMillis(20));
     }
-    v.store.always(ACQUIRE, ScriptedStore.fails(Reason.SERVER_STATE, true));
+    env.store.always(ACQUIRE, ScriptedStore.fails(Reason.SERVER_STATE, true));
 
-    v.pass(ofSeconds(5));
+    env.pass(ofSeconds(5));
 
-    assertThat(v.store.calls()).hasSizeLessThan(50);
+    assertThat(env.store.calls()).hasSizeLessThan(50);
   }
 
   @Test
-  void permitThatTheHeadCannotUseIsTransferredToIt() {
+  void permitWithOtherOptionsIsTransferredToHead() {
     LockOptions permits = OPTIONS.permits(5);
-    v.store.next(ACQUIRE, ScriptedStore.HeldBack.call());
-    v.store.always(ACQUIRE, ScriptedStore.answersAfter(ofMillis(1), v.time));
-    SignalProbe<Lock> first = v.run(v.locker.acquire("a", permits.metadata("first")));
-    SignalProbe<Lock> second = v.run(v.locker.acquire("a", permits.metadata("second")));
+    env.store.next(ACQUIRE, ScriptedStore.HeldBack.call());
+    env.store.always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1), env.time));
+    SignalProbe<Lock> first = env.run(env.locker.acquire("a", permits.metadata("first")));
+    SignalProbe<Lock> second = env.run(env.locker.acquire("a", permits.metadata("second")));
 
-    v.pass(ofMillis(100));
+    env.pass(ofMillis(100));
 
     assertThat(List.of(first, second)).noneMatch(SignalProbe::isPending);
-    assertThat(v.store.count(ACQUIRE)).isLessThan(5);
+    assertThat(env.store.count(ACQUIRE)).isLessThan(5);
   }
 
   @Test
-  void backlogOfCallersWithTheirOwnTokensDoesNotStarveAnotherProcess() {
+  void backlogOfCallerSuppliedTokensDoesNotStarveOtherProcess() {
     ReactiveLocker near = locker(100);
     for (int i = 0; i < 100; i++) {
-      v.run(near.withLock("a", OPTIONS.token("%022d".formatted(i)), work(20)));
+      env.run(near.withLock("a", OPTIONS.token("%022d".formatted(i)), work(20)));
     }
-    v.pass(ofMillis(200));
+    env.pass(ofMillis(200));
 
-    SignalProbe<Lock> far = v.run(locker(5_000).acquire("a", OPTIONS));
-    v.pass(ofMillis(200));
+    SignalProbe<Lock> far = env.run(locker(5_000).acquire("a", OPTIONS));
+    env.pass(ofMillis(200));
 
     assertThat(far.value().isValid()).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {240, 300, 700, 2_500})
-  void distantInstanceGetsItsTurnAmongLongHolds(int holdMillis) {
+  void distantInstanceIsNotStarvedByLongHolds(int holdMillis) {
     for (int i = 0; i < 3; i++) {
       notifiedLocker()
           .withLock("a", OPTIONS, work(holdMillis))
@@ -318,21 +318,21 @@ class WaitingUnderLoadTest {
     }
 
     SignalProbe<String> far =
-        v.run(locker(10_000).withLock("a", OPTIONS.waitAtMost(ofSeconds(60)), Mono.just("done")));
-    v.pass(ofMillis(6L * holdMillis));
+        env.run(locker(10_000).withLock("a", OPTIONS.waitAtMost(ofSeconds(60)), Mono.just("done")));
+    env.pass(ofMillis(6L * holdMillis));
 
     assertThat(far.value()).isEqualTo("done");
   }
 
   @Test
-  void callerWithItsOwnTokenDoesNotWaitBehindALocalFairWaiterForSeveralKeys() {
+  void callerSuppliedTokenOvertakesLocalFairMultiKeyWaiter() {
     ReactiveLocker locker = notifiedLocker();
-    v.run(locker.acquire("b", OPTIONS));
-    v.run(locker.acquire(List.of("a", "b"), OPTIONS.fair(true)));
-    v.pass(ofMillis(50));
+    env.run(locker.acquire("b", OPTIONS));
+    env.run(locker.acquire(List.of("a", "b"), OPTIONS.fair(true)));
+    env.pass(ofMillis(50));
 
-    SignalProbe<Lock> inner = v.run(locker.acquire("a", OPTIONS.token("x".repeat(22))));
-    v.pass(ofMillis(1));
+    SignalProbe<Lock> inner = env.run(locker.acquire("a", OPTIONS.token("x".repeat(22))));
+    env.pass(ofMillis(1));
 
     assertThat(inner.value().isValid()).isTrue();
   }
@@ -340,117 +340,119 @@ class WaitingUnderLoadTest {
   @Test
   void fairWaiterIsNotOvertakenWhileItsLockerYields() {
     ReactiveLocker yielding =
-        ReactiveLocker.builder(v.memory)
-            .timer(v.time)
-            .publishOn(v.time)
+        ReactiveLocker.builder(env.memory)
+            .timer(env.time)
+            .publishOn(env.time)
             .turn(Duration.ZERO)
             .build();
     LockOptions fair = OPTIONS.fair(true);
     List<String> served = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      v.run(yielding.withLock("a", fair, work(5).doOnNext(done -> served.add("earlier"))));
+      env.run(yielding.withLock("a", fair, work(5).doOnNext(done -> served.add("earlier"))));
     }
     for (int i = 0; i < 25; i++) {
-      v.pass(ofMillis(1));
-      v.run(v.another().tryWithLock("a", fair, work(1).doOnNext(done -> served.add("later"))));
+      env.pass(ofMillis(1));
+      env.run(env.another().tryWithLock("a", fair, work(1).doOnNext(done -> served.add("later"))));
     }
-    v.pass(ofSeconds(1));
+    env.pass(ofSeconds(1));
 
     assertThat(served).startsWith("earlier", "earlier", "earlier");
   }
 
   @Test
-  void lockerGoesToTheBackOfTheQueueAfterItsTurn() {
+  void lockerMovesToBackOfQueueAfterItsTimeSlice() {
     ReactiveLocker locker = notifiedLocker();
     ReactiveLocker other = notifiedLocker();
-    v.run(locker.withLock("a", OPTIONS, work(200)));
-    v.pass(ofMillis(10));
-    SignalProbe<Lock> local = v.run(locker.acquire("a", OPTIONS));
-    v.pass(ofMillis(150));
-    SignalProbe<Lock> remote = v.run(other.acquire("a", OPTIONS));
+    env.run(locker.withLock("a", OPTIONS, work(200)));
+    env.pass(ofMillis(10));
+    SignalProbe<Lock> local = env.run(locker.acquire("a", OPTIONS));
+    env.pass(ofMillis(150));
+    SignalProbe<Lock> remote = env.run(other.acquire("a", OPTIONS));
 
-    v.pass(ofMillis(100));
+    env.pass(ofMillis(100));
 
     assertThat(remote.value().isValid()).isTrue();
     assertThat(local.isPending()).isTrue();
   }
 
   @Test
-  void reacquiringWithoutAwaitingTheReleaseDoesNotStarveAWaiter() {
+  void reacquiringWithoutAwaitingReleaseDoesNotStarveWaiter() {
     ReactiveLocker near = locker(100);
     ReactiveLocker far = notifiedLocker();
-    SignalProbe<Lock> holder = v.run(near.acquire("a", OPTIONS));
-    v.pass(ofMillis(1));
-    SignalProbe<Lock> waiter = v.run(far.acquire("a", OPTIONS));
-    v.pass(ofMillis(400));
+    SignalProbe<Lock> holder = env.run(near.acquire("a", OPTIONS));
+    env.pass(ofMillis(1));
+    SignalProbe<Lock> waiter = env.run(far.acquire("a", OPTIONS));
+    env.pass(ofMillis(400));
 
-    v.run(holder.value().release());
-    v.pass(Duration.ofNanos(1_000));
-    v.run(near.acquire("a", OPTIONS));
-    v.pass(ofMillis(10));
+    env.run(holder.value().release());
+    env.pass(Duration.ofNanos(1_000));
+    env.run(near.acquire("a", OPTIONS));
+    env.pass(ofMillis(10));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
 
   @Test
-  void freePermitsGoToTheOldestCallersOfAllProcesses() {
+  void freePermitsGoToOldestCallersAcrossProcesses() {
     LockOptions permits = OPTIONS.permits(2);
-    Lock writer = v.get(v.another().acquire("a", OPTIONS));
+    Lock writer = env.get(env.another().acquire("a", OPTIONS));
     ReactiveLocker far = locker(2_000);
     List<SignalProbe<Lock>> older =
-        List.of(v.run(far.acquire("a", permits)), v.run(far.acquire("a", permits)));
-    v.pass(ofMillis(20));
-    SignalProbe<Lock> younger = v.run(locker(100).acquire("a", permits));
-    v.pass(ofMillis(20));
+        List.of(env.run(far.acquire("a", permits)), env.run(far.acquire("a", permits)));
+    env.pass(ofMillis(20));
+    SignalProbe<Lock> younger = env.run(locker(100).acquire("a", permits));
+    env.pass(ofMillis(20));
 
-    v.get(writer.release());
-    v.pass(ofMillis(50));
+    env.get(writer.release());
+    env.pass(ofMillis(50));
 
     assertThat(older).noneMatch(SignalProbe::isPending);
     assertThat(younger.isPending()).isTrue();
   }
 
   @Test
-  void readerBehindALocalHandoffOfAPermitEntersAtOnce() {
+  void readerBehindLocalPermitHandoffAcquiresImmediately() {
     ReactiveLocker locker = locker(100);
     LockOptions permits = OPTIONS.permits(2);
-    List.of(1_500, 5, 1_500).forEach(millis -> v.run(locker.withLock("a", permits, work(millis))));
-    SignalProbe<Lock> reader = v.run(locker.acquire("a", OPTIONS.shared(true)));
+    List.of(1_500, 5, 1_500)
+        .forEach(millis -> env.run(locker.withLock("a", permits, work(millis))));
+    SignalProbe<Lock> reader = env.run(locker.acquire("a", OPTIONS.shared(true)));
 
-    v.pass(ofMillis(7));
+    env.pass(ofMillis(7));
 
     assertThat(reader.value().isValid()).isTrue();
   }
 
   @Test
-  void singleAttemptGetsAFreePermitWhileOtherCallersAreStillAsking() {
+  void singleAttemptGetsFreePermitWhileOtherAttemptsAreInFlight() {
     ReactiveLocker locker = locker(100);
     LockOptions permits = OPTIONS.permits(100);
     for (int i = 0; i < 40; i++) {
-      v.run(locker.acquire("a", permits));
+      env.run(locker.acquire("a", permits));
     }
 
-    SignalProbe<Lock> attempt = v.run(locker.tryAcquire("a", permits));
-    v.pass(ofMillis(1));
+    SignalProbe<Lock> attempt = env.run(locker.tryAcquire("a", permits));
+    env.pass(ofMillis(1));
 
     assertThat(attempt.value().isValid()).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void uselessWakeUpsCauseFewAttemptsAndDoNotHideTheRelease(boolean fair) {
-    Lock held = v.get(v.another().acquire("a", OPTIONS));
+  void spuriousWakeUpsCauseFewAttemptsAndDoNotHideRelease(boolean fair) {
+    Lock held = env.get(env.another().acquire("a", OPTIONS));
     SignalProbe<Lock> waiter =
-        v.run(v.locker.acquire("a", OPTIONS.fair(fair).retry(Retry.fixedDelay(1, ofSeconds(60)))));
+        env.run(
+            env.locker.acquire("a", OPTIONS.fair(fair).retry(Retry.fixedDelay(1, ofSeconds(60)))));
     for (int i = 0; i < 5_000; i++) {
-      v.store.wakeUp("a");
-      v.pass(ofMillis(1));
+      env.store.wakeUp("a");
+      env.pass(ofMillis(1));
     }
-    assertThat(v.store.count(ACQUIRE)).isLessThan(64 + 5 * 20);
+    assertThat(env.store.count(ACQUIRE)).isLessThan(64 + 5 * 20);
 
-    v.get(held.release());
-    v.store.wakeUp("a");
-    v.pass(ofMillis(64));
+    env.get(held.release());
+    env.store.wakeUp("a");
+    env.pass(ofMillis(64));
 
     assertThat(waiter.value().isValid()).isTrue();
   }

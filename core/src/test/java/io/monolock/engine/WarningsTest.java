@@ -16,7 +16,7 @@ class WarningsTest {
 
   private static final Duration TTL = Duration.ofSeconds(3);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
   private final CapturedLog log = new CapturedLog();
 
   @AfterEach
@@ -32,13 +32,13 @@ class WarningsTest {
 
   @Test
   void lostLockIsLoggedOnceWithKeyAndReason() {
-    Lock lock = v.get(v.locker.acquire("a\nb", TTL));
+    Lock lock = env.get(env.locker.acquire("a\nb", TTL));
     String token = lock.token();
-    v.run(lock.keepAlive());
-    v.run(lock.keepAlive());
-    v.get(v.memory.forceRelease("a\nb"));
+    env.run(lock.keepAlive());
+    env.run(lock.keepAlive());
+    env.get(env.memory.forceRelease("a\nb"));
 
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(warnings())
         .singleElement()
@@ -48,30 +48,30 @@ class WarningsTest {
   }
 
   @Test
-  void lossThatOnlyTheReleaseDiscoversIsLogged() {
-    v.get(v.locker.withLock("a", TTL, v.memory.forceRelease("a")));
+  void lossDetectedByReleaseIsLogged() {
+    env.get(env.locker.withLock("a", TTL, env.memory.forceRelease("a")));
 
     assertThat(warnings()).singleElement().asString().contains("[a]", "TAKEN");
   }
 
   @Test
-  void forceReleaseIsLoggedOnlyIfTheKeyWasHeld() {
-    v.get(v.another().acquire("a", TTL));
+  void forceReleaseIsLoggedOnlyIfKeyWasHeld() {
+    env.get(env.another().acquire("a", TTL));
 
-    v.get(v.locker.forceRelease("a"));
-    v.get(v.locker.forceRelease("a"));
+    env.get(env.locker.forceRelease("a"));
+    env.get(env.locker.forceRelease("a"));
 
     assertThat(warnings()).singleElement().asString().contains("[a] was force-released");
   }
 
   @Test
   void massLossIsSummarizedAndLoggingResumes() {
-    IntStream.range(0, 100).forEach(i -> v.get(v.locker.acquire("key" + i, TTL)));
-    v.pass(TTL.plusSeconds(10));
+    IntStream.range(0, 100).forEach(i -> env.get(env.locker.acquire("key" + i, TTL)));
+    env.pass(TTL.plusSeconds(10));
     assertThat(warnings()).hasSize(21).last().asString().contains("Suppressed 80 more");
 
-    v.get(v.locker.acquire("later", TTL));
-    v.pass(TTL);
+    env.get(env.locker.acquire("later", TTL));
+    env.pass(TTL);
 
     assertThat(warnings()).last().asString().contains("[later]");
   }

@@ -29,15 +29,15 @@ class WeightedPermitsTest extends InVirtualTime {
   private final ReactiveLocker locker = another();
 
   private int inUse;
-  private int mostInUse;
+  private int maxInUse;
 
-  private Mono<Void> hold(ReactiveLocker on, int weight, long millis) {
-    return on.withLock(
+  private Mono<Void> hold(ReactiveLocker owner, int weight, long millis) {
+    return owner.withLock(
         "a",
         TEN.weight(weight),
         lock -> {
           inUse += lock.weight();
-          mostInUse = Math.max(mostInUse, inUse);
+          maxInUse = Math.max(maxInUse, inUse);
           return Mono.delay(Duration.ofMillis(millis), time)
               .doOnNext(any -> inUse -= weight)
               .then();
@@ -45,7 +45,7 @@ class WeightedPermitsTest extends InVirtualTime {
   }
 
   @Test
-  void impossibleWeightsFailAtTheCall() {
+  void invalidWeightsAreRejectedAtAssembly() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> locker.acquire("a", TEN.weight(11)))
         .withMessageContaining("weight(11) exceeds permits(10)");
@@ -61,7 +61,7 @@ class WeightedPermitsTest extends InVirtualTime {
   }
 
   @Test
-  void storeWithoutWeightsSaysSo() {
+  void weightIsRejectedIfStoreDoesNotSupportIt() {
     class WithoutWeights extends DelegatingLockStore {
       WithoutWeights(LockStore store) {
         super(store);
@@ -81,7 +81,7 @@ class WeightedPermitsTest extends InVirtualTime {
   }
 
   @Test
-  void lighterLeaseIsNotHandedToAHeavierWaiter() {
+  void lighterLeaseIsNotHandedToHeavierWaiter() {
     run(another().acquire("a", TEN.weight(8))).value();
     Lock blocker = run(another().acquire("a", TEN.weight(2))).value();
     var light = run(locker.acquire("a", TEN.weight(2)));
@@ -97,22 +97,22 @@ class WeightedPermitsTest extends InVirtualTime {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void steadySmallCallersDoNotStarveALargeOne(boolean inTheSameLocker) {
+  void steadyLightCallersDoNotStarveHeavyCaller(boolean sameLocker) {
     for (int i = 0; i < 8; i++) {
       run(hold(locker, 1, 50 + 7L * i).repeat());
     }
     pass(Duration.ofMillis(500));
 
-    var large = run(hold(inTheSameLocker ? locker : another(), 9, 1));
+    var large = run(hold(sameLocker ? locker : another(), 9, 1));
     pass(Duration.ofMillis(150));
 
     assertThat(large.error).isNull();
     assertThat(large.isPending()).isFalse();
-    assertThat(mostInUse).isBetween(9, 10);
+    assertThat(maxInUse).isBetween(9, 10);
   }
 
   @Test
-  void mixedWeightsOfSeveralLockersAllFinishWithinTheLimit() {
+  void mixedWeightsOfSeveralLockersAllFinishWithinLimit() {
     Random random = new Random(1);
     List<ReactiveLocker> lockers = List.of(locker, another(), another());
 
@@ -126,12 +126,12 @@ class WeightedPermitsTest extends InVirtualTime {
 
     assertThat(all.error).isNull();
     assertThat(all.isPending()).isFalse();
-    assertThat(mostInUse).isEqualTo(10);
+    assertThat(maxInUse).isEqualTo(10);
     assertThat(isFree("a")).isTrue();
   }
 
   @Test
-  void attachingCannotClaimMoreThanTheTokenHolds() {
+  void attachCannotClaimMoreWeightThanTokenHolds() {
     String token = run(locker.acquire("a", TEN.weight(3))).value().token();
 
     assertThat(run(another().attach(List.of("a"), token, TEN.weight(3))).value().weight())

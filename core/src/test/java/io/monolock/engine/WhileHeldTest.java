@@ -16,27 +16,26 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
 
-/** A body that runs as long as a lock is held, and does not release it. */
+/** {@code whileHeld} runs a body while the lock is held, and does not release the lock. */
 class WhileHeldTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  /** A lock whose users' threads are busy until the test lets them run. */
-  private static final class BusyUsers {
+  /** A lock whose publishOn scheduler runs tasks only when the test drains it. */
+  private static final class ManualCallbacks {
     final Queue<Runnable> signals = new ArrayDeque<>();
-    final VirtualLocker v =
+    final VirtualLocker env =
         new VirtualLocker(builder -> builder.publishOn(Schedulers.fromExecutor(signals::add)));
     final Lock lock;
 
-    BusyUsers() {
-      SignalProbe<Lock> probe = v.run(v.locker.acquire("a", TTL));
+    ManualCallbacks() {
+      SignalProbe<Lock> probe = env.run(env.locker.acquire("a", TTL));
       runAll(() -> {});
       lock = probe.value();
     }
@@ -49,23 +48,23 @@ class WhileHeldTest {
     }
   }
 
-  private final VirtualLocker v = new VirtualLocker();
-  private final Lock lock = v.get(v.locker.acquire("a", TTL));
+  private final VirtualLocker env = new VirtualLocker();
+  private final Lock lock = env.get(env.locker.acquire("a", TTL));
   private final AtomicBoolean cancelled = new AtomicBoolean();
   private final Mono<String> endless = Mono.<String>never().doOnCancel(() -> cancelled.set(true));
 
   @Test
-  void resultIsTheBodysAndTheLockStays() {
-    assertThat(v.get(lock.whileHeld(Mono.just("done")))).isEqualTo("done");
+  void bodyResultIsEmittedAndLockStaysHeld() {
+    assertThat(env.get(lock.whileHeld(Mono.just("done")))).isEqualTo("done");
     assertThat(lock.isValid()).isTrue();
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
   }
 
   @Test
-  void fatalErrorOfAnOperatorBelowIsSignalled() {
+  void fatalErrorThrownDownstreamIsSignalled() {
     Error fatal = new NoClassDefFoundError("by test");
     SignalProbe<Object> probe =
-        v.run(
+        env.run(
             lock.whileHeld(Mono.just(1))
                 .map(
                     any -> {
@@ -76,165 +75,164 @@ class WhileHeldTest {
   }
 
   @Test
-  void lockIsRefreshedAsLongAsTheBodyRunsAndNoLonger() {
-    v.run(lock.whileHeld(Mono.delay(Duration.ofMinutes(5), v.time)));
+  void lockIsRefreshedOnlyWhileBodyRuns() {
+    env.run(lock.whileHeld(Mono.delay(Duration.ofMinutes(5), env.time)));
 
-    v.pass(Duration.ofMinutes(5));
+    env.pass(Duration.ofMinutes(5));
     assertThat(lock.isValid()).isTrue();
 
-    v.pass(TTL);
+    env.pass(TTL);
     assertThat(lock.isValid()).isFalse();
   }
 
   @Test
-  @DisplayName("G5: the body is cancelled and the loss signalled when the lock is lost")
-  void bodyIsCancelledWhenTheLockIsLost() {
-    SignalProbe<String> probe = v.run(lock.whileHeld(endless));
+  void bodyIsCancelledWhenLockIsLost() {
+    SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
-    v.get(v.locker.forceRelease("a"));
-    v.pass(TTL);
+    env.get(env.locker.forceRelease("a"));
+    env.pass(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
     assertThat(cancelled).isTrue();
   }
 
   @Test
-  void aCancelledScopeFreesItsKeysOnceTheBodyWithinItIsCancelled() {
-    BusyUsers users = new BusyUsers();
+  void cancelledScopeReleasesAfterInnerBodyIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
     SignalProbe<String> probe =
-        users.v.run(
-            users.v.locker.withLock("b", LockOptions.of(TTL), lock -> lock.whileHeld(endless)));
-    users.runAll(() -> {});
+        callbacks.env.run(
+            callbacks.env.locker.withLock(
+                "b", LockOptions.of(TTL), lock -> lock.whileHeld(endless)));
+    callbacks.runAll(() -> {});
 
-    users.v.cancel(probe);
+    callbacks.env.cancel(probe);
 
-    assertFreedOnceTheBodyIsCancelled(users);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
   }
 
   @Test
-  void aScopeThatHasAValueFreesItsKeysOnceTheBodyWithinItIsCancelled() {
-    BusyUsers users = new BusyUsers();
+  void completedScopeReleasesAfterInnerBodyIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
     Sinks.One<String> other = Sinks.one();
     SignalProbe<String> probe =
-        users.v.run(
-            users.v.locker.withLock(
+        callbacks.env.run(
+            callbacks.env.locker.withLock(
                 "b", LockOptions.of(TTL), lock -> lock.whileHeld(endless).or(other.asMono())));
-    users.runAll(() -> {});
+    callbacks.runAll(() -> {});
 
     other.tryEmitValue("other").orThrow();
 
-    assertFreedOnceTheBodyIsCancelled(users);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
     assertThat(probe.value()).isEqualTo("other");
   }
 
   @Test
-  void aCancelledScopeFreesItsKeysOnceTheBodyOfTheInmostScopeIsCancelled() {
-    BusyUsers users = new BusyUsers();
-    SignalProbe<String> probe = users.v.run(scopes(users, "b", "c", "d"));
-    users.runAll(() -> {});
+  void cancelledScopeReleasesAfterInnermostScopeIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
+    SignalProbe<String> probe = callbacks.env.run(nestedScopes(callbacks, "b", "c", "d"));
+    callbacks.runAll(() -> {});
 
-    users.v.cancel(probe);
+    callbacks.env.cancel(probe);
 
-    assertFreedOnceTheBodyIsCancelled(users);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
   }
 
   @Test
-  void aScopeThatHasAValueFreesItsKeysOnceTheBodyOfTheInmostScopeIsCancelled() {
-    BusyUsers users = new BusyUsers();
+  void completedScopeReleasesAfterInnermostScopeIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
     Sinks.One<String> other = Sinks.one();
-    Mono<String> inner = scopes(users, "c", "d").or(other.asMono());
-    SignalProbe<String> probe = users.v.run(users.v.locker.withLock("b", TTL, inner));
-    users.runAll(() -> {});
+    Mono<String> inner = nestedScopes(callbacks, "c", "d").or(other.asMono());
+    SignalProbe<String> probe = callbacks.env.run(callbacks.env.locker.withLock("b", TTL, inner));
+    callbacks.runAll(() -> {});
 
     other.tryEmitValue("other").orThrow();
 
-    assertFreedOnceTheBodyIsCancelled(users);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
     assertThat(probe.value()).isEqualTo("other");
   }
 
   @Test
-  void aScopeThatLostItsLockFreesItsKeysOnceTheBodyWithinItIsCancelled() {
-    BusyUsers users = new BusyUsers();
+  void lostScopeReleasesAfterInnerBodyIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
     LockOptions notRefreshed = LockOptions.of(TTL).autoRefresh(false);
     SignalProbe<String> probe =
-        users.v.run(users.v.locker.withLock("b", notRefreshed, lock -> lock.whileHeld(endless)));
-    users.runAll(() -> {});
+        callbacks.env.run(
+            callbacks.env.locker.withLock("b", notRefreshed, lock -> lock.whileHeld(endless)));
+    callbacks.runAll(() -> {});
 
-    users.v.pass(TTL.minusMillis(50)); // past the deadline, before the store frees the key
+    callbacks.env.pass(TTL.minusMillis(50)); // past the deadline, before the store frees the key
 
-    assertFreedOnceTheBodyIsCancelled(users);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
   }
 
   @Test
-  void aScopeFreesItsKeysOnceWhatItsBodyLeftBehindIsCancelled() {
-    BusyUsers users = new BusyUsers();
-    SignalProbe<String> left = new SignalProbe<>();
+  void scopeReleasesAfterDetachedInnerBodyIsCancelled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
+    SignalProbe<String> detached = new SignalProbe<>();
     Sinks.One<String> body = Sinks.one();
     SignalProbe<String> probe =
-        users.v.run(
-            users.v.locker.withLock(
+        callbacks.env.run(
+            callbacks.env.locker.withLock(
                 "b",
                 TTL,
                 lock -> {
-                  lock.whileHeld(endless).subscribe(left);
+                  lock.whileHeld(endless).subscribe(detached);
                   return body.asMono();
                 }));
-    users.runAll(() -> {});
+    callbacks.runAll(() -> {});
 
     body.tryEmitValue("done").orThrow();
 
-    assertFreedOnceTheBodyIsCancelled(users);
-    assertThat(left.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
+    assertReleasedOnlyAfterBodyIsCancelled(callbacks);
+    assertThat(detached.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
     assertThat(probe.value()).isEqualTo("done");
   }
 
-  /** The endless body in scopes of these keys, each within the one before. */
-  private Mono<String> scopes(BusyUsers users, String... outermostFirst) {
+  /** Wraps the endless body in nested scopes on these keys. */
+  private Mono<String> nestedScopes(ManualCallbacks callbacks, String... outermostFirst) {
     Mono<String> body = endless;
     for (int i = outermostFirst.length - 1; i >= 0; i--) {
-      body = users.v.locker.withLock(outermostFirst[i], TTL, body);
+      body = callbacks.env.locker.withLock(outermostFirst[i], TTL, body);
     }
     return body;
   }
 
-  private void assertFreedOnceTheBodyIsCancelled(BusyUsers users) {
+  private void assertReleasedOnlyAfterBodyIsCancelled(ManualCallbacks callbacks) {
     do {
-      assertThat(users.v.isFree("b")).isEqualTo(cancelled.get());
-      users.signals.remove().run();
-    } while (!users.signals.isEmpty());
-    assertThat(users.v.isFree("b")).isTrue();
+      assertThat(callbacks.env.isFree("b")).isEqualTo(cancelled.get());
+      callbacks.signals.remove().run();
+    } while (!callbacks.signals.isEmpty());
+    assertThat(callbacks.env.isFree("b")).isTrue();
     assertThat(cancelled).isTrue();
   }
 
   @Test
-  void bodyIsCancelledWhenTheLockIsReleased() {
-    SignalProbe<String> probe = v.run(lock.whileHeld(endless));
+  void bodyIsCancelledWhenLockIsReleased() {
+    SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
-    v.get(lock.release());
+    env.get(lock.release());
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
     assertThat(cancelled).isTrue();
   }
 
   @Test
-  void bodyThatReleasesTheLockItselfHasLostIt() {
-    SignalProbe<Boolean> probe = v.run(lock.whileHeld(lock.release()));
+  void bodyThatReleasesLockFailsWithLockLostException() {
+    SignalProbe<Boolean> probe = env.run(lock.whileHeld(lock.release()));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
   }
 
   @Test
-  @DisplayName(
-      "G5: an element past the deadline is not passed on, even before the loss is signalled")
-  void elementPastTheDeadlineIsNotPassedOn() {
-    BusyUsers busy = new BusyUsers();
-    busy.v.store.always(StoreOperation.EXTEND, ScriptedStore.swallowed());
+  void elementAfterDeadlineIsDroppedBeforeLossIsSignalled() {
+    ManualCallbacks callbacks = new ManualCallbacks();
+    callbacks.env.store.always(StoreOperation.EXTEND, ScriptedStore.neverReplies());
     Sinks.Many<String> source = Sinks.many().unicast().onBackpressureBuffer();
-    SignalProbe<String> probe = busy.v.run(busy.lock.whileHeldMany(source.asFlux()));
+    SignalProbe<String> probe = callbacks.env.run(callbacks.lock.whileHeldMany(source.asFlux()));
     source.tryEmitNext("in time");
 
-    busy.v.pass(TTL);
+    callbacks.env.pass(TTL);
     source.tryEmitNext("too late");
 
     assertThat(probe.values).containsExactly("in time");
@@ -242,76 +240,77 @@ class WhileHeldTest {
   }
 
   @Test
-  void bodyOfALockThatIsOverIsNotSubscribedEvenBeforeTheLossIsSignalled() {
+  void bodyIsNotSubscribedIfLockIsAlreadyReleased() {
     AtomicBoolean subscribed = new AtomicBoolean();
-    BusyUsers busy = new BusyUsers();
-    busy.runAll(() -> busy.lock.release().subscribe());
+    ManualCallbacks callbacks = new ManualCallbacks();
+    callbacks.runAll(() -> callbacks.lock.release().subscribe());
 
     SignalProbe<String> probe =
-        busy.v.run(busy.lock.whileHeld(endless.doOnSubscribe(any -> subscribed.set(true))));
+        callbacks.env.run(
+            callbacks.lock.whileHeld(endless.doOnSubscribe(any -> subscribed.set(true))));
 
     assertThat(probe.isPending()).isTrue();
-    busy.runAll(() -> {});
+    callbacks.runAll(() -> {});
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
     assertThat(subscribed).isFalse();
   }
 
   @Test
-  void cancelledItCancelsTheBodyAndRefreshesNoMore() {
-    SignalProbe<String> probe = v.run(lock.whileHeld(endless));
+  void cancelStopsBodyAndRefresh() {
+    SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
     probe.cancel();
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(cancelled).isTrue();
     assertThat(lock.isValid()).isFalse();
-    assertThat(v.observed.count("refreshed")).isZero();
+    assertThat(env.observed.count("refreshed")).isZero();
   }
 
   @Test
-  void cancelledWithFinishOnCancelTheBodyEndsUnderTheLock() {
-    Lock lock = v.get(v.locker.acquire("b", LockOptions.of(TTL).finishOnCancel(true)));
+  void finishOnCancelBodyCompletesUnderLock() {
+    Lock lock = env.get(env.locker.acquire("b", LockOptions.of(TTL).finishOnCancel(true)));
     List<String> done = new ArrayList<>();
     SignalProbe<Long> probe =
-        v.run(
+        env.run(
             lock.whileHeld(
-                Mono.delay(Duration.ofMinutes(1), v.time).doOnNext(any -> done.add("b"))));
+                Mono.delay(Duration.ofMinutes(1), env.time).doOnNext(any -> done.add("b"))));
 
     probe.cancel();
-    v.pass(Duration.ofMinutes(1));
+    env.pass(Duration.ofMinutes(1));
 
     assertThat(done).containsExactly("b");
     assertThat(lock.isValid()).isTrue();
-    v.pass(TTL);
+    env.pass(TTL);
     assertThat(lock.isValid()).isFalse();
   }
 
   @Test
-  void severalBodiesShareALock() {
-    SignalProbe<String> first = v.run(lock.whileHeld(endless));
-    SignalProbe<String> second = v.run(lock.whileHeld(endless));
+  void severalBodiesShareOneLock() {
+    SignalProbe<String> first = env.run(lock.whileHeld(endless));
+    SignalProbe<String> second = env.run(lock.whileHeld(endless));
     first.cancel();
 
-    v.pass(TTL.multipliedBy(3));
+    env.pass(TTL.multipliedBy(3));
     assertThat(second.isPending()).isTrue();
 
-    v.get(lock.release());
+    env.get(lock.release());
     assertThat(second.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
   }
 
   @Test
-  void bodyEndsWithTheLocker() {
-    SignalProbe<String> probe = v.run(lock.whileHeld(endless));
+  void closeCancelsBody() {
+    SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
-    v.run(v.locker.close());
+    env.run(env.locker.close());
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
     assertThat(cancelled).isTrue();
   }
 
   @Test
-  void manyElementsOfABodyArePassedOn() {
-    assertThat(v.run(lock.whileHeldMany(Flux.range(1, 3))).values).containsExactly(1, 2, 3);
+  void whileHeldManyEmitsAllElements() {
+    assertThat(env.run(lock.whileHeldMany(Flux.range(1, 3))).values).containsExactly(1, 2, 3);
   }
 
   @Test

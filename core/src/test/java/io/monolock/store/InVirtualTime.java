@@ -13,31 +13,31 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.SignalType;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** A store in memory whose time passes only when a test says so, and lockers in the same time. */
+/** An in-memory store, and lockers on top of it, that share one virtual clock. */
 public abstract class InVirtualTime {
 
-  /** The clock, the timer and the only thread of all lockers. */
+  /** The clock, timer and publishOn scheduler of all lockers. */
   public final VirtualTimeScheduler time = VirtualTimeScheduler.create();
 
-  /** Where the keys are. */
+  /** The store that all lockers share. */
   public final InMemoryLockStore memory = InMemoryLockStore.create(time);
 
-  /** A builder of a locker in this time. */
+  /** Returns a builder for a locker that runs in virtual time. */
   protected final ReactiveLocker.Builder builder(LockStore store) {
     return ReactiveLocker.builder(store).timer(time).publishOn(time);
   }
 
-  /** Another locker over the same keys, as another process would be. */
+  /** Creates another locker on the same store, which acts like a separate process. */
   public final ReactiveLocker another() {
     return builder(memory).build();
   }
 
-  /** Subscribes with unbounded demand, runs what is due now, and keeps what comes. */
+  /** Subscribes with unbounded demand, runs all due tasks, and records the signals. */
   public final <T> SignalProbe<T> run(Publisher<T> publisher) {
     return run(publisher, Long.MAX_VALUE);
   }
 
-  /** Subscribes with this demand, runs what is due now, and keeps what comes. */
+  /** Subscribes with this demand, runs all due tasks, and records the signals. */
   public final <T> SignalProbe<T> run(Publisher<T> publisher, long demand) {
     SignalProbe<T> probe = new SignalProbe<>(demand);
     Flux.from(publisher).subscribe(probe);
@@ -45,24 +45,24 @@ public abstract class InVirtualTime {
     return probe;
   }
 
-  /** Cancels, and runs what is due now. */
+  /** Cancels the subscription and runs all due tasks. */
   public final void cancel(SignalProbe<?> probe) {
     probe.cancel();
     time.advanceTime();
   }
 
-  /** Lets this time pass, and runs what is due meanwhile. */
+  /** Advances virtual time and runs the tasks that become due. */
   public final void pass(Duration duration) {
     time.advanceTimeBy(duration);
   }
 
-  /** Whether the key has no holder. */
+  /** Returns whether the key has no holder. */
   public final boolean isFree(String key) {
     return memory.inspect(key).blockOptional().isEmpty();
   }
 
-  /** Signals nothing, and throws when it is cancelled. */
-  public static <T> Publisher<T> neverEndingAndNotToBeCancelled() {
+  /** Returns a publisher that never signals and throws when it is cancelled. */
+  public static <T> Publisher<T> neverAndThrowOnCancel() {
     return subscriber ->
         subscriber.onSubscribe(
             new Subscription() {
@@ -76,21 +76,21 @@ public abstract class InVirtualTime {
             });
   }
 
-  /** What a subscriber got. */
+  /** A subscriber that records its signals. */
   public static final class SignalProbe<T> extends BaseSubscriber<T> {
 
-    /** All values, in their order. */
+    /** All values, in order. */
     public final List<T> values = new CopyOnWriteArrayList<>();
 
-    /** The error, null if there was none. */
+    /** The error, or null if there was none. */
     public volatile Throwable error;
 
-    /** How it ended, null if it has not. */
+    /** The terminal signal, or null if the subscription is still active. */
     public volatile SignalType end;
 
     private final long demand;
 
-    /** Requests all. */
+    /** Creates a probe with unbounded demand. */
     public SignalProbe() {
       this(Long.MAX_VALUE);
     }
@@ -121,7 +121,7 @@ public abstract class InVirtualTime {
       end = type;
     }
 
-    /** The only value; fails the test when there is none or an error came. */
+    /** Returns the single value. Fails the test on an error or any other number of values. */
     public T value() {
       if (error != null || values.size() != 1) {
         throw new AssertionError("expected one value, got " + values, error);
@@ -129,7 +129,7 @@ public abstract class InVirtualTime {
       return values.get(0);
     }
 
-    /** The error; fails the test when there is none of this type. */
+    /** Returns the error. Fails the test unless there is an error of this type. */
     public <E extends Throwable> E error(Class<E> type) {
       if (!type.isInstance(error)) {
         throw new AssertionError("expected " + type.getSimpleName() + ", got " + values, error);
@@ -137,7 +137,7 @@ public abstract class InVirtualTime {
       return type.cast(error);
     }
 
-    /** Whether there was neither a value nor an end. */
+    /** Returns whether neither a value nor a terminal signal has arrived. */
     public boolean isPending() {
       return end == null && values.isEmpty();
     }

@@ -15,7 +15,7 @@ class RefreshPolicyTest {
   private static final long TTL = SECONDS.toNanos(30);
 
   @Test
-  void refreshesFallIntoFewSlotsShortlyBeforeAThirdOfTheTtl() {
+  void refreshesFallIntoFewSlotsShortlyBeforeThirdOfTtl() {
     Random random = new Random(1);
 
     List<Long> times =
@@ -30,7 +30,7 @@ class RefreshPolicyTest {
   }
 
   @Test
-  void retryDelayDoublesUpToAnEighthOfThePeriod() {
+  void retryDelayDoublesUpToEighthOfPeriod() {
     assertThat(
             Stream.of(1, 2, 3, 8, 1_000)
                 .map(failures -> NANOSECONDS.toMillis(RefreshPolicy.retryDelay(failures, TTL))))

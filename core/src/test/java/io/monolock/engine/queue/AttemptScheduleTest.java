@@ -28,7 +28,7 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void wakeUpGapDoublesWithEachRefusalUpToALimit() {
+  void wakeUpGapDoublesWithEachRefusalUpToLimit() {
     List<Long> gapsInMicros = new ArrayList<>();
     for (int i = 0; i < 7; i++) {
       refuse(0);
@@ -40,7 +40,7 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void wakeUpDuringAnAttemptTakesEffectAfterItsRefusal() {
+  void wakeUpDuringAttemptTakesEffectAfterRefusal() {
     schedule.onAttemptStarted();
     schedule.onWakeUp(0, true);
     assertThat(schedule.isDue(MS)).isFalse();
@@ -67,14 +67,14 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void waitBeforeTheFirstMoveDoesNotWidenTheGap() {
+  void waitBeforeFirstMoveDoesNotWidenGap() {
     gapAfterRefusalAt(8, 0);
 
     assertThat(gapAfterRefusalAt(7, 10_000 * MS)).isEqualTo(750_000);
   }
 
   @Test
-  void uselessWakeUpsWidenTheGapUntilTheWaiterMovesUp() {
+  void spuriousWakeUpsWidenGapUntilWaiterMovesUp() {
     for (int i = 0; i < 100; i++) {
       gapAfterRefusalAt(1, 0);
     }
@@ -84,7 +84,7 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void onlyQuietTimeNarrowsTheGapAgain() {
+  void onlyQuietTimeNarrowsGap() {
     for (int i = 0; i < 100; i++) {
       gapAfterRefusalAt(1, 0);
     }
@@ -108,14 +108,14 @@ class AttemptScheduleTest {
   }
 
   @Test
-  void waiterThatBecomesFirstInAFastQueueSpinsBriefly() {
+  void newHeadOfFastQueueSpinsBriefly() {
     gapAfterRefusalAt(1, 0);
 
     assertThat(attemptsWithoutGap(MS)).isEqualTo(3);
   }
 
   @Test
-  void nothingShortensAYield() {
+  void yieldIsNotShortenedByAnyEvent() {
     schedule.yieldUntil(10 * MS);
 
     schedule.onWakeUp(0, false);

@@ -31,7 +31,7 @@ class LocalHandOffTest {
   }
 
   @Test
-  void onlyOptionsThatReachTheStoreMustMatch() {
+  void onlyOptionsSentToStoreMustMatch() {
     assertThat(Compatibility.isInterchangeable(OPTIONS, OPTIONS.finishOnCancel(true))).isTrue();
     assertThat(
             List.of(

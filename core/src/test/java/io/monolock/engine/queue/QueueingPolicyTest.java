@@ -29,7 +29,7 @@ class QueueingPolicyTest {
   }
 
   @Test
-  void waiterThatDefersWithoutAnEntryAttemptsAgainUnlessItHasARival() {
+  void deferringWaiterWithoutEntryRetriesUnlessItHasRival() {
     Queueing deferring = new Queueing(true, false, 0);
 
     assertThat(policy.onRefused(deferring, busy(1, false), false, 7))
@@ -39,7 +39,7 @@ class QueueingPolicyTest {
   }
 
   @Test
-  void waiterJoinsOnlyOnceItIsNotifiedAndHasOneKeyAndNoRival() {
+  void waiterJoinsOnlyIfNotifiedWithOneKeyAndNoRival() {
     assertThat(notified(1).joins(true, false, 0)).isTrue();
     assertThat(notified(1).joins(false, false, 0)).isFalse();
     assertThat(notified(1).joins(true, true, 0)).isFalse();
@@ -47,7 +47,7 @@ class QueueingPolicyTest {
   }
 
   @Test
-  void waiterDoesNotJoinUntilTheStoreHasReportedAChange() {
+  void waiterDoesNotJoinUntilStoreHasReportedChange() {
     assertThat(policy.joins(true, false, 0)).isFalse();
 
     policy.onChangeNotified();
@@ -62,7 +62,7 @@ class QueueingPolicyTest {
   }
 
   @Test
-  void waiterBypassesAQueueThatDoesNotMove() {
+  void waiterBypassesStalledQueue() {
     long stall = MILLISECONDS.toNanos(250);
     long third = policy.onRefused(JOINED, busy(3, false), false, 0);
     assertThat(third).isBetween(2 * stall, 3 * stall);
@@ -74,14 +74,14 @@ class QueueingPolicyTest {
   }
 
   @Test
-  void waiterThatIsOvertakenInTheQueueBypassesItAtOnce() {
+  void overtakenWaiterBypassesQueueImmediately() {
     assertThat(policy.onRefused(JOINED, busy(0, false), false, 0)).isEqualTo(Nanos.NEVER);
 
     assertThat(policy.onRefused(JOINED, busy(1, false), false, 7)).isEqualTo(7);
   }
 
   @Test
-  void rejectionSuspendsQueueingForAllKeysUnlessTheStoreHasAcceptedIt() {
+  void rejectionSuspendsQueueingForAllKeysUntilStoreAcceptsIt() {
     assertThat(policy.onRejected(JOINED, false, 0)).isTrue();
     policy.onRefused(Queueing.PLAIN, busy(0, true), false, 0);
 

@@ -26,14 +26,14 @@ class TimeSliceTest {
 
   @ParameterizedTest
   @CsvSource({"100, 5", "1000, 16", "3000, 48", "50000, 100"})
-  void contendedSliceScalesWithTheRoundTripWithinTheTurn(long roundTripMicros, long millis) {
+  void contendedSliceScalesWithRoundTripUpToTurn(long roundTripMicros, long millis) {
     loseKeysDuringYield(roundTripMicros * 1_000);
 
     assertThat(lengthInMillis()).isEqualTo(millis);
   }
 
   @Test
-  void slowResponseIsForgottenWithTheNextFastOne() {
+  void slowRoundTripIsReplacedByNextMeasurement() {
     loseKeysDuringYield(500 * MS);
     loseKeysDuringYield(MS);
 
@@ -41,7 +41,7 @@ class TimeSliceTest {
   }
 
   @Test
-  void unusedYieldDoublesTheSlice() {
+  void unusedYieldDoublesSlice() {
     loseKeysDuringYield(MS);
 
     slice.startYielding(0, 16 * MS);
@@ -51,7 +51,7 @@ class TimeSliceTest {
   }
 
   @Test
-  void refusalOfAnAttemptFromBeforeTheYieldIsNotCompetition() {
+  void refusalOfAttemptSentBeforeYieldEndsIsNotContention() {
     long end = slice.startYielding(0, 100 * MS);
 
     slice.onRefused(end - MS, end);

@@ -18,7 +18,7 @@ class EngineLockTest {
   }
 
   @Test
-  void deferredActionsRunInOrderAfterTheOutermostTransition() {
+  void deferredActionsRunInOrderAfterOutermostTransition() {
     lock.run(
         () -> {
           lock.afterUnlock(event("first"));
@@ -47,7 +47,7 @@ class EngineLockTest {
   }
 
   @Test
-  void deferringOutsideATransitionIsDetected() {
+  void deferringOutsideTransitionIsDetected() {
     assertThatThrownBy(() -> lock.afterUnlock(event("action"))).isInstanceOf(AssertionError.class);
   }
 }

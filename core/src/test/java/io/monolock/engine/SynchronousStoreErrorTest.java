@@ -15,8 +15,8 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 
-/** A store that begins to refuse for good, in the thread that asks. */
-class RefusedAtOnceTest {
+/** A store that starts to fail permanently, and does so on the calling thread. */
+class SynchronousStoreErrorTest {
 
   private static final int WAITERS = 10_000;
   private static final LockOptions OPTIONS =
@@ -24,15 +24,15 @@ class RefusedAtOnceTest {
 
   private final ScriptedStore store = new ScriptedStore(InMemoryLockStore.create());
   private final ReactiveLocker locker = ReactiveLocker.create(store);
-  private final Map<Object, Integer> told = new ConcurrentHashMap<>();
+  private final Map<Object, Integer> errorCounts = new ConcurrentHashMap<>();
 
   @Test
-  void allWaitersEndWithTheRefusal() {
+  void allWaitersFailWithPermanentError() {
     locker.acquire("a", OPTIONS).block(Duration.ofSeconds(5));
     for (int i = 0; i < WAITERS; i++) {
       locker
           .acquire("a", OPTIONS)
-          .subscribe(lock -> {}, e -> told.merge(reason(e), 1, Integer::sum));
+          .subscribe(lock -> {}, e -> errorCounts.merge(reason(e), 1, Integer::sum));
     }
     store.always(
         ScriptedStore.StoreOperation.ACQUIRE,
@@ -42,12 +42,12 @@ class RefusedAtOnceTest {
         .atMost(Duration.ofSeconds(50))
         .untilAsserted(
             () ->
-                assertThat(told)
+                assertThat(errorCounts)
                     .as("errors of %s waiters", WAITERS)
                     .containsOnly(entry(StoreProblem.Reason.PERMISSION, WAITERS)));
   }
 
   private static Object reason(Throwable e) {
-    return e instanceof LockStoreException trouble ? trouble.reason() : e.getClass();
+    return e instanceof LockStoreException storeError ? storeError.reason() : e.getClass();
   }
 }

@@ -24,7 +24,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -38,28 +37,31 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** What runs on which thread, with real ones. */
-@DisplayName("G7: users' code runs on publishOn, never on the store's or the timer's thread")
+/** Application code runs on {@code publishOn}, never on the store's or the timer's thread. */
 @Timeout(60)
-class ThreadsTest {
+class CallbackThreadsTest {
 
   private static final Duration TTL = Duration.ofSeconds(30);
 
-  private static final Scheduler USERS = Schedulers.newBoundedElastic(4, 1_000, "users");
+  private static final Scheduler CALLBACKS = Schedulers.newBoundedElastic(4, 1_000, "users");
 
-  private static final Scheduler WIRE = Schedulers.newSingle("wire");
+  private static final Scheduler EVENT_LOOP = Schedulers.newSingle("wire");
 
   /** Timer tasks run on the test's thread, when it advances the time. */
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
 
   private final InMemoryLockStore memory = InMemoryLockStore.create(time);
-  private final LockStore store = new AnsweringOn(memory, WIRE);
+  private final LockStore store = new EventLoopStore(memory, EVENT_LOOP);
 
-  /** What happened, and on which thread. */
-  private final Map<String, String> seen = new ConcurrentHashMap<>();
+  /** The thread on which each event occurred. */
+  private final Map<String, String> threadByEvent = new ConcurrentHashMap<>();
 
   private final ReactiveLocker locker =
-      ReactiveLocker.builder(store).publishOn(USERS).timer(time).observer(noting()).build();
+      ReactiveLocker.builder(store)
+          .publishOn(CALLBACKS)
+          .timer(time)
+          .observer(threadRecordingObserver())
+          .build();
 
   @AfterEach
   void close() {
@@ -80,25 +82,25 @@ class ThreadsTest {
   }
 
   @AfterAll
-  static void disposeOfThreads() {
-    USERS.dispose();
+  static void disposeSchedulers() {
+    CALLBACKS.dispose();
 
-    WIRE.dispose();
+    EVENT_LOOP.dispose();
   }
 
-  private void note(String what) {
-    seen.put(what, Thread.currentThread().getName());
+  private void recordThread(String event) {
+    threadByEvent.put(event, Thread.currentThread().getName());
   }
 
-  private void assertOnUsersThreads(String... whats) {
-    for (String what : whats) {
-      await().untilAsserted(() -> assertThat(seen).containsKey(what));
-      assertThat(seen.get(what)).as(what).startsWith("users");
+  private void assertOnCallbackThreads(String... events) {
+    for (String event : events) {
+      await().untilAsserted(() -> assertThat(threadByEvent).containsKey(event));
+      assertThat(threadByEvent.get(event)).as(event).startsWith("users");
     }
   }
 
   @Test
-  void aSchedulerThatThrowsKeepsNoCallerWaiting() {
+  void signalsAreDeliveredIfPublishOnSchedulerThrows() {
     Scheduler throwing =
         new Scheduler() {
           @Override
@@ -119,30 +121,30 @@ class ThreadsTest {
   }
 
   @Test
-  void grantsRefusalsAndAnswersArriveOnPublishOn() {
-    Lock lock = locker.acquire("a", TTL).doOnNext(any -> note("grant")).block();
-    locker.tryAcquire("a", TTL).doOnTerminate(() -> note("empty")).block();
+  void grantsRefusalsAndRepliesArriveOnPublishOn() {
+    Lock lock = locker.acquire("a", TTL).doOnNext(any -> recordThread("grant")).block();
+    locker.tryAcquire("a", TTL).doOnTerminate(() -> recordThread("empty")).block();
     locker
         .acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ZERO))
-        .doOnError(any -> note("refusal"))
+        .doOnError(any -> recordThread("refusal"))
         .onErrorComplete()
         .block();
     locker
         .acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ofMillis(20)))
-        .doOnError(any -> note("end of waiting"))
+        .doOnError(any -> recordThread("end of waiting"))
         .onErrorComplete()
         .subscribe();
-    assertOnUsersThreads("observer waiting");
+    assertOnCallbackThreads("observer waiting");
     time.advanceTimeBy(Duration.ofMillis(20));
-    lock.ttl().doOnNext(any -> note("ttl")).block();
-    lock.extend(TTL).doOnTerminate(() -> note("extend")).block();
-    locker.inspect("a").doOnNext(any -> note("inspect")).block();
-    lock.release().doOnNext(any -> note("release")).block();
-    lock.release().doOnNext(any -> note("repeated release")).block();
-    lock.extend(TTL).doOnError(any -> note("lost")).onErrorComplete().block();
-    lock.ttl().doOnNext(any -> note("ttl of a lost lock")).block();
+    lock.ttl().doOnNext(any -> recordThread("ttl")).block();
+    lock.extend(TTL).doOnTerminate(() -> recordThread("extend")).block();
+    locker.inspect("a").doOnNext(any -> recordThread("inspect")).block();
+    lock.release().doOnNext(any -> recordThread("release")).block();
+    lock.release().doOnNext(any -> recordThread("repeated release")).block();
+    lock.extend(TTL).doOnError(any -> recordThread("lost")).onErrorComplete().block();
+    lock.ttl().doOnNext(any -> recordThread("ttl of a lost lock")).block();
 
-    assertOnUsersThreads(
+    assertOnCallbackThreads(
         "grant",
         "empty",
         "refusal",
@@ -161,22 +163,22 @@ class ThreadsTest {
   }
 
   @Test
-  void bodyIsSubscribedAndItsResultArrivesOnPublishOn() {
+  void bodyAndItsResultRunOnPublishOn() {
     locker
-        .withLock("a", TTL, Mono.fromRunnable(() -> note("body")).thenReturn(1))
-        .doOnNext(any -> note("value"))
+        .withLock("a", TTL, Mono.fromRunnable(() -> recordThread("body")).thenReturn(1))
+        .doOnNext(any -> recordThread("value"))
         .block();
     locker
         .withLock("a", TTL, Mono.error(new Exception("own")))
-        .doOnError(any -> note("error"))
+        .doOnError(any -> recordThread("error"))
         .onErrorComplete()
         .block();
 
-    assertOnUsersThreads("body", "value", "error");
+    assertOnCallbackThreads("body", "value", "error");
   }
 
   @Test
-  void bodyIsCancelledOnPublishOnWhateverThreadCancels() {
+  void bodyIsCancelledOnPublishOn() {
     CountDownLatch begun = new CountDownLatch(1);
     Disposable scope =
         locker
@@ -185,17 +187,17 @@ class ThreadsTest {
                 TTL,
                 Mono.never()
                     .doOnSubscribe(any -> begun.countDown())
-                    .doOnCancel(() -> note("cancel")))
+                    .doOnCancel(() -> recordThread("cancel")))
             .subscribe();
     awaitLatch(begun);
 
     scope.dispose();
 
-    assertOnUsersThreads("cancel");
+    assertOnCallbackThreads("cancel");
   }
 
   @Test
-  void restOfAFinishingBodyIsDemandedOnPublishOnWhateverThreadCancels() {
+  void remainderOfFinishOnCancelBodyIsRequestedOnPublishOn() {
     CountDownLatch begun = new CountDownLatch(1);
     Disposable scope =
         locker
@@ -204,7 +206,7 @@ class ThreadsTest {
                 LockOptions.of(TTL).finishOnCancel(true),
                 lock ->
                     Flux.never()
-                        .doOnRequest(n -> note(n == 1 ? "first demand" : "rest"))
+                        .doOnRequest(n -> recordThread(n == 1 ? "first demand" : "rest"))
                         .doOnRequest(any -> begun.countDown()))
             .subscribeWith(
                 new BaseSubscriber<>() {
@@ -217,11 +219,11 @@ class ThreadsTest {
 
     scope.dispose();
 
-    assertOnUsersThreads("first demand", "rest");
+    assertOnCallbackThreads("first demand", "rest");
   }
 
   @Test
-  void lossAndTheCancelOfItsBodyArriveOnPublishOn() {
+  void lossAndBodyCancellationArriveOnPublishOn() {
     CountDownLatch begun = new CountDownLatch(1);
     Mono<Object> scope =
         locker
@@ -230,8 +232,8 @@ class ThreadsTest {
                 TTL,
                 Mono.never()
                     .doOnSubscribe(any -> begun.countDown())
-                    .doOnCancel(() -> note("cancel")))
-            .doOnError(any -> note("loss"))
+                    .doOnCancel(() -> recordThread("cancel")))
+            .doOnError(any -> recordThread("loss"))
             .onErrorComplete();
     scope.subscribe();
     awaitLatch(begun);
@@ -239,40 +241,42 @@ class ThreadsTest {
     memory.forceRelease("a").block();
     time.advanceTimeBy(TTL.dividedBy(3));
 
-    assertOnUsersThreads("cancel", "loss", "observer lost");
+    assertOnCallbackThreads("cancel", "loss", "observer lost");
   }
 
   @Test
-  void lossAtTheDeadlineArrivesOnPublishOn() {
+  void lossAtDeadlineArrivesOnPublishOn() {
     Lock lock = locker.acquire("a", LockOptions.of(TTL).autoRefresh(false)).block();
 
-    advanceUntilDone(lock.keepAlive().doOnError(any -> note("loss")).onErrorComplete());
+    advanceUntilDone(lock.keepAlive().doOnError(any -> recordThread("loss")).onErrorComplete());
 
-    assertOnUsersThreads("loss", "observer lost");
+    assertOnCallbackThreads("loss", "observer lost");
   }
 
   @Test
-  void closingArrivesOnPublishOn() {
+  void closeSignalsArriveOnPublishOn() {
     CountDownLatch begun = new CountDownLatch(1);
     locker
         .withLock(
             "a",
             TTL,
-            Mono.never().doOnSubscribe(any -> begun.countDown()).doOnCancel(() -> note("cancel")))
-        .doOnError(any -> note("closed"))
+            Mono.never()
+                .doOnSubscribe(any -> begun.countDown())
+                .doOnCancel(() -> recordThread("cancel")))
+        .doOnError(any -> recordThread("closed"))
         .onErrorComplete()
         .subscribe();
     awaitLatch(begun);
 
-    locker.close().doOnTerminate(() -> note("close")).block();
+    locker.close().doOnTerminate(() -> recordThread("close")).block();
 
-    assertOnUsersThreads("cancel", "closed", "close");
+    assertOnCallbackThreads("cancel", "closed", "close");
   }
 
   @Test
-  void bodyThatBlocksDoesNotDelayTheRefreshOfAnotherLock() {
+  void blockingBodyDoesNotDelayRefreshOfOtherLock() {
     Lock other = locker.acquire("other", TTL).block();
-    Disposable keeping = other.keepAlive().subscribe(any -> {}, e -> note("lost"));
+    Disposable keeping = other.keepAlive().subscribe(any -> {}, e -> recordThread("lost"));
     CountDownLatch end = new CountDownLatch(1);
     CountDownLatch begun = new CountDownLatch(1);
     locker
@@ -289,18 +293,17 @@ class ThreadsTest {
 
     for (int second = 0; second < 2 * TTL.toSeconds(); second++) {
       time.advanceTimeBy(Duration.ofSeconds(1));
-      Mono.just("responses processed").publishOn(WIRE).block();
+      Mono.just("responses processed").publishOn(EVENT_LOOP).block();
     }
     end.countDown();
 
     assertThat(other.isValid()).isTrue();
-    assertThat(seen).doesNotContainKey("lost");
+    assertThat(threadByEvent).doesNotContainKey("lost");
     keeping.dispose();
   }
 
   @RepeatedTest(20)
-  @DisplayName("a loss and an element at once are signalled one after the other")
-  void lossAndElementAtOnceAreSerialised() {
+  void concurrentLossAndElementAreSerialized() {
     CountDownLatch ended = new CountDownLatch(1);
     AtomicInteger inside = new AtomicInteger();
     AtomicInteger violations = new AtomicInteger();
@@ -354,7 +357,7 @@ class ThreadsTest {
   }
 
   @RepeatedTest(20)
-  void manyReleasesAtOnceAreOne() {
+  void concurrentReleasesAllReturnTrue() {
     Lock lock = locker.acquire("a", TTL).block();
 
     var outcomes =
@@ -374,62 +377,62 @@ class ThreadsTest {
     }
   }
 
-  /** Notes the thread of every call. */
-  private LockObserver noting() {
+  /** Returns an observer that records the thread of every event. */
+  private LockObserver threadRecordingObserver() {
     return (LockObserver)
         Proxy.newProxyInstance(
             LockObserver.class.getClassLoader(),
             new Class<?>[] {LockObserver.class},
             (proxy, method, arguments) -> {
-              note("observer " + method.getName());
+              recordThread("observer " + method.getName());
               return null;
             });
   }
 
-  /** A store whose answers arrive on a thread of its own. */
-  private static final class AnsweringOn extends DelegatingLockStore {
+  /** A store that replies on its own thread. */
+  private static final class EventLoopStore extends DelegatingLockStore {
 
-    private final Scheduler wire;
+    private final Scheduler eventLoop;
 
-    AnsweringOn(LockStore store, Scheduler wire) {
+    EventLoopStore(LockStore store, Scheduler eventLoop) {
       super(store);
-      this.wire = wire;
+      this.eventLoop = eventLoop;
     }
 
     @Override
     public Mono<Grant> acquire(
         LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return store.acquire(keys, token, metadata, ttl, fenced).publishOn(wire);
+      return store.acquire(keys, token, metadata, ttl, fenced).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return store.extend(keys, token, ttl).publishOn(wire);
+      return store.extend(keys, token, ttl).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return store.release(keys, token, keepFor).publishOn(wire);
+      return store.release(keys, token, keepFor).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Duration> remaining(LockKeys keys, String token) {
-      return store.remaining(keys, token).publishOn(wire);
+      return store.remaining(keys, token).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Holder> inspect(String key) {
-      return store.inspect(key).publishOn(wire);
+      return store.inspect(key).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Boolean> forceRelease(String key) {
-      return store.forceRelease(key).publishOn(wire);
+      return store.forceRelease(key).publishOn(eventLoop);
     }
 
     @Override
     public Mono<Void> close() {
-      return store.close().publishOn(wire);
+      return store.close().publishOn(eventLoop);
     }
   }
 }

@@ -14,18 +14,18 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
-/** Delays each command, response and notification by a one-way latency, and counts acquisitions. */
-final class DistantStore extends DelegatingLockStore {
+/** Delays each command, reply and notification by a one-way latency, and counts attempts. */
+final class LatencyStore extends DelegatingLockStore {
 
   private final Duration latency;
   private final Scheduler time;
   private final AtomicInteger attempts;
 
-  DistantStore(LockStore store, Duration latency, Scheduler time) {
+  LatencyStore(LockStore store, Duration latency, Scheduler time) {
     this(store, latency, time, new AtomicInteger());
   }
 
-  DistantStore(LockStore store, Duration latency, Scheduler time, AtomicInteger attempts) {
+  LatencyStore(LockStore store, Duration latency, Scheduler time, AtomicInteger attempts) {
     super(store);
     this.latency = latency;
     this.time = time;
@@ -38,12 +38,12 @@ final class DistantStore extends DelegatingLockStore {
 
   @Override
   public LockStore weighted(int weight) {
-    return new DistantStore(store.weighted(weight), latency, time, attempts);
+    return new LatencyStore(store.weighted(weight), latency, time, attempts);
   }
 
   @Override
   public LockStore in(Mode mode) {
-    return new DistantStore(store.in(mode), latency, time, attempts);
+    return new LatencyStore(store.in(mode), latency, time, attempts);
   }
 
   @Override

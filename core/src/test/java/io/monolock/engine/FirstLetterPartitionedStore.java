@@ -15,14 +15,14 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import reactor.core.publisher.Mono;
 
-/** A store that can take only the keys with the same first letter in one call. */
-final class ByFirstLetter extends DelegatingLockStore {
+/** A store that partitions keys by their first letter and accepts one partition per call. */
+final class FirstLetterPartitionedStore extends DelegatingLockStore {
 
-  ByFirstLetter(LockStore store) {
+  FirstLetterPartitionedStore(LockStore store) {
     super(store);
   }
 
-  /** Other lockers go on using the delegate. */
+  /** Leaves the delegate open, because other lockers still use it. */
   @Override
   public Mono<Void> close() {
     return Mono.empty();
@@ -40,21 +40,21 @@ final class ByFirstLetter extends DelegatingLockStore {
 
   @Override
   public LockStore in(Mode mode) {
-    return new ByFirstLetter(store.in(mode));
+    return new FirstLetterPartitionedStore(store.in(mode));
   }
 
   @Override
   public LockStore weighted(int weight) {
-    return new ByFirstLetter(store.weighted(weight));
+    return new FirstLetterPartitionedStore(store.weighted(weight));
   }
 
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return store.acquire(onePart(keys), token, metadata, ttl, fenced, turn);
+    return store.acquire(requireSinglePart(keys), token, metadata, ttl, fenced, turn);
   }
 
-  private LockKeys onePart(LockKeys keys) {
+  private LockKeys requireSinglePart(LockKeys keys) {
     assertThat(partition(keys)).hasSize(1);
     return keys;
   }
@@ -62,21 +62,21 @@ final class ByFirstLetter extends DelegatingLockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return store.acquire(onePart(keys), token, metadata, ttl, fenced);
+    return store.acquire(requireSinglePart(keys), token, metadata, ttl, fenced);
   }
 
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return store.extend(onePart(keys), token, ttl);
+    return store.extend(requireSinglePart(keys), token, ttl);
   }
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return store.release(onePart(keys), token, keepFor);
+    return store.release(requireSinglePart(keys), token, keepFor);
   }
 
   @Override
   public Mono<Duration> remaining(LockKeys keys, String token) {
-    return store.remaining(onePart(keys), token);
+    return store.remaining(requireSinglePart(keys), token);
   }
 }

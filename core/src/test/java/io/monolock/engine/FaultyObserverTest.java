@@ -27,29 +27,29 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.context.ContextView;
 
-/** Observers that are slow, or throw, on real threads. */
-class ObserverTroubleTest {
+/** Observers that are slow or throw, on real threads. */
+class FaultyObserverTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1));
 
-  /** Enough that some of them are signalled on each thread. */
+  /** Enough keys that every callback thread delivers some signals. */
   private static final int KEYS = 16 * Runtime.getRuntime().availableProcessors();
 
-  private static final Duration LONG = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  private volatile boolean over;
+  private volatile boolean testEnded;
 
   @AfterEach
-  void end() {
-    over = true;
+  void stopLoad() {
+    testEnded = true;
   }
 
-  /** Asks for locks more often than the observer can be told, until the test is over. */
+  /** Acquires locks faster than the observer can process the events, until the test ends. */
   private void load(ReactiveLocker locker, long pause) {
     Thread load =
         new Thread(
             () -> {
-              for (int i = 0; !over; i++) {
+              for (int i = 0; !testEnded; i++) {
                 locker.tryAcquire("load" + i % 64, OPTIONS).flatMap(Lock::release).subscribe();
                 LockSupport.parkNanos(pause);
               }
@@ -59,16 +59,16 @@ class ObserverTroubleTest {
     load.start();
   }
 
-  private void assertGivesSignals(ReactiveLocker locker) {
+  private void assertSignalsAreDelivered(ReactiveLocker locker) {
     for (int round = 0; round < 5; round++) {
       List<Integer> signalled =
           Flux.range(0, KEYS)
               .flatMap(
                   i -> locker.withLock("key" + i, OPTIONS, lock -> Mono.just(i)).onErrorComplete(),
                   KEYS)
-              .take(LONG, Schedulers.boundedElastic())
+              .take(TIMEOUT, Schedulers.boundedElastic())
               .collectList()
-              .block(LONG.multipliedBy(2));
+              .block(TIMEOUT.multipliedBy(2));
 
       assertThat(signalled).as("keys signalled in round %s", round).hasSize(KEYS);
     }
@@ -77,31 +77,31 @@ class ObserverTroubleTest {
   @Test
   void slowObserverDelaysOnlyItsOwnEvents() {
     ReactiveLocker locker =
-        ReactiveLocker.builder(InMemoryLockStore.create()).observer(new Slow()).build();
+        ReactiveLocker.builder(InMemoryLockStore.create()).observer(new SlowObserver()).build();
     load(locker, 20_000);
 
-    assertGivesSignals(locker);
+    assertSignalsAreDelivered(locker);
   }
 
   @Test
-  void boundOfTheBacklogOfAnObserverThatHangsIsToldOnce() {
-    CountDownLatch free = new CountDownLatch(1);
+  void backlogOverflowOfBlockedObserverIsLoggedOnce() {
+    CountDownLatch unblock = new CountDownLatch(1);
     LockObserver hanging =
         new LockObserver() {
           @Override
           public void asked(long id, Set<String> keys, ContextView context) {
             try {
-              free.await();
+              unblock.await();
             } catch (InterruptedException e) {
               Thread.currentThread().interrupt();
             }
           }
         };
-    Scheduler users = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
+    Scheduler callbacks = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try (CapturedLog log = new CapturedLog()) {
       ReactiveLocker locker =
           ReactiveLocker.builder(InMemoryLockStore.create())
-              .publishOn(users)
+              .publishOn(callbacks)
               .observer(hanging)
               .build();
       for (int i = 0; i < 40_000; i++) {
@@ -113,24 +113,24 @@ class ObserverTroubleTest {
           .as("warnings about the observer")
           .hasSize(1);
     } finally {
-      free.countDown();
-      users.dispose();
+      unblock.countDown();
+      callbacks.dispose();
     }
   }
 
   @Test
-  void observerHearsTheEndOfWhatItHasHeardOfHoweverSlowItIs() {
-    CountDownLatch free = new CountDownLatch(1);
-    AtomicInteger heard = new AtomicInteger();
+  void slowObserverReceivesEndEventForEveryStartEvent() {
+    CountDownLatch unblock = new CountDownLatch(1);
+    AtomicInteger acquiredEvents = new AtomicInteger();
     Set<Long> held = ConcurrentHashMap.newKeySet();
     LockObserver hanging =
         new LockObserver() {
           @Override
           public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
             held.add(id);
-            heard.incrementAndGet();
+            acquiredEvents.incrementAndGet();
             try {
-              free.await();
+              unblock.await();
             } catch (InterruptedException e) {
               Thread.currentThread().interrupt();
             }
@@ -141,67 +141,67 @@ class ObserverTroubleTest {
             held.remove(id);
           }
         };
-    Scheduler users = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
+    Scheduler callbacks = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try {
       ReactiveLocker locker =
           ReactiveLocker.builder(InMemoryLockStore.create())
-              .publishOn(users)
+              .publishOn(callbacks)
               .observer(hanging)
               .build();
       List<Lock> locks =
           Flux.range(0, 100)
               .concatMap(i -> locker.acquire("held" + i, OPTIONS))
               .collectList()
-              .block(LONG);
+              .block(TIMEOUT);
       for (int i = 0; i < 40_000; i++) {
         locker.tryAcquire("held0", OPTIONS).subscribe();
       }
-      Flux.fromIterable(locks).concatMap(Lock::release).blockLast(LONG);
+      Flux.fromIterable(locks).concatMap(Lock::release).blockLast(TIMEOUT);
 
-      free.countDown();
+      unblock.countDown();
 
-      await().atMost(LONG).untilAsserted(() -> assertThat(heard).hasValue(100));
-      await().atMost(LONG).untilAsserted(() -> assertThat(held).isEmpty());
+      await().atMost(TIMEOUT).untilAsserted(() -> assertThat(acquiredEvents).hasValue(100));
+      await().atMost(TIMEOUT).untilAsserted(() -> assertThat(held).isEmpty());
     } finally {
-      free.countDown();
-      users.dispose();
+      unblock.countDown();
+      callbacks.dispose();
     }
   }
 
   @Test
-  void checkedExceptionOfAnObserverEndsNothing() {
-    AtomicInteger told = new AtomicInteger();
+  void checkedExceptionFromObserverDoesNotStopLaterEvents() {
+    AtomicInteger acquiredCalls = new AtomicInteger();
     LockObserver throwing =
         new LockObserver() {
           @Override
           public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
-            if (told.incrementAndGet() == 1) {
-              sneak(new IOException("by test"));
+            if (acquiredCalls.incrementAndGet() == 1) {
+              sneakyThrow(new IOException("by test"));
             }
           }
         };
     ReactiveLocker locker =
         ReactiveLocker.builder(InMemoryLockStore.create()).observer(throwing).build();
     for (int i = 0; i < 100; i++) {
-      locker.withLock("a", OPTIONS, lock -> Mono.just(1)).block(LONG);
+      locker.withLock("a", OPTIONS, lock -> Mono.just(1)).block(TIMEOUT);
     }
 
-    await().atMost(LONG).untilAsserted(() -> assertThat(told).hasValue(100));
+    await().atMost(TIMEOUT).untilAsserted(() -> assertThat(acquiredCalls).hasValue(100));
   }
 
-  /** Throws a checked exception without saying so, as code in Kotlin may. */
+  /** Throws a checked exception without declaring it, as Kotlin code can. */
   @SuppressWarnings("unchecked")
-  private static <E extends Throwable> void sneak(Throwable e) throws E {
+  private static <E extends Throwable> void sneakyThrow(Throwable e) throws E {
     throw (E) e;
   }
 
-  /** Needs a moment for each event, until the test is over. */
-  private final class Slow implements LockObserver {
+  /** Spins briefly for each event, until the test ends. */
+  private final class SlowObserver implements LockObserver {
     private long done;
 
     private void work() {
-      long end = System.nanoTime() + 100_000;
-      while (System.nanoTime() < end && !over) {
+      long stopLoad = System.nanoTime() + 100_000;
+      while (System.nanoTime() < stopLoad && !testEnded) {
         done++;
       }
     }

@@ -36,9 +36,10 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Each way to lock takes a key or several, the defaults, a ttl or options, and any kind of body.
+ * Each locking method has overloads for one or several keys, for the defaults, a TTL or options,
+ * and for each body type.
  */
-class FormsTest {
+class LockerOverloadsTest {
 
   private static final Duration DEFAULT = Duration.ofSeconds(20);
   private static final Duration TTL = Duration.ofSeconds(40);
@@ -63,7 +64,7 @@ class FormsTest {
           Function.class,
           (Function<Lock, Mono<String>>) lock -> Mono.just("body"));
 
-  /** The kinds of bodies of each way. */
+  /** The body types that each method accepts. */
   private static final Map<String, Set<Class<?>>> BODIES =
       Map.of(
           "tryAcquire", Set.of(),
@@ -73,7 +74,7 @@ class FormsTest {
           "tryWithLock", Set.of(Mono.class, Function.class),
           "withLockMany", Set.of(Flux.class, Function.class));
 
-  private final Map<String, Duration> asked = new HashMap<>();
+  private final Map<String, Duration> requestedTtls = new HashMap<>();
 
   private final ReactiveLocker locker =
       ReactiveLocker.builder(
@@ -81,7 +82,7 @@ class FormsTest {
                 @Override
                 public Mono<Grant> acquire(
                     LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-                  keys.asSet().forEach(key -> asked.put(key, ttl));
+                  keys.asSet().forEach(key -> requestedTtls.put(key, ttl));
                   return super.acquire(keys, token, metadata, ttl, fenced);
                 }
               })
@@ -93,7 +94,7 @@ class FormsTest {
     locker.close().block(TTL);
   }
 
-  static Stream<Method> forms() {
+  static Stream<Method> overloads() {
     return Stream.of(ReactiveLocker.class.getMethods())
         .filter(method -> BODIES.containsKey(method.getName()));
   }
@@ -106,38 +107,39 @@ class FormsTest {
   }
 
   @Test
-  void allOfThemExist() {
+  void allOverloadsExist() {
     Set<String> expected =
         BODIES.entrySet().stream()
             .flatMap(
-                way ->
+                entry ->
                     Stream.of("String", "Collection")
                         .flatMap(
                             keys ->
                                 Stream.of("", ", Duration", ", LockOptions")
-                                    .map(how -> way.getKey() + "(" + keys + how))
+                                    .map(optionsType -> entry.getKey() + "(" + keys + optionsType))
                         .flatMap(
                             start ->
-                                way.getValue().isEmpty()
+                                entry.getValue().isEmpty()
                                     ? Stream.of(start + ")")
-                                    : way.getValue().stream()
+                                    : entry.getValue().stream()
                                         .map(body -> start + ", " + body.getSimpleName() + ")")))
             .collect(Collectors.toSet());
 
-    assertThat(forms().map(FormsTest::signature)).containsExactlyInAnyOrderElementsOf(expected);
+    assertThat(overloads().map(LockerOverloadsTest::signature))
+        .containsExactlyInAnyOrderElementsOf(expected);
   }
 
   @ParameterizedTest
-  @MethodSource("forms")
-  void eachLocksWhatItIsGiven(Method form) throws ReflectiveOperationException {
-    Object[] arguments = Stream.of(form.getParameterTypes()).map(ARGUMENTS::get).toArray();
-    List<Class<?>> types = List.of(form.getParameterTypes());
+  @MethodSource("overloads")
+  void overloadLocksGivenKeysWithGivenTtl(Method overload) throws ReflectiveOperationException {
+    Object[] arguments = Stream.of(overload.getParameterTypes()).map(ARGUMENTS::get).toArray();
+    List<Class<?>> types = List.of(overload.getParameterTypes());
 
-    Object value = Flux.from((Publisher<?>) form.invoke(locker, arguments)).blockFirst(TTL);
+    Object value = Flux.from((Publisher<?>) overload.invoke(locker, arguments)).blockFirst(TTL);
 
-    assertThat(asked.keySet())
+    assertThat(requestedTtls.keySet())
         .isEqualTo(types.contains(String.class) ? Set.of("a") : Set.of("a", "b"));
-    assertThat(asked.values())
+    assertThat(requestedTtls.values())
         .containsOnly(
             types.contains(Duration.class)
                 ? TTL
@@ -150,28 +152,28 @@ class FormsTest {
   }
 
   @ParameterizedTest
-  @MethodSource("forms")
-  void nullIsRefusedAtTheCallForEachArgument(Method form) {
-    for (int i = 0; i < form.getParameterCount(); i++) {
-      Object[] arguments = Stream.of(form.getParameterTypes()).map(ARGUMENTS::get).toArray();
+  @MethodSource("overloads")
+  void nullArgumentIsRejectedAtAssembly(Method overload) {
+    for (int i = 0; i < overload.getParameterCount(); i++) {
+      Object[] arguments = Stream.of(overload.getParameterTypes()).map(ARGUMENTS::get).toArray();
       arguments[i] = null;
 
-      assertThatThrownBy(() -> form.invoke(locker, arguments))
-          .as("argument %d of %s", i, form)
+      assertThatThrownBy(() -> overload.invoke(locker, arguments))
+          .as("argument %d of %s", i, overload)
           .isInstanceOf(InvocationTargetException.class)
           .cause()
           .isInstanceOf(IllegalArgumentException.class)
-          .hasMessageContaining(nameOf(form.getParameterTypes()[i]));
+          .hasMessageContaining(parameterName(overload.getParameterTypes()[i]));
     }
-    assertThat(asked).isEmpty();
+    assertThat(requestedTtls).isEmpty();
   }
 
   @Test
-  void aFutureIsStartedUnderTheLockAndCancelledWithIt() {
+  void futureIsStartedUnderLockAndCancelledWithScope() {
     CompletableFuture<String> future = new CompletableFuture<>();
     Disposable caller =
         locker
-            .withLockFuture("a", () -> asked.containsKey("a") ? future : null)
+            .withLockFuture("a", () -> requestedTtls.containsKey("a") ? future : null)
             .subscribe(value -> {}, error -> {});
 
     await().until(() -> future.getNumberOfDependents() > 0);
@@ -183,12 +185,12 @@ class FormsTest {
   }
 
   @Test
-  void aBodyThatGivesNoFutureIsNamed() {
+  void nullFutureFailsWithDescriptiveError() {
     assertThatThrownBy(() -> locker.withLockFuture("a", () -> null).block(TTL))
         .hasMessageContaining("returned null instead of a CompletionStage");
   }
 
-  private static String nameOf(Class<?> type) {
+  private static String parameterName(Class<?> type) {
     if (type == String.class || type == Collection.class) {
       return "key";
     }

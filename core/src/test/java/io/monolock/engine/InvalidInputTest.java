@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -28,13 +27,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** G14: bad input is refused when the call is assembled, before anything is sent. */
-class BadInputTest {
+/** Invalid input is rejected at assembly, before any command is sent. */
+class InvalidInputTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(10));
   private static final String TOKEN = "0123456789abcdefghijkl";
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
   /** A call that takes keys. */
   interface KeysCall {
@@ -50,8 +49,8 @@ class BadInputTest {
               (locker, keys) -> locker.withLockMany(keys, OPTIONS, lock -> Flux.empty()),
           "attach", (locker, keys) -> locker.attach(keys, TOKEN, OPTIONS));
 
-  /** Keys, and what the message says: the rule and the value. */
-  private static final Map<Collection<String>, List<String>> BAD_KEYS =
+  /** Invalid keys, and the expected parts of the error message: the rule and the value. */
+  private static final Map<Collection<String>, List<String>> INVALID_KEYS =
       Map.of(
           List.of(), List.of("at least one key", "[]"),
           Collections.singletonList(null), List.of("must not be null"),
@@ -63,24 +62,25 @@ class BadInputTest {
               List.of("at most 1024", "1025"),
           List.of("k".repeat(65_537)), List.of("not exceed 65,536 bytes", "65,537", "kkk..."));
 
-  static Stream<Arguments> badCalls() {
+  static Stream<Arguments> callsWithInvalidKeys() {
     List<Arguments> all = new ArrayList<>();
     CALLS.forEach(
         (name, call) ->
-            BAD_KEYS.forEach((keys, words) -> all.add(arguments(name, words, keys, call))));
+            INVALID_KEYS.forEach(
+                (keys, messageParts) -> all.add(arguments(name, messageParts, keys, call))));
     return all.stream();
   }
 
   @ParameterizedTest(name = "{0}: {1}")
-  @MethodSource("badCalls")
-  void badKeysAreRefusedAtAssembly(
-      String name, List<String> words, Collection<String> keys, KeysCall call) {
-    assertThatThrownBy(() -> call.assemble(v.locker, keys))
+  @MethodSource("callsWithInvalidKeys")
+  void invalidKeysAreRejectedAtAssembly(
+      String name, List<String> messageParts, Collection<String> keys, KeysCall call) {
+    assertThatThrownBy(() -> call.assemble(env.locker, keys))
         .isInstanceOf(IllegalArgumentException.class)
         .message()
-        .contains(words)
+        .contains(messageParts)
         .hasSizeLessThan(300);
-    assertThat(v.store.calls()).isEmpty();
+    assertThat(env.store.calls()).isEmpty();
   }
 
   static Stream<Arguments> calls() {
@@ -89,15 +89,15 @@ class BadInputTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("calls")
-  void noCollectionIsRefusedAtAssembly(String name, KeysCall call) {
-    assertThatThrownBy(() -> call.assemble(v.locker, null))
+  void nullKeyCollectionIsRejectedAtAssembly(String name, KeysCall call) {
+    assertThatThrownBy(() -> call.assemble(env.locker, null))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("at least one key");
   }
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("calls")
-  void keysThatTheStoreCannotTakeTogetherAreRefusedAtAssembly(String name, KeysCall call) {
+  void keysUnsupportedByStoreAreRejectedAtAssembly(String name, KeysCall call) {
     ReactiveLocker locker = ReactiveLocker.create(new OneKeyStore());
 
     assertThatThrownBy(() -> call.assemble(locker, List.of("a", "b")))
@@ -105,44 +105,43 @@ class BadInputTest {
         .hasMessage("not these together");
   }
 
-  static Stream<String> badKeys() {
+  static Stream<String> invalidKeys() {
     return Stream.of(null, "", "x\ud800", "k".repeat(65_537));
   }
 
   @ParameterizedTest
-  @MethodSource("badKeys")
-  void theCallsForOperatorsRefuseBadKeysAtAssembly(String key) {
-    assertThatThrownBy(() -> v.locker.inspect(key)).isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> v.locker.forceRelease(key))
+  @MethodSource("invalidKeys")
+  void inspectAndForceReleaseRejectInvalidKeyAtAssembly(String key) {
+    assertThatThrownBy(() -> env.locker.inspect(key)).isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> env.locker.forceRelease(key))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThat(v.store.calls()).isEmpty();
+    assertThat(env.store.calls()).isEmpty();
   }
 
   @ParameterizedTest
-  @MethodSource("badKeys")
-  void theFormsForOneKeyRefuseBadKeysAtAssembly(String key) {
+  @MethodSource("invalidKeys")
+  void singleKeyOverloadsRejectInvalidKeyAtAssembly(String key) {
     Stream.<Runnable>of(
-            () -> v.locker.tryAcquire(key, OPTIONS),
-            () -> v.locker.acquire(key, OPTIONS),
-            () -> v.locker.withLock(key, OPTIONS, lock -> Mono.empty()),
-            () -> v.locker.withLockMany(key, OPTIONS, lock -> Flux.empty()),
-            () -> v.locker.tryAcquire(key, Duration.ofSeconds(1)),
-            () -> v.locker.acquire(key, Duration.ofSeconds(1)),
-            () -> v.locker.withLock(key, Duration.ofSeconds(1), Mono.empty()),
-            () -> v.locker.withLock(key, Duration.ofSeconds(1), lock -> Mono.empty()))
+            () -> env.locker.tryAcquire(key, OPTIONS),
+            () -> env.locker.acquire(key, OPTIONS),
+            () -> env.locker.withLock(key, OPTIONS, lock -> Mono.empty()),
+            () -> env.locker.withLockMany(key, OPTIONS, lock -> Flux.empty()),
+            () -> env.locker.tryAcquire(key, Duration.ofSeconds(1)),
+            () -> env.locker.acquire(key, Duration.ofSeconds(1)),
+            () -> env.locker.withLock(key, Duration.ofSeconds(1), Mono.empty()),
+            () -> env.locker.withLock(key, Duration.ofSeconds(1), lock -> Mono.empty()))
         .forEach(
             call -> assertThatThrownBy(call::run).isInstanceOf(IllegalArgumentException.class));
   }
 
   @Test
-  @DisplayName("B50: the shortcuts refuse a ttl out of range at assembly")
-  void theShortcutsRefuseABadTtlAtAssembly() {
+  void ttlOverloadsRejectOutOfRangeTtlAtAssembly() {
     Stream.<Runnable>of(
-            () -> v.locker.tryAcquire("a", Duration.ZERO),
-            () -> v.locker.acquire("a", Duration.ofNanos(999_999)),
-            () -> v.locker.withLock("a", Duration.ofMillis(-1), Mono.empty()),
-            () -> v.locker.withLock(List.of("a"), Duration.ZERO, Mono.empty()),
-            () -> v.locker.withLock("a", Duration.ofDays(366), lock -> Mono.empty()))
+            () -> env.locker.tryAcquire("a", Duration.ZERO),
+            () -> env.locker.acquire("a", Duration.ofNanos(999_999)),
+            () -> env.locker.withLock("a", Duration.ofMillis(-1), Mono.empty()),
+            () -> env.locker.withLock(List.of("a"), Duration.ZERO, Mono.empty()),
+            () -> env.locker.withLock("a", Duration.ofDays(366), lock -> Mono.empty()))
         .forEach(
             call ->
                 assertThatThrownBy(call::run)
@@ -151,26 +150,26 @@ class BadInputTest {
   }
 
   @Test
-  void attachRefusesABadTokenWithoutShowingIt() {
-    assertThatThrownBy(() -> v.locker.attach(List.of("a"), "secret", OPTIONS))
+  void attachRejectsInvalidTokenWithoutRevealingIt() {
+    assertThatThrownBy(() -> env.locker.attach(List.of("a"), "secret", OPTIONS))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("22 characters")
         .hasMessageContaining("of length 6")
         .message()
         .doesNotContain("secret");
-    assertThatThrownBy(() -> v.locker.attach(List.of("a"), null, OPTIONS))
+    assertThatThrownBy(() -> env.locker.attach(List.of("a"), null, OPTIONS))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("null");
   }
 
   @Test
-  void duplicatedKeysAreOneKey() {
-    Lock lock = v.get(v.locker.acquire(List.of("b", "a", "b"), OPTIONS));
+  void duplicateKeysAreDeduplicated() {
+    Lock lock = env.get(env.locker.acquire(List.of("b", "a", "b"), OPTIONS));
 
     assertThat(lock.keys()).containsExactly("a", "b");
   }
 
-  /** Takes no two keys together. */
+  /** Rejects calls with more than one key. */
   private static final class OneKeyStore extends DelegatingLockStore {
 
     OneKeyStore() {

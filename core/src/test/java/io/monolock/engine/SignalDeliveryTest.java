@@ -35,9 +35,9 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** On which threads, and when, signals arrive; on real threads. */
+/** Checks on which threads, and when, signals are delivered. Uses real threads. */
 @Timeout(60)
-class SignalsTest {
+class SignalDeliveryTest {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(20));
@@ -57,18 +57,18 @@ class SignalsTest {
     Schedulers.resetOnScheduleHook("user");
   }
 
-  private void answerOnTheEventLoop() {
+  private void replyOnEventLoop() {
     for (StoreOperation call : StoreOperation.values()) {
-      store.always(call, ScriptedStore.answersOn(eventLoop));
+      store.always(call, ScriptedStore.repliesOn(eventLoop));
     }
   }
 
-  private void noteThread() {
+  private void recordThread() {
     threads.add(Thread.currentThread().getName());
   }
 
-  /** Computes until it is told to end. */
-  private static long computeUntil(AtomicBoolean end) {
+  /** Spins until the flag is set. */
+  private static long spinUntil(AtomicBoolean end) {
     long steps = 0;
     while (!end.get()) {
       steps++;
@@ -76,14 +76,14 @@ class SignalsTest {
     return steps;
   }
 
-  /** Waits until a timer that counts as the locker's does has come this far. */
-  private void pass(Duration time) {
+  /** Waits for this duration on the locker's timer, and then for the event loop's pending tasks. */
+  private void waitOnTimer(Duration time) {
     Mono.delay(time, timer).block(time.plus(SOON));
     Mono.fromRunnable(() -> {}).subscribeOn(eventLoop).block(SOON);
   }
 
-  /** A scheduler of two threads that takes no more work until it is let go on. */
-  private static final class FullScheduler implements AutoCloseable {
+  /** A scheduler with two threads that can be saturated, so that it rejects tasks until resumed. */
+  private static final class SaturatedScheduler implements AutoCloseable {
     final Scheduler scheduler =
         Schedulers.fromExecutorService(
             new ThreadPoolExecutor(
@@ -94,7 +94,7 @@ class SignalsTest {
                 new LinkedBlockingQueue<>(4),
                 task -> new Thread(task, "users")));
     private final AtomicInteger hanging = new AtomicInteger();
-    private final CountDownLatch goOn = new CountDownLatch(1);
+    private final CountDownLatch resumed = new CountDownLatch(1);
 
     /** Keeps submitting until both threads hang, because a task that starts frees a queue slot. */
     void fill() {
@@ -116,57 +116,59 @@ class SignalsTest {
     private void hang() {
       hanging.incrementAndGet();
       try {
-        goOn.await(30, TimeUnit.SECONDS);
+        resumed.await(30, TimeUnit.SECONDS);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
     }
 
-    /** Blocks, or computes in a thread that must not be blocked. */
+    /** Blocks, or spins if the current thread must not block. */
     void hang(AtomicBoolean end) {
       if (Schedulers.isInNonBlockingThread()) {
-        computeUntil(end);
+        spinUntil(end);
       } else {
         hang();
       }
     }
 
-    void goOn() {
-      goOn.countDown();
+    void resume() {
+      resumed.countDown();
     }
 
     @Override
     public void close() {
-      goOn();
+      resume();
       scheduler.dispose();
     }
   }
 
   @Test
-  void bodiesWaitUntilAFullPublishOnHasRoom() {
-    answerOnTheEventLoop();
-    try (FullScheduler users = new FullScheduler()) {
+  void bodiesWaitUntilSaturatedSchedulerHasCapacity() {
+    replyOnEventLoop();
+    try (SaturatedScheduler callbacks = new SaturatedScheduler()) {
       ReactiveLocker locker =
-          ReactiveLocker.builder(store).publishOn(users.scheduler).timer(timer).build();
-      users.fill();
+          ReactiveLocker.builder(store).publishOn(callbacks.scheduler).timer(timer).build();
+      callbacks.fill();
       for (int i = 0; i < 8; i++) {
-        locker.withLock("a" + i, OPTIONS, lock -> Mono.fromRunnable(this::noteThread)).subscribe();
+        locker
+            .withLock("a" + i, OPTIONS, lock -> Mono.fromRunnable(this::recordThread))
+            .subscribe();
       }
-      pass(Duration.ofMillis(100));
-      assertThat(threads).as("threads while it was full").isEmpty();
+      waitOnTimer(Duration.ofMillis(100));
+      assertThat(threads).as("threads used while the scheduler was saturated").isEmpty();
 
-      users.goOn();
+      callbacks.resume();
       await().atMost(SOON).untilAsserted(() -> assertThat(threads).hasSize(8));
       assertThat(threads).allMatch(thread -> thread.startsWith("users"));
     }
   }
 
   @Test
-  void signalsThatFindRoomNowAndThenAreDelayedByMillisecondsOnly() {
+  void intermittentRejectionsDelaySignalsOnlyBriefly() {
     AtomicInteger offered = new AtomicInteger();
     RejectedExecutionException full = new RejectedExecutionException("by test");
-    full.setStackTrace(new StackTraceElement[0]); // Reactor prints it each time
-    Scheduler narrow =
+    full.setStackTrace(new StackTraceElement[0]); // Reactor logs every rejection
+    Scheduler flaky =
         Schedulers.fromExecutor(
             task -> {
               if (offered.incrementAndGet() % 3 == 0) {
@@ -174,32 +176,32 @@ class SignalsTest {
               }
               task.run();
             });
-    VirtualLocker v = new VirtualLocker(builder -> builder.publishOn(narrow));
+    VirtualLocker env = new VirtualLocker(builder -> builder.publishOn(flaky));
     AtomicInteger released = new AtomicInteger();
 
     Flux.range(0, 300)
-        .flatMap(i -> v.locker.acquire("k" + i, OPTIONS).flatMap(Lock::release), 300)
+        .flatMap(i -> env.locker.acquire("k" + i, OPTIONS).flatMap(Lock::release), 300)
         .subscribe(any -> released.incrementAndGet());
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(released).hasValue(300);
   }
 
   @Test
-  void signalsArriveAllTheSameWhenThePoolBeneathPublishOnWasShutDown() {
+  void signalsAreDeliveredAfterPublishOnExecutorIsShutDown() {
     ExecutorService pool = Executors.newSingleThreadExecutor();
-    Scheduler users = Schedulers.fromExecutorService(pool);
-    VirtualLocker v = new VirtualLocker(builder -> builder.publishOn(users));
+    Scheduler callbacks = Schedulers.fromExecutorService(pool);
+    VirtualLocker env = new VirtualLocker(builder -> builder.publishOn(callbacks));
     pool.shutdown();
     CompletableFuture<Boolean> released =
-        v.locker.acquire("a", OPTIONS).flatMap(Lock::release).toFuture();
-    v.pass(Duration.ofSeconds(11));
+        env.locker.acquire("a", OPTIONS).flatMap(Lock::release).toFuture();
+    env.pass(Duration.ofSeconds(11));
 
     assertThat(released).succeedsWithin(SOON).isEqualTo(true);
   }
 
   @Test
-  void closingEndsThoughThePoolBeneathPublishOnWasShutDown() {
+  void closeCompletesAfterPublishOnExecutorIsShutDown() {
     ExecutorService pool = Executors.newSingleThreadExecutor();
     ReactiveLocker locker =
         ReactiveLocker.builder(store).publishOn(Schedulers.fromExecutorService(pool)).build();
@@ -209,22 +211,22 @@ class SignalsTest {
   }
 
   @Test
-  void timeoutsWaitUntilAFullPublishOnHasRoom() {
-    answerOnTheEventLoop();
-    try (FullScheduler users = new FullScheduler()) {
+  void timeoutErrorsWaitUntilSaturatedSchedulerHasCapacity() {
+    replyOnEventLoop();
+    try (SaturatedScheduler callbacks = new SaturatedScheduler()) {
       ReactiveLocker locker =
-          ReactiveLocker.builder(store).publishOn(users.scheduler).timer(timer).build();
+          ReactiveLocker.builder(store).publishOn(callbacks.scheduler).timer(timer).build();
       locker.acquire("a", OPTIONS).block(SOON);
-      users.fill();
+      callbacks.fill();
       for (int i = 0; i < 8; i++) {
         locker
             .acquire("a", OPTIONS.waitAtMost(Duration.ofMillis(200)))
-            .subscribe(lock -> {}, e -> noteThread());
+            .subscribe(lock -> {}, e -> recordThread());
       }
-      pass(Duration.ofMillis(400));
-      assertThat(threads).as("threads while it was full").isEmpty();
+      waitOnTimer(Duration.ofMillis(400));
+      assertThat(threads).as("threads used while the scheduler was saturated").isEmpty();
 
-      users.goOn();
+      callbacks.resume();
       await().atMost(SOON).untilAsserted(() -> assertThat(threads).hasSize(8));
       assertThat(threads).allMatch(thread -> thread.startsWith("users"));
     }
@@ -233,46 +235,46 @@ class SignalsTest {
   @Test
   void lockIsRefreshedWhileBodiesBlockAllThreadsOfPublishOn() {
     AtomicBoolean end = new AtomicBoolean();
-    try (FullScheduler users = new FullScheduler()) {
-      VirtualLocker v = new VirtualLocker(builder -> builder.publishOn(users.scheduler));
-      ReactiveLocker locker = v.locker;
+    try (SaturatedScheduler callbacks = new SaturatedScheduler()) {
+      VirtualLocker env = new VirtualLocker(builder -> builder.publishOn(callbacks.scheduler));
+      ReactiveLocker locker = env.locker;
       LockOptions options = LockOptions.of(Duration.ofSeconds(1));
       AtomicBoolean runs = new AtomicBoolean();
       locker
           .withLock("a", options, lock -> Mono.never().doOnSubscribe(any -> runs.set(true)))
           .subscribe(any -> {}, e -> {});
       await().atMost(SOON).untilTrue(runs);
-      users.fill();
+      callbacks.fill();
       for (int i = 0; i < 8; i++) {
         locker
-            .withLock("b" + i, OPTIONS, lock -> Mono.fromRunnable(() -> users.hang(end)))
+            .withLock("b" + i, OPTIONS, lock -> Mono.fromRunnable(() -> callbacks.hang(end)))
             .subscribe(any -> {}, e -> {});
       }
-      v.pass(Duration.ofSeconds(2));
+      env.pass(Duration.ofSeconds(2));
 
-      assertThat(v.memory.inspect("a").block(SOON)).as("holder after two ttl's").isNotNull();
+      assertThat(env.memory.inspect("a").block(SOON)).as("holder after two TTLs").isNotNull();
     } finally {
       end.set(true);
     }
   }
 
-  private String threadOfABody(ReactiveLocker locker) {
+  private String bodyThreadName(ReactiveLocker locker) {
     return locker
         .withLock("a", OPTIONS, lock -> Mono.fromCallable(() -> Thread.currentThread().getName()))
         .block(SOON);
   }
 
   @Test
-  void bodiesStayOffTheEventLoopAfterTheSchedulersWereShutDown() {
+  void bodiesStayOffEventLoopAfterSchedulersAreShutDown() {
     ReactiveLocker locker = ReactiveLocker.builder(store).timer(timer).build();
     Schedulers.shutdownNow();
-    answerOnTheEventLoop();
+    replyOnEventLoop();
 
-    assertThat(threadOfABody(locker)).doesNotStartWith("event-loop").doesNotStartWith("timer");
+    assertThat(bodyThreadName(locker)).doesNotStartWith("event-loop").doesNotStartWith("timer");
   }
 
   @Test
-  void manyBodiesRunOneAfterTheOtherAfterTheSchedulersWereShutDown() {
+  void manySequentialBodiesRunAfterSchedulersAreShutDown() {
     ReactiveLocker locker = ReactiveLocker.builder(store).timer(timer).build();
     Schedulers.shutdownNow();
     AtomicInteger ran = new AtomicInteger();
@@ -285,16 +287,16 @@ class SignalsTest {
   }
 
   @Test
-  void bodiesStayOffTheEventLoopAfterVirtualTimeWasUsed() {
+  void bodiesStayOffEventLoopAfterVirtualTimeReset() {
     ReactiveLocker locker = ReactiveLocker.builder(store).timer(timer).build();
     VirtualTimeScheduler.getOrSet();
     VirtualTimeScheduler.reset();
-    answerOnTheEventLoop();
+    replyOnEventLoop();
 
-    assertThat(threadOfABody(locker)).doesNotStartWith("event-loop").doesNotStartWith("timer");
+    assertThat(bodyThreadName(locker)).doesNotStartWith("event-loop").doesNotStartWith("timer");
   }
 
-  /** All threads of the default scheduler. */
+  /** Occupies all threads of the default scheduler. */
   private static void keepAllThreadsBusyUntil(AtomicBoolean free) {
     AtomicInteger busy = new AtomicInteger();
     for (int i = 0; i < PROCESSORS; i++) {
@@ -302,14 +304,14 @@ class SignalsTest {
           .schedule(
               () -> {
                 busy.incrementAndGet();
-                computeUntil(free);
+                spinUntil(free);
               });
     }
     await().atMost(SOON).untilAsserted(() -> assertThat(busy).hasValue(PROCESSORS));
   }
 
   @Test
-  void aLoneSignalThatWaitsInASchedulerThatIsShutDownArrivesAllTheSame() {
+  void singlePendingSignalIsDeliveredAfterSchedulerShutdown() {
     ReactiveLocker locker = ReactiveLocker.create(store);
     AtomicBoolean free = new AtomicBoolean();
     keepAllThreadsBusyUntil(free);
@@ -322,7 +324,7 @@ class SignalsTest {
   }
 
   @Test
-  void oneMoreTaskJoinsWhenSignalsTakeLong() {
+  void dispatcherAddsWorkerWhenSignalsAreSlow() {
     assumeTrue(PROCESSORS > 1, "one thread only");
     VirtualTimeScheduler time = VirtualTimeScheduler.create();
     BatchingDispatcher queue = new BatchingDispatcher(time, Runnable::run);
@@ -333,7 +335,7 @@ class SignalsTest {
       queue.execute(
           () -> {
             begun.incrementAndGet();
-            computeUntil(free);
+            spinUntil(free);
           });
     }
     await().atMost(SOON).untilAsserted(() -> assertThat(begun).hasValue(2));
@@ -345,7 +347,7 @@ class SignalsTest {
   }
 
   @Test
-  void signalsThatWaitInASchedulerThatIsShutDownArriveAllTheSame() {
+  void pendingAndLaterSignalsAreDeliveredAfterSchedulerShutdown() {
     ReactiveLocker locker = ReactiveLocker.create(store);
     AtomicBoolean free = new AtomicBoolean();
     keepAllThreadsBusyUntil(free);
@@ -365,13 +367,15 @@ class SignalsTest {
         .untilAsserted(
             () -> {
               assertThat(waiting).as("in flight").allMatch(CompletableFuture::isDone);
-              assertThat(later).as("later ones").allMatch(CompletableFuture::isDone);
+              assertThat(later)
+                  .as("started after the shutdown")
+                  .allMatch(CompletableFuture::isDone);
             });
     locker.close().block(SOON);
   }
 
   @Test
-  void manyWaitersAreServedInThePresentThreadWithoutRecursion() {
+  void manyWaitersAreServedOnImmediateSchedulerWithoutRecursion() {
     ReactiveLocker locker = ReactiveLocker.builder(store).publishOn(Schedulers.immediate()).build();
     Lock holder = locker.acquire("a", OPTIONS).block(SOON);
     AtomicInteger served = new AtomicInteger();
@@ -386,12 +390,12 @@ class SignalsTest {
   }
 
   @Test
-  void locksThatWereAnsweredInTimeAreNoErrorsBecauseABodyIsBusy() {
+  void busyBodyDoesNotFailAcquisitionsWithTimelyReplies() {
     // The busy body occupies the only callback thread.
-    VirtualLocker v =
+    VirtualLocker env =
         new VirtualLocker(
             builder -> builder.commandTimeout(Duration.ofMillis(200)).publishOn(eventLoop));
-    ReactiveLocker locker = v.locker;
+    ReactiveLocker locker = env.locker;
     LockOptions options = OPTIONS.ttl(Duration.ofMillis(400));
     AtomicBoolean runs = new AtomicBoolean();
     AtomicBoolean end = new AtomicBoolean();
@@ -403,7 +407,7 @@ class SignalsTest {
                 Mono.fromRunnable(
                     () -> {
                       runs.set(true);
-                      computeUntil(end);
+                      spinUntil(end);
                     }))
         .subscribe();
     await().atMost(SOON).untilTrue(runs);
@@ -420,15 +424,15 @@ class SignalsTest {
                     .onErrorComplete(),
             keys)
         .subscribe(any -> released.incrementAndGet());
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     end.set(true);
 
     await().atMost(SOON).until(() -> released.get() + errors.size() == keys);
     assertThat(errors).as("errors of %s acquisitions", keys).isEmpty();
   }
 
-  /** A thread-local that tasks have from the thread that schedules them. */
-  private static ThreadLocal<String> passedOnByAHook() {
+  /** Returns a thread-local that a schedule hook propagates to scheduled tasks. */
+  private static ThreadLocal<String> propagatedThreadLocal() {
     ThreadLocal<String> user = new ThreadLocal<>();
     Schedulers.onScheduleHook(
         "user",
@@ -448,8 +452,8 @@ class SignalsTest {
   }
 
   @Test
-  void bodySeesTheThreadLocalsOfItsOwnSubscriber() throws InterruptedException {
-    ThreadLocal<String> user = passedOnByAHook();
+  void bodySeesThreadLocalsOfItsSubscriber() throws InterruptedException {
+    ThreadLocal<String> user = propagatedThreadLocal();
     ReactiveLocker locker = ReactiveLocker.create(store);
     Collection<String> seen = new ConcurrentLinkedQueue<>();
     List<Thread> subscribers =
@@ -483,8 +487,8 @@ class SignalsTest {
   }
 
   @Test
-  void bodyThatHadToWaitSeesTheThreadLocalsOfItsOwnSubscriber() {
-    ThreadLocal<String> user = passedOnByAHook();
+  void bodyThatWaitedSeesThreadLocalsOfItsSubscriber() {
+    ThreadLocal<String> user = propagatedThreadLocal();
     ReactiveLocker locker = ReactiveLocker.create(store);
     Collection<String> seen = new ConcurrentLinkedQueue<>();
     user.set("holder");
@@ -505,8 +509,8 @@ class SignalsTest {
   }
 
   @Test
-  void endThatAnotherCallerCausesSeesTheThreadLocalsOfItsOwnSubscriber() {
-    ThreadLocal<String> user = passedOnByAHook();
+  void terminationByOtherCallerSeesThreadLocalsOfSubscriber() {
+    ThreadLocal<String> user = propagatedThreadLocal();
     ReactiveLocker locker = ReactiveLocker.create(store);
     Collection<String> seen = new ConcurrentLinkedQueue<>();
     Lock lock = locker.acquire("a", OPTIONS).block(SOON);
@@ -534,35 +538,35 @@ class SignalsTest {
   }
 
   @Test
-  void signalThatLeavesItsThreadInterruptedDisturbsNoOther() {
+  void interruptFlagDoesNotLeakToNextSignal() {
     BatchingDispatcher queue = new BatchingDispatcher(VirtualTimeScheduler.create(), Runnable::run);
-    AtomicBoolean areBothThere = new AtomicBoolean();
+    AtomicBoolean bothQueued = new AtomicBoolean();
     CompletableFuture<Boolean> isInterrupted = new CompletableFuture<>();
     queue.execute(
         () -> {
-          computeUntil(areBothThere);
+          spinUntil(bothQueued);
           Thread.currentThread().interrupt();
         });
     queue.execute(() -> isInterrupted.complete(Thread.currentThread().isInterrupted()));
-    areBothThere.set(true);
+    bothQueued.set(true);
 
     assertThat(isInterrupted).succeedsWithin(SOON).isEqualTo(false);
   }
 
   @Test
-  void signalsThatWaitInADisposedSchedulerOfTheUsersArriveWithTheNextOne() {
-    Scheduler users = Schedulers.newSingle("users");
-    ReactiveLocker locker = ReactiveLocker.builder(store).publishOn(users).build();
+  void signalPendingInDisposedSchedulerIsDeliveredWithNextSignal() {
+    Scheduler callbacks = Schedulers.newSingle("users");
+    ReactiveLocker locker = ReactiveLocker.builder(store).publishOn(callbacks).build();
     AtomicBoolean free = new AtomicBoolean();
     AtomicBoolean isBusy = new AtomicBoolean();
-    users.schedule(
+    callbacks.schedule(
         () -> {
           isBusy.set(true);
-          computeUntil(free);
+          spinUntil(free);
         });
     await().atMost(SOON).untilTrue(isBusy);
     CompletableFuture<Lock> waiting = locker.tryAcquire("a", OPTIONS).toFuture();
-    users.dispose();
+    callbacks.dispose();
     free.set(true);
     CompletableFuture<Lock> next = locker.tryAcquire("b", OPTIONS).toFuture();
 

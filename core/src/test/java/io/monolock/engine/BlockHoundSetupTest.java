@@ -28,11 +28,13 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.NonBlocking;
 import reactor.core.scheduler.Schedulers;
 
-/** BlockHound watches these tests; without it they would all pass, whatever blocks. */
-class BlockingIsDetectedTest {
+/**
+ * Checks that BlockHound is active. Without it, the other tests would not detect blocking calls.
+ */
+class BlockHoundSetupTest {
 
   @Test
-  void blockingInAThreadThatMustNotBlockIsAnError() {
+  void blockingOnNonBlockingThreadIsReported() {
     Mono<Integer> blocking =
         Mono.fromCallable(
                 () -> {
@@ -46,15 +48,15 @@ class BlockingIsDetectedTest {
   }
 
   @Test
-  void handingTasksToAnExecutorIsNone() {
+  void addingToExecutorQueueIsNotReported() {
     Queue<Integer> tasks = new LinkedBlockingQueue<>();
-    Flux<Integer> handed =
+    Flux<Integer> added =
         Flux.range(0, 4)
             .flatMap(
                 any ->
                     Flux.range(0, 200_000).subscribeOn(Schedulers.parallel()).doOnNext(tasks::add));
 
-    assertThat(handed.count().block(Duration.ofSeconds(30))).isEqualTo(800_000);
+    assertThat(added.count().block(Duration.ofSeconds(30))).isEqualTo(800_000);
   }
 
   @Test
@@ -67,14 +69,14 @@ class BlockingIsDetectedTest {
   }
 
   @Test
-  void waitingForThatMutexInACallFromMonolockIsAnError() throws Exception {
+  void waitingForLettuceMutexInMonolockCallIsReported() throws Exception {
     Partitions partitions = new Partitions();
 
     assertReported(runWhileHeld(mutexOf(partitions), () -> partitions.updateCache()));
   }
 
   @Test
-  void waitingForAnotherMutexInALettuceCallbackIsAnError() {
+  void waitingForOtherMutexInLettuceCallbackIsReported() {
     Lock mutex = new ReentrantLock();
     var command = new AsyncCommand<>(new Command<>(CommandType.PING, null));
     var callback = command.thenRun(mutex::lock);
@@ -84,7 +86,7 @@ class BlockingIsDetectedTest {
   }
 
   @Test
-  void lettuceMayWaitForTheMutexOfItsBoundedRequestQueue() throws Exception {
+  void lettuceMayWaitForMutexOfItsBoundedRequestQueue() throws Exception {
     ClientResources resources = ClientResources.create();
     try {
       DefaultEndpoint endpoint =

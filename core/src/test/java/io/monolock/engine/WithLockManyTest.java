@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.publisher.Flux;
@@ -20,54 +19,55 @@ import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 import reactor.test.publisher.TestPublisher;
 
-class ScopeOfManyTest {
+class WithLockManyTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  private final VirtualLocker v = new VirtualLocker();
+  private final VirtualLocker env = new VirtualLocker();
 
-  private <T> Flux<T> under(Flux<T> body) {
-    return v.locker.withLockMany("a", LockOptions.of(TTL), lock -> body);
+  private <T> Flux<T> underLock(Flux<T> body) {
+    return env.locker.withLockMany("a", LockOptions.of(TTL), lock -> body);
   }
 
   @Test
-  void elementsAndCompletionOfTheBodyAreTheResult() {
-    SignalProbe<Integer> probe = v.run(under(Flux.range(1, 3)));
+  void elementsAndCompletionOfBodyArePropagated() {
+    SignalProbe<Integer> probe = env.run(underLock(Flux.range(1, 3)));
 
     assertThat(probe.values).containsExactly(1, 2, 3);
     assertThat(probe.error).isNull();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void elementsArriveWhileTheLockIsHeld() {
+  void elementsArriveWhileLockIsHeld() {
     TestPublisher<Integer> body = TestPublisher.create();
-    SignalProbe<Integer> probe = v.run(under(body.flux()));
+    SignalProbe<Integer> probe = env.run(underLock(body.flux()));
 
     body.next(1);
 
     assertThat(probe.values).containsExactly(1);
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.isFree("a")).isFalse();
   }
 
   @Test
-  void errorAfterElementsIsTheResult() {
-    Exception own = new Exception("own");
+  void errorAfterElementsIsPropagated() {
+    Exception bodyError = new Exception("own");
 
-    SignalProbe<Integer> probe = v.run(under(Flux.concat(Flux.just(1), Flux.error(own))));
+    SignalProbe<Integer> probe =
+        env.run(underLock(Flux.concat(Flux.just(1), Flux.error(bodyError))));
 
     assertThat(probe.values).containsExactly(1);
-    assertThat(probe.error).isSameAs(own);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(probe.error).isSameAs(bodyError);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void demandOfTheSubscriberReachesTheBody() {
+  void subscriberDemandReachesBody() {
     AtomicLong requested = new AtomicLong();
     Flux<Integer> body = Flux.range(1, 100).doOnRequest(requested::addAndGet);
 
-    StepVerifier.create(under(body), 0)
-        .then(v.time::advanceTime)
+    StepVerifier.create(underLock(body), 0)
+        .then(env.time::advanceTime)
         .thenRequest(2)
         .expectNext(1, 2)
         .then(() -> assertThat(requested).hasValue(2))
@@ -79,33 +79,31 @@ class ScopeOfManyTest {
   }
 
   @Test
-  @DisplayName("take(1) and Mono.from end with cancel, and the key is free")
-  void takingTheFirstFreesTheKey() {
-    assertThat(v.get(under(Flux.range(1, 10)).take(1))).isEqualTo(1);
-    assertThat(v.isFree("a")).isTrue();
+  void takingFirstElementReleasesLock() {
+    assertThat(env.get(underLock(Flux.range(1, 10)).take(1))).isEqualTo(1);
+    assertThat(env.isFree("a")).isTrue();
 
-    assertThat(v.get(Mono.from(under(Flux.range(1, 10))))).isEqualTo(1);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.get(Mono.from(underLock(Flux.range(1, 10))))).isEqualTo(1);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
   @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-  void endlessBodyThatIsCancelledFromItsOwnElementEnds() {
+  void endlessSynchronousBodyStopsWhenCancelledFromOnNext() {
     Flux<Integer> endless = Flux.<Integer>generate(sink -> sink.next(1));
 
-    v.run(under(endless).takeUntil(any -> true));
+    env.run(underLock(endless).takeUntil(any -> true));
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  @DisplayName("G5: an element past the deadline is a loss, and is discarded")
-  void elementPastTheDeadlineIsALoss() {
+  void elementAfterDeadlineIsDiscardedAndSignalsLoss() {
     TestPublisher<Integer> body = TestPublisher.create();
     List<Object> discarded = new ArrayList<>();
     SignalProbe<Integer> probe =
-        v.run(
-            v.locker
+        env.run(
+            env.locker
                 .withLockMany(
                     "a",
                     LockOptions.of(TTL).autoRefresh(false),
@@ -114,12 +112,12 @@ class ScopeOfManyTest {
                             .doOnNext(
                                 n -> {
                                   if (n == 2) {
-                                    v.time.advanceTimeBy(TTL);
+                                    env.time.advanceTimeBy(TTL);
                                   }
                                 }))
                 .doOnDiscard(Integer.class, discarded::add));
     body.next(1);
-    // the body is at work on 2 when its lock ends
+    // the lock expires while the body processes this element
     body.next(2);
 
     assertThat(probe.values).containsExactly(1);
@@ -128,53 +126,52 @@ class ScopeOfManyTest {
   }
 
   @Test
-  @DisplayName("G5: a loss cancels the body between two elements")
-  void lossCancelsTheBody() {
+  void lockLossCancelsBodyBetweenElements() {
     TestPublisher<Integer> body = TestPublisher.create();
-    SignalProbe<Integer> probe = v.run(under(body.flux()));
+    SignalProbe<Integer> probe = env.run(underLock(body.flux()));
     body.next(1);
-    v.get(v.locker.forceRelease("a"));
+    env.get(env.locker.forceRelease("a"));
 
-    v.pass(TTL.dividedBy(3));
+    env.pass(TTL.dividedBy(3));
 
     body.assertCancelled();
     assertThat(probe.error).isInstanceOf(LockLostException.class);
   }
 
   @Test
-  @DisplayName("B124: what the body throws on a later demand is the result, and the key is free")
-  void laterDemandThrows() {
-    NoClassDefFoundError own = new NoClassDefFoundError("own");
+  void errorThrownOnLaterRequestIsPropagatedAndReleasesLock() {
+    NoClassDefFoundError bodyError = new NoClassDefFoundError("own");
     Flux<Integer> body =
         Flux.range(1, 10)
             .map(
                 n -> {
                   if (n == 2) {
-                    throw own;
+                    throw bodyError;
                   }
                   return n;
                 });
 
-    StepVerifier.create(under(body), 1)
-        .then(v.time::advanceTime)
+    StepVerifier.create(underLock(body), 1)
+        .then(env.time::advanceTime)
         .expectNext(1)
         .thenRequest(1)
-        .then(v.time::advanceTime)
-        .expectErrorMatches(e -> e == own)
+        .then(env.time::advanceTime)
+        .expectErrorMatches(e -> e == bodyError)
         .verify(Duration.ofSeconds(5));
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void cancelDuringTheBodyFreesTheKey() {
+  void cancelDuringBodyCancelsBodyAndReleasesLock() {
     AtomicBoolean cancelled = new AtomicBoolean();
-    SignalProbe<Object> probe = v.run(under(Flux.never().doOnCancel(() -> cancelled.set(true))));
+    SignalProbe<Object> probe =
+        env.run(underLock(Flux.never().doOnCancel(() -> cancelled.set(true))));
 
     probe.cancel();
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(cancelled).isTrue();
-    assertThat(v.isFree("a")).isTrue();
-    assertThat(v.time.now(TimeUnit.SECONDS)).isZero();
+    assertThat(env.isFree("a")).isTrue();
+    assertThat(env.time.now(TimeUnit.SECONDS)).isZero();
   }
 }
