@@ -20,7 +20,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Subscription;
 import reactor.core.Disposable;
@@ -30,7 +29,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
-/** A cancel leaves nothing behind, whatever the network does meanwhile. */
+/** Cancellation leaks nothing, whatever network fault occurs at the same time. */
 class CancelUnderFaultsTest extends LockerBehindProxy {
 
   CancelUnderFaultsTest(RedisServer server) {
@@ -41,12 +40,12 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
     return Mono.fromRunnable(bodies::incrementAndGet).then(Mono.never());
   }
 
-  /** Subscribes many and cancels each at a random time before the limit. */
-  private static void cancelAtRandom(int count, Duration limit, IntFunction<Mono<?>> what) {
+  /** Subscribes to this many calls and cancels each at a random time within the limit. */
+  private static void cancelAtRandom(int count, Duration limit, IntFunction<Mono<?>> call) {
     Flux.range(0, count)
         .flatMap(
             i ->
-                what.apply(i)
+                call.apply(i)
                     .onErrorComplete()
                     .takeUntilOther(
                         Mono.delay(
@@ -57,8 +56,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B24: cancelled while the server is frozen, the key is free as soon as it thaws")
-  void whileTheServerIsFrozen() {
+  void cancelWhileServerIsPausedFreesKeyAfterResume() {
     AtomicInteger bodies = new AtomicInteger();
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
       server.pause();
@@ -66,7 +64,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
       scope.dispose();
       server.resume();
 
-      // the attempt was under way, and its release has to follow it
+      // The attempt was in flight, so a release must follow it.
       await().until(() -> recorder.commands("evalsha").size() >= 2);
       awaitFree("key", SOON);
     }
@@ -74,8 +72,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B24: cancelled while the reply is held, the key is free as soon as it arrives")
-  void whileTheReplyIsHeld() {
+  void cancelWhileReplyIsDelayedFreesKeyAfterReply() {
     AtomicInteger bodies = new AtomicInteger();
     HeldReplies held = proxy.holdReplies();
     Disposable scope = locker.withLock("key", OPTIONS, lock -> mustNotRun(bodies)).subscribe();
@@ -88,8 +85,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B24: cancelled and the reply is lost with its connection, the key is free soon")
-  void whenTheReplyIsLost() {
+  void cancelWithLostReplyFreesKey() {
     AtomicInteger bodies = new AtomicInteger();
     proxy.dropReplies(true);
     Disposable scope = locker.withLock("key", OPTIONS, lock -> mustNotRun(bodies)).subscribe();
@@ -102,8 +98,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B24: cancelled while nothing connects, nothing is left when the server is back")
-  void whileThereIsNoConnection() {
+  void cancelWithoutConnectionLeavesNoKeyAfterReconnect() {
     AtomicInteger bodies = new AtomicInteger();
     proxy.refuse();
     proxy.cut();
@@ -118,8 +113,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B23, B33: scopes on three keys, cancelled around a slow grant, leave none of them")
-  void aroundASlowGrant() {
+  void multiKeyScopesCancelledNearGrantLeaveNoKeys() {
     proxy.delayReplies(Duration.ofMillis(5));
     cancelAtRandom(
         300,
@@ -129,8 +123,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B25: a timeout operator swept around the round trip leaves no key of a scope")
-  void timeoutOperatorAroundTheRoundTrip() {
+  void timeoutOperatorRacingWithGrantLeavesNoKeys() {
     proxy.delayReplies(Duration.ofMillis(5));
     Flux.range(0, 400)
         .flatMap(
@@ -145,8 +138,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B27: after a crowd on one key was cancelled at random, the next one gets it")
-  void crowdOnOneKey() {
+  void keyIsAvailableAfterManyWaitersCancelAtRandom() {
     proxy.delayReplies(Duration.ofMillis(2));
     for (int round = 0; round < 5; round++) {
       cancelAtRandom(
@@ -162,30 +154,28 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B32: a waiter that is cancelled sends no further command")
-  void cancelledWaiterIsSilent() {
+  void cancelledWaiterSendsNoFurtherCommands() {
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     LockOptions eager = OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(10)));
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
       Disposable waiter = locker.withLock("key", eager, lock -> Mono.never()).subscribe();
       await().until(() -> recorder.commands("evalsha").size() > 2);
       waiter.dispose();
-      sendSomethingElse();
+      awaitEarlierCommands();
 
-      // what was on its way may still arrive
+      // commands in flight may still arrive
       await()
           .until(
               () -> {
                 CommandRecorder.Mark mark = recorder.mark();
-                pass(Duration.ofMillis(200));
+                sleep(Duration.ofMillis(200));
                 return recorder.since(mark).isEmpty();
               });
     }
   }
 
   @Test
-  @DisplayName("B32: a call that waits for a frozen server fails at once when the locker closes")
-  void waitersFailAtOnce() {
+  void closeFailsWaitersImmediatelyWhileServerIsPaused() {
     server.pause();
     List<CompletableFuture<Lock>> waiters = new ArrayList<>();
     for (int i = 0; i < 10; i++) {
@@ -205,8 +195,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B34: a slow grant against the end of waiting gives a lock or an error, never both")
-  void grantAgainstTheEndOfWaiting() {
+  void grantRacingWithWaitTimeoutGivesEitherLockOrError() {
     proxy.delayReplies(Duration.ofMillis(5));
     AtomicInteger granted = new AtomicInteger();
     AtomicInteger refused = new AtomicInteger();
@@ -228,12 +217,11 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B34: nothing is kept of locks that were released, given up or waited for in vain")
-  void nothingIsKept() {
+  void finishedScopesAreGarbageCollected() {
     server.command("SET", "busy", "token-of-another-cli-1", "PX", "60000");
     List<WeakReference<Object>> bodies = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      bodies.addAll(endInEveryWay("key:" + i));
+      bodies.addAll(releaseCancelAndRefuse("key:" + i));
     }
     await()
         .untilAsserted(
@@ -243,7 +231,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
             });
   }
 
-  private List<WeakReference<Object>> endInEveryWay(String key) {
+  private List<WeakReference<Object>> releaseCancelAndRefuse(String key) {
     Object released = new Object();
     Object cancelled = new Object();
     Object refused = new Object();
@@ -261,28 +249,27 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B35: a cancel after the end sends nothing any more")
-  void cancelAfterTheEnd() {
+  void cancelAfterCompletionSendsNothing() {
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
-      LateToCancel subscriber = new LateToCancel();
+      SubscriptionKeeper subscriber = new SubscriptionKeeper();
       locker.withLock("key", OPTIONS, lock -> Mono.just("result")).subscribe(subscriber);
       await().until(subscriber.ended::isDone);
       CommandRecorder.Mark end = recorder.mark();
 
       subscriber.subscription.cancel();
-      sendSomethingElse();
+      awaitEarlierCommands();
 
       assertThat(recorder.since(end)).noneMatch(command -> command.words().contains("key"));
     }
   }
 
-  /** When it is answered, whatever was sent before has been executed. */
-  private void sendSomethingElse() {
+  /** Once this command gets its reply, all earlier commands have been executed. */
+  private void awaitEarlierCommands() {
     assertThat(locker.inspect("other").blockOptional(LIMIT)).isEmpty();
   }
 
-  /** Keeps its subscription, other than a {@link BaseSubscriber} that has ended. */
-  private static final class LateToCancel extends BaseSubscriber<Object> {
+  /** Keeps its subscription after termination, unlike a plain {@link BaseSubscriber}. */
+  private static final class SubscriptionKeeper extends BaseSubscriber<Object> {
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private Subscription subscription;
 
@@ -299,8 +286,7 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B35: a scope that is forgotten, without any cancel, ends with maxHold")
-  void forgottenScopeEnds() {
+  void scopeThatNeverTerminatesEndsAtMaxHold() {
     assertEndsAtMaxHold(Mono.never());
   }
 }

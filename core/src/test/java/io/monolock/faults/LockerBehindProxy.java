@@ -26,25 +26,25 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * One locker on a Redis that it reaches through a proxy, connected and with its scripts known there
- * when a test begins; nothing may be dropped meanwhile.
+ * Provides one locker that reaches Redis through a fault proxy. Each test starts connected and with
+ * the scripts loaded, and fails if a signal is dropped.
  */
 @ExtendWith({RedisExtension.class, DroppedSignals.class})
 abstract class LockerBehindProxy extends LockerUnderFault {
 
-  /** Far below the TTL, so that a key that is free in time was released. */
+  /** Far below the TTL, so a key that is free within this time was released and did not expire. */
   static final Duration SOON = Duration.ofSeconds(10);
 
   final RedisServer server;
   final FaultProxy proxy;
 
-  /** A client of the proxy, with no options of its own. */
+  /** A client with default options. */
   RedisClient client;
 
   ReactiveLocker locker;
 
-  /** What came through the proxy since the test began. */
-  Asked asked;
+  /** The scripts that Redis has received since the test started. */
+  RecordedScripts sent;
 
   LockerBehindProxy(RedisServer server) {
 
@@ -57,32 +57,32 @@ abstract class LockerBehindProxy extends LockerUnderFault {
     open(LONG_TIMEOUT);
   }
 
-  /** Replaces the locker with one that quickly gives up a silent connection. */
+  /** Replaces the locker with one that quickly closes an unresponsive connection. */
   void openWithShortTimeout() {
-    asked.close();
+    sent.close();
     closeAll();
     open(COMMAND_TIMEOUT);
   }
 
   private void open(Duration commandTimeout) {
     client = client(null, ClientOptions.create());
-    locker = built(ReactiveLocker.builder(store()).commandTimeout(commandTimeout));
+    locker = buildLocker(ReactiveLocker.builder(store()).commandTimeout(commandTimeout));
     warmUp(locker);
-    asked = new Asked(server);
+    sent = new RecordedScripts(server);
     events.clear();
   }
 
-  /** One more store behind the proxy. */
+  /** Creates another store that connects through the proxy. */
   LockStore store() {
     return RedisLockStore.create(client, RedisURI.create(proxy.uri()));
   }
 
-  /** Ends all faults, and proves with it that the locker is able to end. */
+  /** Clears all faults and checks that the locker can close. */
   @AfterEach
   void close() {
     server.resume();
     proxy.reset();
-    asked.close();
+    sent.close();
     closeAll();
     proxy.close();
   }
@@ -95,18 +95,18 @@ abstract class LockerBehindProxy extends LockerUnderFault {
     return server.commandAsLong("PTTL", key);
   }
 
-  /** Lets a lock with the usual TTL expire, first for its holder and then in Redis. */
+  /** Expires a lock with the default test TTL, first for its holder and then in Redis. */
   void expire(String key) {
     clock.skip(OPTIONS.ttl());
     server.command("PEXPIRE", key, "0");
   }
 
-  /** Skips to the next refresh of locks with the usual TTL. */
+  /** Advances the clock to the next refresh of locks with the default test TTL. */
   void skipToRefresh() {
     clock.skip(OPTIONS.ttl().dividedBy(3));
   }
 
-  /** Skips to the next refresh and waits until Redis has confirmed it for this many locks. */
+  /** Advances to the next refresh and waits until Redis has confirmed it for this many locks. */
   void refresh(int locks) {
     long before = events.count("refreshed");
     skipToRefresh();
@@ -115,20 +115,20 @@ abstract class LockerBehindProxy extends LockerUnderFault {
         .until(() -> events.count("refreshed") >= before + locks);
   }
 
-  /** Skips to the next refresh and waits until Redis has executed whatever was sent then. */
-  void passRefresh() {
+  /** Advances to the next refresh and waits until Redis has executed any commands sent then. */
+  void skipToRefreshAndSync() {
     skipToRefresh();
     Mono.delay(Duration.ofMillis(50), clock).then(locker.inspect("other").retry(20)).block(LIMIT);
   }
 
-  /** Skips to the next refresh and waits until the fault has made it fail. */
-  void failRefresh(Trouble trouble) {
+  /** Advances to the next refresh and waits until the fault has made it fail. */
+  void failRefresh(Fault fault) {
     skipToRefresh();
     Mono<?> failed =
         Flux.interval(Duration.ofMillis(5))
             .takeUntil(any -> events.count("refreshFailed") > 0)
             .then();
-    (trouble.reason() == LockLostException.Reason.UNREACHABLE ? timingOut(failed) : failed)
+    (fault.reason() == LockLostException.Reason.UNREACHABLE ? skippingTimeouts(failed) : failed)
         .block(LIMIT);
   }
 

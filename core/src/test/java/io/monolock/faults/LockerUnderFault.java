@@ -27,26 +27,26 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-/** Lockers as users build them, on real servers that get into real trouble. */
+/** Builds lockers as an application would, for tests that inject faults into real servers. */
 abstract class LockerUnderFault {
 
   static final Duration LIMIT = Duration.ofSeconds(20);
 
-  /** An answer that takes longer than this is none. */
+  /** A short command timeout, for tests that wait for it. */
   static final Duration COMMAND_TIMEOUT = Duration.ofMillis(300);
 
   /** Long enough that a slow reply on a busy machine is not mistaken for a dead connection. */
   static final Duration LONG_TIMEOUT = Duration.ofSeconds(5);
 
-  /** Much longer than a test, so that what is gone in time was not freed by its ttl. */
+  /** The TTL outlasts the test, so a key that disappears was released and did not expire. */
   static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(60));
 
   static final LockOptions ONCE = OPTIONS.waitAtMost(Duration.ZERO);
 
-  /** Unlike {@link #ONCE}, is not resent after a connection failure. */
+  /** Unlike with {@link #ONCE}, the attempt is not resent after a connection failure. */
   static final LockOptions NO_RETRY = OPTIONS.retry(Retry.max(0));
 
-  /** What the lockers have reported. */
+  /** The observer events of all lockers. */
   final RecordedEvents events = new RecordedEvents();
 
   /** The timer of all lockers of a test. */
@@ -75,7 +75,7 @@ abstract class LockerUnderFault {
   }
 
   ReactiveLocker locker(RedisClient client, RedisURI uri, Duration commandTimeout) {
-    return built(
+    return buildLocker(
         ReactiveLocker.builder(RedisLockStore.create(client, uri))
             .commandTimeout(commandTimeout)
             .closeTimeout(Duration.ofSeconds(1)));
@@ -89,13 +89,13 @@ abstract class LockerUnderFault {
     return locker(RedisURI.create(uri));
   }
 
-  ReactiveLocker built(ReactiveLocker.Builder builder) {
+  ReactiveLocker buildLocker(ReactiveLocker.Builder builder) {
     ReactiveLocker locker = builder.timer(clock).observer(events).build();
     lockers.add(locker);
     return locker;
   }
 
-  /** Opens the connection and teaches the server the scripts. */
+  /** Opens the connection and loads the scripts into the server. */
   static void warmUp(ReactiveLocker locker) {
     locker
         .withLock("warm-up", OPTIONS.waitAtMost(LIMIT), lock -> lock.extend(Duration.ofSeconds(61)))
@@ -103,18 +103,18 @@ abstract class LockerUnderFault {
         .block(LIMIT);
   }
 
-  /** The outcome of a release, which on a slow machine may come at a repeat only. */
-  static boolean released(Lock lock) {
+  /** Returns the result of a release, and retries because it can time out on a slow machine. */
+  static boolean releaseWithRetry(Lock lock) {
     return Mono.defer(lock::release).retry(20).block(LIMIT);
   }
 
-  static LockStoreException trouble(Mono<?> call) {
+  static LockStoreException storeError(Mono<?> call) {
     return assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> call.block(LIMIT))
         .actual();
   }
 
-  /** How a call failed; one that did not, or not soon, is a failure of the test. */
+  /** Returns the error of a call. Fails the test if the call does not fail in time. */
   static Throwable failure(CompletableFuture<?> call) {
     return assertThat(call)
         .failsWithin(LIMIT)
@@ -123,8 +123,11 @@ abstract class LockerUnderFault {
         .getCause();
   }
 
-  /** Skips over the timeouts of a call that gets no reply, by at most a third of the usual TTL. */
-  <T> Mono<T> timingOut(Mono<T> call) {
+  /**
+   * Advances the clock past the timeouts of a call without a reply, by at most a third of the
+   * default test TTL.
+   */
+  <T> Mono<T> skippingTimeouts(Mono<T> call) {
     return call.or(
         Flux.range(0, 4)
             .delayElements(Duration.ofMillis(100))
@@ -132,7 +135,7 @@ abstract class LockerUnderFault {
             .then(Mono.never()));
   }
 
-  static void pass(Duration time) {
+  static void sleep(Duration time) {
     Mono.delay(time).block(LIMIT);
   }
 
@@ -146,7 +149,7 @@ abstract class LockerUnderFault {
     return server.commandAsLong("EXISTS", key) == 1;
   }
 
-  /** The outcome of a call in words, whatever it is; a call that hangs is a failure of the test. */
+  /** Describes the outcome of a call as text. */
   static Mono<String> outcome(String name, Supplier<Mono<?>> call) {
     return Mono.defer(call::get)
         .map(value -> name + ": value")

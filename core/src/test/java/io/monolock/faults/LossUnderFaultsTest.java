@@ -16,13 +16,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Mono;
 
-/** A loss is signalled in time, once, and ends the body. */
+/** A loss is signalled once and on time, and cancels the body. */
 class LossUnderFaultsTest extends LockerBehindProxy {
 
   private static final Duration TTL = OPTIONS.ttl();
@@ -65,14 +64,13 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   }
 
   @ParameterizedTest
-  @MethodSource("io.monolock.faults.Trouble#all")
-  @DisplayName("B07 B10 B13: trouble longer than the lease loses the lock at the deadline, once")
-  void longTroubleLosesTheLockAtTheDeadline(Trouble trouble) throws Exception {
+  @MethodSource("io.monolock.faults.Fault#all")
+  void faultLongerThanLeaseCausesOneLossAtDeadline(Fault fault) throws Exception {
     Lock lock = startScope();
-    AutoCloseable end = trouble.beginFor(this);
-    failRefresh(trouble);
+    AutoCloseable end = fault.beginFor(this);
+    failRefresh(fault);
     clock.skip(lock.remaining().minus(TTL.dividedBy(10)));
-    pass(Duration.ofMillis(50));
+    sleep(Duration.ofMillis(50));
     assertThat(errors).isEmpty();
 
     clock.skip(TTL.dividedBy(10));
@@ -80,47 +78,44 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     assertThat(lock.isValid()).isFalse();
     await().pollInterval(Duration.ofMillis(2)).until(() -> !errors.isEmpty());
     end.close();
-    assertLost(trouble.reason());
+    assertLost(fault.reason());
     await().until(() -> isFree("key"));
   }
 
   @Test
-  @DisplayName("B10 B15 B18: a key that is deleted is noticed at the next refresh, and all ends")
-  void deletedKeyIsNoticedAtTheNextRefresh() {
+  void deletedKeyIsDetectedAtNextRefreshAndStopsRefresh() {
     startScope();
     server.command("DEL", "key");
-    long extensions = asked.extensions("key");
+    long extensions = sent.extensions("key");
     skipToRefresh();
 
     await().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
-    passRefresh();
-    assertThat(asked.extensions("key")).isLessThanOrEqualTo(extensions + 1);
-    assertThat(asked.releases("key")).isLessThanOrEqualTo(1);
+    skipToRefreshAndSync();
+    assertThat(sent.extensions("key")).isLessThanOrEqualTo(extensions + 1);
+    assertThat(sent.releases("key")).isLessThanOrEqualTo(1);
   }
 
   @Test
-  @DisplayName("B15 B18: a foreign token ends it at once, and is left alone")
-  void foreignTokenEndsIt() {
+  void foreignTokenCausesLossAndIsLeftUntouched() {
     startScope();
     server.command("SET", "key", "another client", "PX", "60000");
-    long extensions = asked.extensions("key");
+    long extensions = sent.extensions("key");
     skipToRefresh();
 
     await().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
-    passRefresh();
-    assertThat(asked.extensions("key")).isLessThanOrEqualTo(extensions + 1);
+    skipToRefreshAndSync();
+    assertThat(sent.extensions("key")).isLessThanOrEqualTo(extensions + 1);
     assertThat(server.commandAsString("GET", "key")).isEqualTo("another client");
     assertThat(pttl("key")).isGreaterThan(50_000);
   }
 
   @Test
-  @DisplayName("B10: what a body emits after the loss is no result")
-  void lateSignalsOfTheBodyAreNoResult(DroppedSignals dropped) {
-    dropped.allow(); // the body goes on after its cancellation
+  void signalsFromBodyAfterLossAreDropped(DroppedSignals dropped) {
+    dropped.allow(); // the body keeps emitting after its cancellation
     LatePublisher<String> body = new LatePublisher<>();
     locker.withLockMany("key", OPTIONS, lock -> body).subscribe(values::add, errors::add);
     await().until(() -> body.subscriptions() == 1);
@@ -137,8 +132,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B22: a handle knows without Redis when it is no lock any more")
-  void validityNeedsNoAnswer() {
+  void lockBecomesInvalidAtDeadlineWithoutReplyFromRedis() {
 
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     var keepAlive = lock.keepAlive().subscribe(any -> {}, errors::add);
@@ -155,11 +149,10 @@ class LossUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B16: a loss that has no listener is dropped nowhere")
-  void lossWithoutListeners() {
+  void lossWithoutSubscribersDropsNoError() {
     Lock ignored = locker.acquire("ignored", OPTIONS).block(LIMIT);
-    Lock left = locker.acquire("left", OPTIONS).block(LIMIT);
-    var keepAlive = left.keepAlive().subscribe();
+    Lock unsubscribed = locker.acquire("left", OPTIONS).block(LIMIT);
+    var keepAlive = unsubscribed.keepAlive().subscribe();
     refresh(1);
     server.command("DEL", "ignored", "left");
     keepAlive.dispose();
@@ -168,7 +161,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     await().until(() -> events.count("lost") == 2);
 
     assertThat(ignored.isValid()).isFalse();
-    assertThat(released(ignored)).isFalse();
-    assertThat(released(left)).isFalse();
+    assertThat(releaseWithRetry(ignored)).isFalse();
+    assertThat(releaseWithRetry(unsubscribed)).isFalse();
   }
 }

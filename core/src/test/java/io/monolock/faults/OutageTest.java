@@ -25,7 +25,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -34,7 +33,7 @@ import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Sinks;
 
-/** A server that is gone for a while. */
+/** Redis is down for a limited time. */
 class OutageTest extends LockerUnderFault {
 
   private static final Duration OUTAGE = Duration.ofSeconds(2);
@@ -52,7 +51,7 @@ class OutageTest extends LockerUnderFault {
               })
           .build();
   private final ReactiveLocker locker =
-      built(
+      buildLocker(
           ReactiveLocker.builder(
               RedisLockStore.create(
                   client(resources, ClientOptions.create()), RedisURI.create(server.uri()))));
@@ -64,18 +63,16 @@ class OutageTest extends LockerUnderFault {
     resources.shutdown(0, 2, TimeUnit.SECONDS);
   }
 
-  private List<Lock> acquired(String name) {
+  private List<Lock> acquireTen(String prefix) {
     return IntStream.range(0, 10)
-        .mapToObj(i -> locker.acquire(name + i, OPTIONS).block(LIMIT))
+        .mapToObj(i -> locker.acquire(prefix + i, OPTIONS).block(LIMIT))
         .toList();
   }
 
   @Test
-  @DisplayName(
-      "B102: 500 waiters do not keep holders from releasing and extending once the outage is over")
-  void waitersDoNotStarveHolders() {
-    List<Lock> toRelease = acquired("release");
-    List<Lock> toExtend = acquired("extend");
+  void manyWaitersDoNotStarveHoldersAfterOutage() {
+    List<Lock> toRelease = acquireTen("release");
+    List<Lock> toExtend = acquireTen("extend");
     Sinks.One<String> work = Sinks.one();
     CompletableFuture<Long> refreshed =
         Flux.range(0, 10)
@@ -97,7 +94,7 @@ class OutageTest extends LockerUnderFault {
     List<CompletableFuture<Boolean>> releases =
         toRelease.stream().map(lock -> lock.release().toFuture()).toList();
     clock.skip(OPTIONS.ttl().dividedBy(3));
-    pass(OUTAGE);
+    sleep(OUTAGE);
     server.restart();
 
     Duration extended =
@@ -121,8 +118,7 @@ class OutageTest extends LockerUnderFault {
 
   @ParameterizedTest(name = "connected before: {0}")
   @ValueSource(booleans = {false, true})
-  @DisplayName("B107: a server that is down ends a waiting call at its limit, none hangs")
-  void theLimitHoldsWhileTheServerIsDown(boolean connected) {
+  void waitAtMostIsRespectedWhileServerIsDown(boolean connected) {
     if (connected) {
       warmUp(locker);
     }
@@ -132,7 +128,7 @@ class OutageTest extends LockerUnderFault {
         timed(
             () -> {
               LockStoreException failure =
-                  trouble(locker.acquire("key", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
+                  storeError(locker.acquire("key", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
               assertThat(failure.reason()).isEqualTo(Reason.UNAVAILABLE);
               assertThat(failure.isTransient()).isTrue();
             });
@@ -140,7 +136,7 @@ class OutageTest extends LockerUnderFault {
     Duration once =
         timed(
             () ->
-                assertThat(trouble(locker.tryAcquire("key", OPTIONS)).reason())
+                assertThat(storeError(locker.tryAcquire("key", OPTIONS)).reason())
                     .isEqualTo(Reason.UNAVAILABLE));
     assertThat(once).isLessThan(Duration.ofSeconds(5));
 
@@ -148,18 +144,17 @@ class OutageTest extends LockerUnderFault {
     server.restart();
     assertThat(waiting)
         .succeedsWithin(Duration.ofSeconds(5))
-        .satisfies(lock -> assertThat(released(lock)).isTrue());
+        .satisfies(lock -> assertThat(releaseWithRetry(lock)).isTrue());
   }
 
   @Test
-  @DisplayName("B46: refused first and then unanswered, the wait ends as refused")
-  void theLastAnsweredAttemptDecides() {
+  void outageAfterRefusalTimesOutAsNotAcquired() {
     server.command("SET", "key", "another client", "PX", "60000");
     warmUp(locker);
     CompletableFuture<Lock> waiting;
-    try (Asked asked = new Asked(server)) {
+    try (RecordedScripts sent = new RecordedScripts(server)) {
       waiting = locker.acquire("key", OPTIONS.waitAtMost(LIMIT)).toFuture();
-      await().until(() -> asked.scripts() > 1);
+      await().until(() -> sent.scripts() > 1);
     }
 
     server.kill();

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -29,7 +28,7 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
-/** The token in the handle is the only proof of ownership. */
+/** The owner token in the handle is the only proof of ownership. */
 class OwnershipTest extends LockerBehindProxy {
 
   private static final String FOREIGN = "token-of-another-cli-1";
@@ -39,13 +38,12 @@ class OwnershipTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B36: flows on one thread exclude each other, though the replies are slow")
-  void flowsOnOneThread() {
+  void callersOnOneThreadExcludeEachOther() {
     proxy.delayReplies(Duration.ofMillis(2));
     LockOptions eager = OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(3)));
     AtomicInteger inside = new AtomicInteger();
-    AtomicInteger most = new AtomicInteger();
-    Scheduler one = Schedulers.newSingle("flows");
+    AtomicInteger maxInside = new AtomicInteger();
+    Scheduler singleThread = Schedulers.newSingle("flows");
     try {
       Flux.range(0, 10)
           .flatMap(
@@ -57,21 +55,20 @@ class OwnershipTest extends LockerBehindProxy {
                           lock ->
                               Mono.fromRunnable(
                                       () ->
-                                          most.accumulateAndGet(
+                                          maxInside.accumulateAndGet(
                                               inside.incrementAndGet(), Math::max))
-                                  .then(Mono.delay(Duration.ofMillis(3), one))
+                                  .then(Mono.delay(Duration.ofMillis(3), singleThread))
                                   .doOnNext(any -> inside.decrementAndGet()))
-                      .subscribeOn(one))
+                      .subscribeOn(singleThread))
           .blockLast(LIMIT);
     } finally {
-      one.dispose();
+      singleThread.dispose();
     }
-    assertThat(most).hasValue(1);
+    assertThat(maxInside).hasValue(1);
   }
 
   @Test
-  @DisplayName("B38: a lock that was deleted is not brought back, neither by extend nor by refresh")
-  void deletedIsNotBroughtBack() {
+  void deletedKeyIsNotRecreatedByExtendOrRefresh() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     server.command("DEL", "key");
     assertThatThrownBy(() -> lock.extend(Duration.ofMinutes(2)).block(LIMIT))
@@ -88,8 +85,7 @@ class OwnershipTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B39: while handles of many processes come and go, a valid one owns its key")
-  void aValidHandleOwnsItsKey() {
+  void validHandleAlwaysOwnsItsKeyUnderContention() {
     List<RedisClient> clients =
         List.of(
             RedisClient.create(proxy.uri()),
@@ -103,7 +99,8 @@ class OwnershipTest extends LockerBehindProxy {
       Flux.fromIterable(lockers)
           .flatMap(
               each ->
-                  Mono.defer(() -> useForAWhile(each, handles)).repeat(() -> handles.get() <= 60),
+                  Mono.defer(() -> holdForRandomTime(each, handles))
+                      .repeat(() -> handles.get() <= 60),
               lockers.size())
           .blockLast(LIMIT);
     } finally {
@@ -114,8 +111,8 @@ class OwnershipTest extends LockerBehindProxy {
     awaitFree("key", SOON);
   }
 
-  /** Takes a lock, often for longer than its ttl, and gives it back all the same. */
-  private Mono<Void> useForAWhile(ReactiveLocker from, AtomicInteger handles) {
+  /** Acquires a lock, holds it for a time that often exceeds its TTL, and releases it. */
+  private Mono<Void> holdForRandomTime(ReactiveLocker from, AtomicInteger handles) {
     LockOptions brief =
         LockOptions.of(Duration.ofMillis(ThreadLocalRandom.current().nextInt(20, 40)))
             .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(2)));
@@ -137,8 +134,7 @@ class OwnershipTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B39, B40: the release of an expired lock leaves the next holder's key and its ttl")
-  void expiredReleaseLeavesTheNextHolder() {
+  void releaseOfExpiredLockLeavesNextHolderUnchanged() {
 
     Lock plain = locker.acquire("key", OPTIONS).block(LIMIT);
     expire("key");
@@ -146,17 +142,15 @@ class OwnershipTest extends LockerBehindProxy {
     expire("key");
     Lock next = locker.acquire("key", OPTIONS).block(LIMIT);
 
-    assertThat(released(plain)).isFalse();
-    assertThat(released(atLeast)).isFalse();
+    assertThat(releaseWithRetry(plain)).isFalse();
+    assertThat(releaseWithRetry(atLeast)).isFalse();
 
     assertThat(server.commandAsString("GET", "key")).isEqualTo(next.token());
     assertThat(server.commandAsLong("PTTL", "key")).isBetween(50_000L, 60_000L);
   }
 
   @Test
-  @DisplayName(
-      "B40: holdAtLeast is kept by a release whose answer was lost, not by its repeat again")
-  void holdAtLeastWithALostAnswer() {
+  void retriedReleaseDoesNotRestartHoldAtLeast() {
     Lock lock = locker.acquire("key", OPTIONS.holdAtLeast(Duration.ofSeconds(30))).block(LIMIT);
     proxy.dropReplies(true);
     var first = lock.release().toFuture();
@@ -164,15 +158,14 @@ class OwnershipTest extends LockerBehindProxy {
     clock.skip(Duration.ofSeconds(3));
     proxy.dropReplies(false);
 
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     await().until(first::isDone);
     assertThat(isFree("key")).isFalse();
     assertThat(pttl("key")).isLessThanOrEqualTo(27_500);
   }
 
   @Test
-  @DisplayName("B41: a key that is data, not a lock, is named, is no lock and stays untouched")
-  void aKeyThatIsData() {
+  void keyWithApplicationDataIsReportedAndLeftUntouched() {
     server.command("SET", "key", "data");
     LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(200));
 
@@ -191,20 +184,17 @@ class OwnershipTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName(
-      "B41: a lock whose key was overwritten is lost, and its release leaves the new value")
-  void anOverwrittenKey() {
+  void releaseOfOverwrittenKeyKeepsNewValue() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     server.command("SET", "key", FOREIGN);
 
     assertThat(lock.ttl().block(LIMIT)).isZero();
-    assertThat(released(lock)).isFalse();
+    assertThat(releaseWithRetry(lock)).isFalse();
     assertThat(server.commandAsString("GET", "key")).isEqualTo(FOREIGN);
   }
 
   @Test
-  @DisplayName("B46: a server that died gives an error, never a lock, and no body runs")
-  void aDeadServerGivesNoLock() {
+  void callsFailAndNoBodyRunsWhileServerIsDown() {
     AtomicInteger bodies = new AtomicInteger();
     LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(300));
     server.kill();
@@ -223,7 +213,7 @@ class OwnershipTest extends LockerBehindProxy {
       server.restart();
     }
     assertThat(bodies).hasValue(0);
-    // an attempt that waited for its connection may have come through, and is taken back
+    // An attempt that waited for its connection may have succeeded, and is then released.
     awaitFree("key", SOON);
   }
 }

@@ -21,29 +21,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Processes that stand still for longer than their lease, or are killed while they hold locks. */
+/** Processes that are paused or killed while they hold locks. */
 @Timeout(300)
 class PausedClientTest extends LockerBehindProxy {
 
   private static final Duration TTL = Duration.ofSeconds(3);
 
-  /** How long a JVM may take to start and to connect, on a machine that is busy. */
-  private static final Duration START = Duration.ofSeconds(90);
+  /** How long a JVM may take to start and connect on a busy machine. */
+  private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(90);
 
   PausedClientTest(RedisServer server) {
     super(server);
   }
 
   /**
-   * Holds a lock and prints what becomes of it. The body has something to say at half of the ttl,
-   * and then again after twice the ttl, which is during the pause.
+   * Holds a lock and prints each signal. The body emits after half the TTL, and again after twice
+   * the TTL, which falls into the pause.
    */
   public static final class Holder {
 
@@ -54,49 +53,48 @@ class PausedClientTest extends LockerBehindProxy {
           ReactiveLocker.create(RedisLockStore.create(RedisClient.create(arguments[0])));
       locker
           .withLockMany("key", LockOptions.of(TTL), Holder::body)
-          .subscribe(value -> say("value " + value), Holder::sayFailure, () -> say("complete"));
-      int unused = System.in.read(); // until the test ends it
+          .subscribe(
+              value -> print("value " + value), Holder::printFailure, () -> print("complete"));
+      int unused = System.in.read(); // blocks until the test sends a line
       locker.close().block(LIMIT);
       System.exit(0);
     }
 
     private static Flux<String> body(Lock lock) {
-      say("holds");
+      print("holds");
       return Flux.just(TTL.dividedBy(2), TTL.multipliedBy(2))
           .flatMap(delay -> Mono.delay(delay).thenReturn(delay.toString()))
-          .doOnCancel(() -> say("cancelled, valid " + lock.isValid()));
+          .doOnCancel(() -> print("cancelled, valid " + lock.isValid()));
     }
 
-    private static void sayFailure(Throwable e) {
-      say(e instanceof LockLostException loss ? "lost" : "failed " + e);
+    private static void printFailure(Throwable e) {
+      print(e instanceof LockLostException loss ? "lost" : "failed " + e);
     }
 
-    private static void say(String line) {
+    private static void print(String line) {
       System.out.println(line);
     }
   }
 
   @Test
-  @DisplayName(
-      "B13, B69: a client paused past its lease notices the loss, and its body is no result")
   @Tag("thorough")
-  void pausedPastTheLease() {
+  void clientPausedPastLeaseDetectsLossAndDropsResult() {
     try (ClientJvm jvm = ClientJvm.start(Holder.class, server.uri())) {
-      assertThat(jvm.readLine(START)).isEqualTo("holds");
+      assertThat(jvm.readLine(STARTUP_TIMEOUT)).isEqualTo("holds");
       assertThat(jvm.readLine()).startsWith("value");
       jvm.pause();
-      Lock others = locker.acquire("key", Duration.ofSeconds(30)).block(LIMIT);
-      pass(TTL);
-      long extensions = asked.extensions("key");
+      Lock otherLock = locker.acquire("key", Duration.ofSeconds(30)).block(LIMIT);
+      sleep(TTL);
+      long extensions = sent.extensions("key");
 
       jvm.resume();
 
       assertThat(List.of(jvm.readLine(), jvm.readLine()))
           .containsExactlyInAnyOrder("cancelled, valid false", "lost");
       assertThatThrownBy(() -> jvm.readLine(TTL)).hasMessageContaining("must print a line within");
-      assertThat(asked.extensions("key")).isEqualTo(extensions);
-      assertThat(others.isValid()).isTrue();
-      assertThat(server.commandAsString("GET", "key")).startsWith(others.token());
+      assertThat(sent.extensions("key")).isEqualTo(extensions);
+      assertThat(otherLock.isValid()).isTrue();
+      assertThat(server.commandAsString("GET", "key")).startsWith(otherLock.token());
       jvm.send("e");
       assertThat(jvm.awaitEnd()).isZero();
     }
@@ -104,23 +102,22 @@ class PausedClientTest extends LockerBehindProxy {
 
   @Test
   @Tag("thorough")
-  @DisplayName("B13: a client paused for less than its lease goes on, without a burst of refreshes")
-  void pausedForLess() {
+  void brieflyPausedClientContinuesWithoutRefreshBurst() {
     try (ClientJvm jvm = ClientJvm.start(Holder.class, server.uri())) {
-      assertThat(jvm.readLine(START)).isEqualTo("holds");
+      assertThat(jvm.readLine(STARTUP_TIMEOUT)).isEqualTo("holds");
       assertThat(jvm.readLine()).startsWith("value");
       jvm.pause();
-      long before = asked.extensions("key");
-      pass(TTL.multipliedBy(2).dividedBy(5));
+      long before = sent.extensions("key");
+      sleep(TTL.multipliedBy(2).dividedBy(5));
       jvm.resume();
       long resumed = System.nanoTime();
-      await().until(() -> asked.extensions("key") > before);
-      pass(Duration.ofMillis(250));
+      await().until(() -> sent.extensions("key") > before);
+      sleep(Duration.ofMillis(250));
 
-      long extensions = asked.extensions("key") - before;
+      long extensions = sent.extensions("key") - before;
       Duration taken = Duration.ofNanos(System.nanoTime() - resumed);
       assertThat(extensions)
-          .as("one at once, and then one a period, which is shorter than this by a tenth")
+          .as("refreshes: one immediately, and then at most one per period")
           .isLessThanOrEqualTo(1 + 1 + taken.dividedBy(TTL.dividedBy(4)));
       assertThat(jvm.readLine()).startsWith("value");
       assertThat(jvm.readLine()).isEqualTo("complete");
@@ -129,7 +126,7 @@ class PausedClientTest extends LockerBehindProxy {
     }
   }
 
-  /** Takes, extends and releases locks until it is killed. */
+  /** Acquires, extends and releases locks until it is killed. */
   public static final class BusyClient {
 
     private BusyClient() {}
@@ -159,17 +156,16 @@ class PausedClientTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B53: a client that is killed leaves no key without a time to live")
   @Tag("thorough")
-  void killedClientLeavesNoKeyForEver() {
+  void killedClientLeavesNoKeyWithoutTtl() {
     List<ClientJvm> jvms = new ArrayList<>();
     try {
       for (int i = 0; i < 3; i++) {
         jvms.add(ClientJvm.start(BusyClient.class, server.uri()));
       }
       for (ClientJvm jvm : jvms) {
-        assertThat(jvm.readLine(START)).isEqualTo("busy");
-        pass(Duration.ofMillis(ThreadLocalRandom.current().nextLong(100)));
+        assertThat(jvm.readLine(STARTUP_TIMEOUT)).isEqualTo("busy");
+        sleep(Duration.ofMillis(ThreadLocalRandom.current().nextLong(100)));
         jvm.kill();
         assertThat(KeyScanner.of(server).withoutTtl("*")).isEmpty();
       }
@@ -177,7 +173,7 @@ class PausedClientTest extends LockerBehindProxy {
       jvms.forEach(ClientJvm::close);
     }
 
-    pass(Duration.ofMillis(600));
+    sleep(Duration.ofMillis(600));
 
     assertThat(KeyScanner.of(server).matching("*")).allMatch(key -> key.endsWith(":fence"));
     assertThat(KeyScanner.of(server).withoutTtl("*")).isEmpty();

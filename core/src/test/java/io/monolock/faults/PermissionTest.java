@@ -27,7 +27,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -37,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** A user of Redis with some rights only, and passwords that change. */
+/** Redis ACL users with limited permissions, and password rotation. */
 @ExtendWith(RedisExtension.class)
 class PermissionTest extends LockerUnderFault {
 
@@ -70,11 +69,11 @@ class PermissionTest extends LockerUnderFault {
         .build();
   }
 
-  private static void assertRefusedAtOnce(Mono<?> call, String text) {
+  private static void assertPermissionError(Mono<?> call, String text) {
     Duration taken =
         timed(
             () -> {
-              LockStoreException refused = trouble(call);
+              LockStoreException refused = storeError(call);
               assertThat(refused.reason()).as(refused.toString()).isEqualTo(PERMISSION);
               assertThat(refused.isTransient()).isFalse();
               assertThat(refused.getMessage()).containsIgnoringCase(text);
@@ -84,20 +83,18 @@ class PermissionTest extends LockerUnderFault {
 
   @ParameterizedTest
   @ValueSource(strings = {"evalsha", "eval"})
-  @DisplayName("B82: scripts that are forbidden end a waiting call at once, and it says which")
-  void forbiddenScriptsAreReportedAtOnce(String command) {
+  void forbiddenScriptCommandFailsImmediatelyAndIsNamed(String command) {
     allow("~*", "+@all", "-" + command);
-    assertRefusedAtOnce(locker(uri()).acquire("lock:a", WAITING), command);
+    assertPermissionError(locker(uri()).acquire("lock:a", WAITING), command);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"EVALSHA", "EVAL"})
-  @DisplayName("B82: scripts that a provider has renamed away end a waiting call at once")
-  void missingScriptsAreReportedAtOnce(String command) {
+  void renamedScriptCommandFailsImmediately(String command) {
     try (RedisServer managed =
         RedisServer.builder().config("rename-command", command + " \"\"").start()) {
       ReactiveLocker locker = locker(managed.uri());
-      assertRefusedAtOnce(locker.acquire("lock:a", WAITING), command);
+      assertPermissionError(locker.acquire("lock:a", WAITING), command);
       locker.close().block(LIMIT);
     }
   }
@@ -118,8 +115,7 @@ class PermissionTest extends LockerUnderFault {
 
   @ParameterizedTest
   @EnumSource
-  @DisplayName("B83: the permissions that are documented are enough for all that a locker does")
-  void documentedPermissionsAreEnough(ProtocolVersion protocol) {
+  void documentedPermissionsAreSufficient(ProtocolVersion protocol) {
     allow(documentedRules());
     ReactiveLocker locker =
         locker(client(null, ClientOptions.builder().protocolVersion(protocol).build()), uri());
@@ -132,46 +128,44 @@ class PermissionTest extends LockerUnderFault {
     assertThat(lock.ttl().block(LIMIT)).isPositive();
     assertThat(locker.inspect("lock:a").block(LIMIT).metadata()).contains("host");
     assertThat(locker.attach(keys, lock.token(), OPTIONS).block(LIMIT)).isNotNull();
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     Lock kept = locker.acquire("lock:a", fenced.holdAtLeast(OPTIONS.ttl())).block(LIMIT);
-    assertThat(released(kept)).isTrue();
+    assertThat(releaseWithRetry(kept)).isTrue();
     assertThat(locker.forceRelease("lock:a").block(LIMIT)).isTrue();
-    assertRefusedAtOnce(locker.acquire("other", WAITING), "key");
+    assertPermissionError(locker.acquire("other", WAITING), "key");
   }
 
   @Test
-  @DisplayName("B83: a command that is forbidden inside a script is refused, not tried for ever")
-  void aCommandForbiddenInsideAScriptIsReportedAtOnce() {
+  void forbiddenCommandInsideScriptFailsImmediately() {
     allow("~*", "+@all", "-set", "-pexpire", "-del");
     ReactiveLocker locker = locker(uri());
-    assertRefusedAtOnce(locker.acquire("lock:a", WAITING), "script");
-    assertRefusedAtOnce(locker.acquire(List.of("lock:a", "lock:b"), WAITING.fenced(true)), "");
+    assertPermissionError(locker.acquire("lock:a", WAITING), "script");
+    assertPermissionError(locker.acquire(List.of("lock:a", "lock:b"), WAITING.fenced(true)), "");
     assertThat(server.commandAsLong("DBSIZE")).isZero();
 
     allow("+set");
     Lock lock = locker.acquire("lock:a", WAITING).block(LIMIT);
-    assertRefusedAtOnce(lock.release(), "");
+    assertPermissionError(lock.release(), "");
     assertThat(server.commandAsLong("PTTL", "lock:a")).isPositive();
   }
 
-  private void rotate(String secret) {
+  private void rotatePassword(String secret) {
     server.command("ACL", "SETUSER", "app", "resetpass", ">" + secret);
     server.command("CLIENT", "KILL", "USER", "app");
   }
 
-  private static void awaitRefusal(ReactiveLocker locker) {
-    // now and then Lettuce reports first that the connection was closed, which it does itself
+  private static void awaitPermissionError(ReactiveLocker locker) {
+    // Lettuce sometimes first reports that the connection is closed, which it did itself.
     await()
         .untilAsserted(
             () ->
-                assertThat(trouble(locker.tryAcquire("lock:other", OPTIONS)).reason())
+                assertThat(storeError(locker.tryAcquire("lock:other", OPTIONS)).reason())
                     .isEqualTo(PERMISSION));
   }
 
   @Test
-  @DisplayName("B96: a rotated password is refused until it is served, and nothing held is lost")
   @Tag("thorough")
-  void rotatedPasswordIsSurvived() {
+  void heldLockSurvivesPasswordRotation() {
     allow("~*", "+@all");
     ReactiveLocker locker = locker(uri());
     Sinks.One<String> work = Sinks.one();
@@ -181,12 +175,12 @@ class PermissionTest extends LockerUnderFault {
             .toFuture();
     await().until(() -> exists(server, "lock:held"));
 
-    rotate("changed");
-    awaitRefusal(locker);
+    rotatePassword("changed");
+    awaitPermissionError(locker);
     await().during(Duration.ofMillis(1_500)).until(() -> !held.isDone());
     password.set("changed");
 
-    // a connection may just be opened with the old one
+    // a connection attempt with the old password may still be in flight
     await()
         .ignoreExceptionsInstanceOf(LockStoreException.class)
         .until(() -> locker.acquire("lock:other", WAITING).block(LIMIT).isValid());
@@ -197,10 +191,8 @@ class PermissionTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName(
-      "B96: with a password that is never served, what is held is lost at its deadline only")
   @Tag("thorough")
-  void neverServedPasswordLosesAtTheDeadline() {
+  void stalePasswordCausesLossOnlyAtDeadline() {
     allow("~*", "+@all");
     ReactiveLocker locker = locker(uri());
     warmUp(locker);
@@ -209,8 +201,8 @@ class PermissionTest extends LockerUnderFault {
             .withLock("lock:held", OPTIONS.ttl(Duration.ofSeconds(3)), lock -> Mono.never())
             .toFuture();
     await().until(() -> exists(server, "lock:held"));
-    rotate("changed");
-    awaitRefusal(locker);
+    rotatePassword("changed");
+    awaitPermissionError(locker);
 
     await().during(Duration.ofMillis(500)).until(() -> !held.isDone());
     assertThatThrownBy(() -> held.get(5, TimeUnit.SECONDS))
@@ -221,13 +213,12 @@ class PermissionTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B96: a password that was not asked for before is asked for after a reconnect")
-  void newPasswordIsAMatterOfPermission() {
+  void newlyRequiredPasswordCausesPermissionErrorAfterReconnect() {
     ReactiveLocker locker = locker(server.uri());
     warmUp(locker);
     server.configure("requirepass", "secret");
     server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
-    awaitRefusal(locker);
+    awaitPermissionError(locker);
 
     server.configure("requirepass", "");
     assertThat(locker.acquire("lock:other", WAITING).block(LIMIT).isValid()).isTrue();

@@ -23,7 +23,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -34,7 +33,7 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 import reactor.util.retry.Retry;
 
-/** What Reactor does and users do not expect: fatal errors, lost results, contexts, schedulers. */
+/** Edge cases of Reactor: fatal errors, failed releases, contexts and disposed schedulers. */
 class ReactorSemanticsTest extends LockerBehindProxy {
 
   ReactorSemanticsTest(RedisServer server) {
@@ -61,8 +60,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
 
   @ParameterizedTest
   @MethodSource("fatalBodies")
-  @DisplayName("B124: a fatal error of the body is the result, and the key is free")
-  void fatalErrorWhileSubscribing(Function<Lock, Mono<Object>> body) {
+  void fatalBodyErrorIsPropagatedAndReleasesLock(Function<Lock, Mono<Object>> body) {
     assertThatThrownBy(() -> locker.withLock("key", OPTIONS, body).block(LIMIT))
         .satisfies(e -> assertThat(Stream.of(e, e.getCause())).anyMatch(this::isFatal));
     awaitFree("key", SOON);
@@ -73,9 +71,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName(
-      "B124: after a fatal error on another thread, which no subscriber notices, maxHold ends it")
-  void fatalErrorElsewhere() {
+  void lockEndsAtMaxHoldAfterFatalErrorOnOtherThread() {
     Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
 
     assertEndsAtMaxHold(
@@ -89,9 +85,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName(
-      "B125: a release that is not answered neither replaces the result nor delays it long")
-  void unansweredRelease() {
+  void releaseWithoutReplyDelaysResultOnlyBriefly() {
     Mono<String> result =
         locker.withLock(
             "key",
@@ -109,9 +103,8 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B125: without a connection to release over, the body's own error is the result")
-  void impossibleRelease() {
-    IllegalStateException own = new IllegalStateException("own");
+  void bodyErrorIsPropagatedIfReleaseCannotConnect() {
+    IllegalStateException bodyError = new IllegalStateException("own");
     Mono<Object> result =
         locker.withLock(
             "key",
@@ -121,28 +114,28 @@ class ReactorSemanticsTest extends LockerBehindProxy {
                         () -> {
                           proxy.refuse();
                           proxy.cut();
-                          throw own;
+                          throw bodyError;
                         })
                     .subscribeOn(Schedulers.boundedElastic()));
-    assertThatThrownBy(() -> result.block(LIMIT)).isSameAs(own);
+    assertThatThrownBy(() -> result.block(LIMIT)).isSameAs(bodyError);
     proxy.accept();
     awaitFree("key", SOON);
   }
 
   @Test
-  void retrySpecDeterminesTheNumberOfAttempts() {
+  void retrySpecDeterminesNumberOfAttempts() {
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     AtomicInteger retries = new AtomicInteger();
-    LockOptions four =
+    LockOptions fourAttempts =
         OPTIONS.retry(
-            // long enough for the answer that makes the server say when to try again
+            // long enough for the reply to the attempt that enables wake-ups
             Retry.fixedDelay(3, Duration.ofMillis(300))
                 .doBeforeRetry(signal -> retries.incrementAndGet()));
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
-      assertThatThrownBy(() -> locker.acquire("key", four).block(LIMIT))
+      assertThatThrownBy(() -> locker.acquire("key", fourAttempts).block(LIMIT))
           .isInstanceOfSatisfying(
               LockNotAcquiredException.class, e -> assertThat(e.attempts()).isEqualTo(4));
-      // one more makes the server say when to try again
+      // One extra attempt enables wake-ups.
       assertThat(recorder.commands("evalsha"))
           .filteredOn(command -> command.words().contains("key"))
           .hasSizeBetween(4, 5);
@@ -151,8 +144,7 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B128: a retry spec that contradicts itself shows its error and leaves no key")
-  void contradictorySpec() {
+  void invalidRetrySpecFailsAndLeavesNoKey() {
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     LockOptions contradictory =
         OPTIONS.retry(
@@ -163,18 +155,16 @@ class ReactorSemanticsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName(
-      "B129, B30: acquisition, refresh and release see the subscriber's Context on all exits")
-  void everyCallSeesTheContext() {
-    ContextOfCalls store = new ContextOfCalls(store());
-    ReactiveLocker traced = built(ReactiveLocker.builder(store));
+  void storeCallsSeeSubscriberContextOnEveryExitPath() {
+    ContextRecordingStore store = new ContextRecordingStore(store());
+    ReactiveLocker traced = buildLocker(ReactiveLocker.builder(store));
     try {
       Context context = Context.of("trace", "42");
       traced
           .withLock(
               "value",
               OPTIONS,
-              lock -> store.called("extend [value] 42").doFirst(this::skipToRefresh))
+              lock -> store.awaitCall("extend [value] 42").doFirst(this::skipToRefresh))
           .contextWrite(context)
           .block(LIMIT);
       assertThatThrownBy(
@@ -209,66 +199,64 @@ class ReactorSemanticsTest extends LockerBehindProxy {
         .allMatch(call -> call.endsWith(" 42"));
   }
 
-  /** A store that notes the Context of each call. */
-  private static final class ContextOfCalls extends DelegatingLockStore {
+  /** A store that records the Reactor context of each call. */
+  private static final class ContextRecordingStore extends DelegatingLockStore {
 
     private final Queue<String> calls = new ConcurrentLinkedQueue<>();
 
-    ContextOfCalls(LockStore store) {
+    ContextRecordingStore(LockStore store) {
       super(store);
     }
 
-    /** Completes when there has been this call. */
-    Mono<Void> called(String call) {
+    /** Completes once this call has been recorded. */
+    Mono<Void> awaitCall(String call) {
       return Flux.interval(Duration.ofMillis(10)).takeUntil(any -> calls.contains(call)).then();
     }
 
-    private <T> Mono<T> noted(String call, LockKeys keys, Mono<T> answer) {
+    private <T> Mono<T> recorded(String call, LockKeys keys, Mono<T> reply) {
       return Mono.deferContextual(
           context -> {
             calls.add(call + " " + keys.asSet() + " " + context.getOrDefault("trace", "none"));
-            return answer;
+            return reply;
           });
     }
 
     @Override
     public Mono<Grant> acquire(
         LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return noted("acquire", keys, store.acquire(keys, token, metadata, ttl, fenced));
+      return recorded("acquire", keys, store.acquire(keys, token, metadata, ttl, fenced));
     }
 
     @Override
     public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return noted("extend", keys, store.extend(keys, token, ttl));
+      return recorded("extend", keys, store.extend(keys, token, ttl));
     }
 
     @Override
     public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return noted("release", keys, store.release(keys, token, keepFor));
+      return recorded("release", keys, store.release(keys, token, keepFor));
     }
 
     @Override
     public Mono<Duration> remaining(LockKeys keys, String token) {
-      return noted("remaining", keys, store.remaining(keys, token));
+      return recorded("remaining", keys, store.remaining(keys, token));
     }
   }
 
   @Test
-  @DisplayName(
-      "B132: waiters and bodies end, and keys are freed, though their scheduler is disposed")
-  void disposedScheduler() {
+  void callsTerminateAfterPublishOnSchedulerIsDisposed() {
     server.command("SET", "busy", "token-of-another-cli-1", "PX", "60000");
-    Scheduler mortal = Schedulers.newParallel("mortal", 1);
-    ReactiveLocker onMortal = built(ReactiveLocker.builder(store()).publishOn(mortal));
+    Scheduler scheduler = Schedulers.newParallel("mortal", 1);
+    ReactiveLocker affected = buildLocker(ReactiveLocker.builder(store()).publishOn(scheduler));
     try {
 
       CompletableFuture<Object> body =
-          onMortal.withLock("key", OPTIONS, lock -> Mono.never()).toFuture();
+          affected.withLock("key", OPTIONS, lock -> Mono.never()).toFuture();
       awaitTaken("key");
       CompletableFuture<Lock> waiter =
-          onMortal.acquire("busy", OPTIONS.waitAtMost(SOON)).toFuture();
-      Lock raw = onMortal.acquire("raw", OPTIONS).block(LIMIT);
-      mortal.dispose();
+          affected.acquire("busy", OPTIONS.waitAtMost(SOON)).toFuture();
+      Lock manual = affected.acquire("raw", OPTIONS).block(LIMIT);
+      scheduler.dispose();
 
       server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
       skipToRefresh();
@@ -281,26 +269,24 @@ class ReactorSemanticsTest extends LockerBehindProxy {
           .failsWithin(SOON)
           .withThrowableThat()
           .withCauseInstanceOf(LockNotAcquiredException.class);
-      assertThat(raw.ttl().block(LIMIT)).isPositive();
-      raw.extend(Duration.ofMinutes(2)).block(LIMIT);
-      assertThat(released(raw)).isTrue();
+      assertThat(manual.ttl().block(LIMIT)).isPositive();
+      manual.extend(Duration.ofMinutes(2)).block(LIMIT);
+      assertThat(releaseWithRetry(manual)).isTrue();
       assertThat(isFree("raw")).isTrue();
     } finally {
-      onMortal.close().block(LIMIT);
+      affected.close().block(LIMIT);
     }
   }
 
   @Test
-  @DisplayName(
-      "B132: though its timer is disposed, a lock can be released, and nothing hangs for good")
-  void disposedTimer() {
-    Scheduler mortal = Schedulers.newSingle("mortal-timer");
-    ReactiveLocker onMortal = ReactiveLocker.builder(store()).timer(mortal).build();
-    Lock lock = onMortal.acquire("key", OPTIONS).block(LIMIT);
-    mortal.dispose();
+  void releaseAndCloseWorkAfterTimerIsDisposed() {
+    Scheduler scheduler = Schedulers.newSingle("mortal-timer");
+    ReactiveLocker affected = ReactiveLocker.builder(store()).timer(scheduler).build();
+    Lock lock = affected.acquire("key", OPTIONS).block(LIMIT);
+    scheduler.dispose();
 
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     assertThat(isFree("key")).isTrue();
-    onMortal.close().block(LIMIT);
+    affected.close().block(LIMIT);
   }
 }

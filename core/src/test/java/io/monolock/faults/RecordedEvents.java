@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Keeps what lockers report of their locks. */
+/** Records the observer events of lockers. */
 final class RecordedEvents implements LockObserver {
 
   private final List<String> events = new CopyOnWriteArrayList<>();
@@ -21,17 +21,17 @@ final class RecordedEvents implements LockObserver {
     return events.stream().filter(event::equals).count();
   }
 
-  /** The keys of all locks that were lost, in the order of their losses. */
+  /** Returns the keys of all lost locks, in the order in which they were lost. */
   List<String> lostKeys() {
     return List.copyOf(lostKeys);
   }
 
-  /** How many commands each lock took that was acquired. */
+  /** Returns the number of attempts of each successful acquisition. */
   List<Integer> attempts() {
     return acquired.stream().map(Acquired::attempts).toList();
   }
 
-  /** How many commands each lock on this key took that was acquired. */
+  /** Returns the number of attempts of each successful acquisition of this key. */
   List<Integer> attempts(String key) {
     return acquired.stream()
         .filter(lock -> lock.keys().contains(key))

@@ -19,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -28,7 +27,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** Refreshing goes on through faults that end in time, and ends with the lock. */
+/** Refreshing survives faults that end before the deadline, and stops when the lock ends. */
 class RefreshUnderFaultsTest extends LockerBehindProxy {
 
   private static final Duration TTL = OPTIONS.ttl();
@@ -41,7 +40,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     return locker.acquire(key, options).block(LIMIT);
   }
 
-  /** Lets twice the TTL pass, and checks that each refresh restores the TTL of the key. */
+  /** Advances the clock by twice the TTL, and checks that each refresh restores the key's TTL. */
   private void outliveTtl(String key, int locks) {
     for (int i = 0; i < 6; i++) {
       server.command("PEXPIRE", key, "30000");
@@ -50,19 +49,19 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     }
   }
 
-  static Stream<Trouble> troubles() {
+  static Stream<Fault> faults() {
     return Stream.concat(
-        Trouble.all(),
+        Fault.all(),
         Stream.of(
-            new Trouble(
-                "a server that is still loading",
+            new Fault(
+                "server loading",
                 Reason.REFUSED,
                 test -> {
                   test.server.restartLoading(Duration.ofMillis(300));
                   return () -> {};
                 }),
-            new Trouble(
-                "a server without memory",
+            new Fault(
+                "server out of memory",
                 Reason.REFUSED,
                 test -> {
                   test.server.configure("maxmemory", "1");
@@ -71,17 +70,16 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   }
 
   @ParameterizedTest
-  @MethodSource("troubles")
-  @DisplayName("B06 B07 B18: trouble that is shorter than the lease never loses the lock")
-  void shortTroubleLosesNothing(Trouble trouble) throws Exception {
+  @MethodSource("faults")
+  void lockSurvivesFaultShorterThanLease(Fault fault) throws Exception {
     Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
 
-    AutoCloseable end = trouble.beginFor(this);
-    if (trouble.reason() == Reason.UNREACHABLE) {
-      failRefresh(trouble);
+    AutoCloseable end = fault.beginFor(this);
+    if (fault.reason() == Reason.UNREACHABLE) {
+      failRefresh(fault);
     } else {
-      // a server without memory still extends, and loading may be over
+      // A server that is out of memory still extends, and loading may have finished.
       skipToRefresh();
       await().until(() -> events.count("refreshFailed") + events.count("refreshed") > 0);
     }
@@ -95,13 +93,12 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     assertThat(lock.isValid()).isTrue();
     assertThat(pttl("key")).isPositive();
     assertThat(events.count("lost")).isZero();
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     await().until(loss::isCompletedExceptionally);
   }
 
   @Test
-  @DisplayName("B10: one failed refresh is reported to the observer, and is no loss")
-  void oneFailureIsNoLoss() {
+  void singleFailedRefreshIsReportedWithoutLoss() {
     Lock lock = acquire("key", OPTIONS);
     Disposable keepAlive = lock.keepAlive().subscribe();
     server.configure("min-replicas-to-write", "1");
@@ -117,8 +114,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B01: a release that races with the start of refreshing leaves nothing running")
-  void releaseAgainstTheStartOfRefreshing() {
+  void releaseRacingWithKeepAliveLeavesNoRefreshRunning() {
 
     AtomicInteger round = new AtomicInteger();
     Race.run(
@@ -128,7 +124,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
           CompletableFuture<Object> loss = new CompletableFuture<>();
           return Race.between(
                   () -> lock.keepAlive().subscribe(loss::complete, loss::completeExceptionally),
-                  () -> assertThat(released(lock)).isTrue())
+                  () -> assertThat(releaseWithRetry(lock)).isTrue())
               .thenCheck(
                   () ->
                       await()
@@ -136,15 +132,14 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
                           .until(loss::isCompletedExceptionally));
         });
 
-    passRefresh();
+    skipToRefreshAndSync();
 
     assertThat(KeyScanner.of(server).matching("key*")).isEmpty();
-    assertThat(asked.extendedAfterRelease()).isEmpty();
+    assertThat(sent.extendedAfterRelease()).isEmpty();
   }
 
   @Test
-  @DisplayName("B01 B19: nothing is refreshed after a release that comes when a refresh is due")
-  void releaseAgainstADueRefresh() {
+  void dueRefreshIsNotSentAfterRelease() {
 
     LockOptions options = LockOptions.of(Duration.ofMillis(600)).holdAtLeast(Duration.ofMillis(10));
     Flux.range(0, 500)
@@ -158,58 +153,55 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
             100)
         .blockLast(LIMIT);
 
-    assertThat(asked.extendedAfterRelease()).isEmpty();
+    assertThat(sent.extendedAfterRelease()).isEmpty();
     assertThat(KeyScanner.of(server).matching("key*")).isEmpty();
   }
 
   @Test
-  @DisplayName("B02: after a release that failed with the network nothing is refreshed any more")
-  void failedReleaseEndsTheRefreshing() {
+  void failedReleaseStopsRefresh() {
     Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
     refresh(1);
     proxy.refuse();
     proxy.cut();
-    long extensions = asked.extensions("key");
+    long extensions = sent.extensions("key");
 
-    assertThat(timingOut(lock.release()).onErrorComplete(LockStoreException.class).block(LIMIT))
+    assertThat(
+            skippingTimeouts(lock.release()).onErrorComplete(LockStoreException.class).block(LIMIT))
         .isNull();
     proxy.accept();
 
     await().atMost(SOON).until(() -> isFree("key"));
-    passRefresh();
-    assertThat(asked.extensions("key")).isEqualTo(extensions);
+    skipToRefreshAndSync();
+    assertThat(sent.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
     await().until(loss::isCompletedExceptionally);
   }
 
   @Test
-  @DisplayName("B03: a scope cancelled while the server stands still is neither kept nor refreshed")
-  void cancelledAcquisitionIsNotRefreshed() {
+  void scopeCancelledDuringServerPauseIsReleasedNotRefreshed() {
     server.pause();
     Disposable scope = locker.withLock("key", OPTIONS, lock -> Mono.never()).subscribe();
-    pass(Duration.ofMillis(50));
+    sleep(Duration.ofMillis(50));
     scope.dispose();
     server.resume();
 
-    await().until(() -> asked.releases("key") > 0);
+    await().until(() -> sent.releases("key") > 0);
     assertThat(isFree("key")).isTrue();
-    passRefresh();
+    skipToRefreshAndSync();
     assertThat(isFree("key")).isTrue();
-    assertThat(asked.extensions("key")).isZero();
+    assertThat(sent.extensions("key")).isZero();
   }
 
   @Test
-  @DisplayName("B08: a scope that never ends holds its lock no longer than maxHold")
-  void maxHoldEndsTheLock() {
+  void endlessScopeIsReportedAsLostAtMaxHold() {
     assertEndsAtMaxHold(Mono.never());
 
     await().until(() -> events.count("lost MAX_HOLD") == 1);
   }
 
   @Test
-  @DisplayName("B09: hundreds of waiters on a lock that is never freed end in time, and for good")
-  void waitersEnd() {
+  void manyWaitersTimeOutAndStopSendingCommands() {
     server.command("SET", "key", "another client");
     LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(700));
     long begin = System.nanoTime();
@@ -228,19 +220,18 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
 
     assertThat(refused).isEqualTo(300);
     assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(5));
-    // what was on its way may still arrive
+    // Commands in flight may still arrive.
     await()
         .until(
             () -> {
-              long scripts = asked.scripts();
-              pass(Duration.ofMillis(500));
-              return asked.scripts() == scripts;
+              long scripts = sent.scripts();
+              sleep(Duration.ofMillis(500));
+              return sent.scripts() == scripts;
             });
   }
 
   @Test
-  @DisplayName("B11: many locks are all refreshed in time on a slow network")
-  void manyLocksAreKeptAlive() {
+  void manyLocksAreRefreshedInTimeOnSlowNetwork() {
 
     int count = 500;
     proxy.delayReplies(Duration.ofMillis(20));
@@ -259,31 +250,31 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     Flux.fromIterable(locks).flatMap(Lock::release, count).blockLast(LIMIT);
   }
 
-  /** How a lock comes to its user. */
-  private record Entry(String name, Function<LockerBehindProxy, Mono<Lock>> take) {
+  /** A way to obtain a lock. */
+  private record Acquisition(String name, Function<LockerBehindProxy, Mono<Lock>> acquire) {
     @Override
     public String toString() {
       return name;
     }
   }
 
-  static Stream<Entry> entries() {
+  static Stream<Acquisition> acquisitions() {
     LockOptions options = OPTIONS;
     return Stream.of(
-        new Entry("tryAcquire", test -> test.locker.tryAcquire("key", options)),
-        new Entry("acquire", test -> test.locker.acquire("key", options)),
-        new Entry(
+        new Acquisition("tryAcquire", test -> test.locker.tryAcquire("key", options)),
+        new Acquisition("acquire", test -> test.locker.acquire("key", options)),
+        new Acquisition(
             "acquire after a wait",
             test -> {
               test.server.command("SET", "key", "another client", "PX", "200");
               return test.locker.acquire("key", options);
             }),
-        new Entry(
+        new Acquisition(
             "acquire of a fenced lock", test -> test.locker.acquire("key", options.fenced(true))),
-        new Entry(
+        new Acquisition(
             "acquire of several keys",
             test -> test.locker.acquire(List.of("key", "other"), options)),
-        new Entry(
+        new Acquisition(
             "attach",
             test ->
                 test.locker
@@ -292,10 +283,9 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   }
 
   @ParameterizedTest
-  @MethodSource("entries")
-  @DisplayName("B14: however a lock was taken, it is kept alive")
-  void everyLockIsKeptAlive(Entry entry) {
-    Lock lock = entry.take().apply(this).block(LIMIT);
+  @MethodSource("acquisitions")
+  void lockIsKeptAliveHoweverItWasAcquired(Acquisition acquisition) {
+    Lock lock = acquisition.acquire().apply(this).block(LIMIT);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
 
     outliveTtl("key", 1);
@@ -303,12 +293,11 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     assertThat(loss).isNotDone();
     assertThat(lock.isValid()).isTrue();
     assertThat(pttl("key")).isPositive();
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
   }
 
   @Test
-  @DisplayName("B14: so are the locks of scopes, of one value or many")
-  void scopesAreKeptAlive() {
+  void monoAndFluxScopesAreKeptAlive() {
     Sinks.One<String> work = Sinks.one();
     var one = locker.withLock("key", OPTIONS, lock -> work.asMono()).toFuture();
     var many =
@@ -323,39 +312,37 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B19: a refresh on its way keeps neither the release nor the key")
-  void releaseDuringARefresh() {
+  void refreshInFlightDoesNotDelayRelease() {
     Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
     long extensions;
     try (HeldReplies replies = proxy.holdReplies()) {
       skipToRefresh();
-      await().until(() -> asked.extensions("key") > 0);
+      await().until(() -> sent.extensions("key") > 0);
       CompletableFuture<Boolean> release = lock.release().toFuture();
       await().until(() -> isFree("key"));
-      extensions = asked.extensions("key");
+      extensions = sent.extensions("key");
       replies.release();
       assertThat(release).succeedsWithin(LIMIT).isEqualTo(true);
     }
 
-    passRefresh();
+    skipToRefreshAndSync();
 
-    assertThat(asked.extensions("key")).isEqualTo(extensions);
+    assertThat(sent.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
     await().until(loss::isCompletedExceptionally);
   }
 
   @Test
-  @DisplayName("B20: answers that are slower than the refresh is frequent lose nothing")
-  void slowAnswersLoseNothing() {
+  void lockSurvivesRepliesSlowerThanRefreshPeriod() {
 
     Lock lock = acquire("key", OPTIONS);
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
     for (int i = 0; i < 4; i++) {
-      long extensions = asked.extensions("key");
+      long extensions = sent.extensions("key");
       try (HeldReplies replies = proxy.holdReplies()) {
         skipToRefresh();
-        await().until(() -> asked.extensions("key") > extensions);
+        await().until(() -> sent.extensions("key") > extensions);
         clock.skip(TTL.dividedBy(3).plusMillis(50));
         replies.release();
       }

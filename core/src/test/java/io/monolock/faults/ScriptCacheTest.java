@@ -19,7 +19,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.Disposable;
@@ -27,7 +26,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** A server that forgets scripts: restarted, failed over, or by command. */
+/** Redis loses its script cache on a restart, a failover or {@code SCRIPT FLUSH}. */
 @ExtendWith(RedisExtension.class)
 class ScriptCacheTest extends LockerUnderFault {
 
@@ -42,7 +41,8 @@ class ScriptCacheTest extends LockerUnderFault {
   void open() {
     RedisClient client = client(null, ClientOptions.create());
     locker =
-        built(ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri()))));
+        buildLocker(
+            ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri()))));
   }
 
   private <T> T afterFlush(Mono<T> call) {
@@ -51,8 +51,7 @@ class ScriptCacheTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B80: scripts forgotten before every single call are not noticed")
-  void everyCallSurvivesAFlush() {
+  void everyCallSurvivesScriptFlush() {
     LockOptions options = OPTIONS.fenced(true);
     Lock lock = afterFlush(locker.acquire("key", options));
     assertThat(afterFlush(locker.tryAcquire("key", OPTIONS))).isNull();
@@ -66,13 +65,12 @@ class ScriptCacheTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B80: scripts forgotten at any moment cost no attempt, and no error surfaces")
-  void flushesAtAnyMomentAreNotNoticed() {
-    AtomicBoolean over = new AtomicBoolean();
+  void concurrentScriptFlushesCauseNoErrorOrExtraAttempt() {
+    AtomicBoolean finished = new AtomicBoolean();
     CompletableFuture<?> flushes =
         Mono.fromRunnable(() -> server.command("SCRIPT", "FLUSH"))
             .subscribeOn(Schedulers.boundedElastic())
-            .repeat(() -> !over.get())
+            .repeat(() -> !finished.get())
             .then()
             .toFuture();
 
@@ -85,7 +83,7 @@ class ScriptCacheTest extends LockerUnderFault {
                 20)
             .count()
             .block(LIMIT);
-    over.set(true);
+    finished.set(true);
     assertThat(flushes).succeedsWithin(LIMIT);
 
     assertThat(done).isEqualTo(500);
@@ -95,8 +93,7 @@ class ScriptCacheTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B80: what a cancelled scope took is freed although the scripts are forgotten")
-  void theReleaseOfACancelledScopeSurvivesAFlush() {
+  void releaseOfCancelledScopeSurvivesScriptFlush() {
     warmUp(locker);
     for (int i = 0; i < 50; i++) {
       server.command("SCRIPT", "FLUSH");

@@ -8,36 +8,36 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** What Redis has been asked about locks of one key since it was begun to be watched. */
-final class Asked implements AutoCloseable {
+/** The scripts that Redis has received for single-key locks since recording started. */
+final class RecordedScripts implements AutoCloseable {
 
   private final CommandRecorder recorder;
 
-  Asked(RedisServer server) {
+  RecordedScripts(RedisServer server) {
     this.recorder = CommandRecorder.of(server);
   }
 
-  /** How many scripts there were, of any kind. */
+  /** Returns the number of script calls of any kind. */
   long scripts() {
     return evals().count();
   }
 
-  /** How many extensions of this key. */
+  /** Returns the number of extensions of this key. */
   long extensions(String key) {
     return extensionsOf(key).count();
   }
 
-  /** The ttl in milliseconds that the last extension of this key was to give it. */
+  /** Returns the TTL in milliseconds that the last extension of this key requested. */
   String lastExtension(String key) {
-    return extensionsOf(key).reduce((first, second) -> second).orElseThrow().time();
+    return extensionsOf(key).reduce((first, second) -> second).orElseThrow().ttl();
   }
 
-  /** How many releases of this key. */
+  /** Returns the number of releases of this key. */
   long releases(String key) {
     return calls().filter(call -> call.key().equals(key) && !call.isExtension()).count();
   }
 
-  /** The keys of which an extension was asked for after their release. */
+  /** Returns the keys for which an extension was sent after their release. */
   Set<String> extendedAfterRelease() {
     Set<String> released = new HashSet<>();
     Set<String> extended = new HashSet<>();
@@ -61,10 +61,10 @@ final class Asked implements AutoCloseable {
     return recorder.commands().stream().filter(command -> command.name().startsWith("eval"));
   }
 
-  /** An extension of one key, or its release, which asks for no time. */
-  private record Call(String key, String time) {
+  /** An extension of one key, or its release, which has no TTL argument. */
+  private record Call(String key, String ttl) {
     boolean isExtension() {
-      return !time.isEmpty();
+      return !ttl.isEmpty();
     }
   }
 

@@ -31,21 +31,20 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** A server that answers, but does not do what it is asked. */
+/** Redis is reachable but rejects commands, delays them or evicts keys. */
 @ExtendWith(RedisExtension.class)
-class ServerTroubleTest extends LockerUnderFault {
+class ServerErrorTest extends LockerUnderFault {
 
   private final RedisServer server;
   private ReactiveLocker locker;
 
-  ServerTroubleTest(RedisServer server) {
+  ServerErrorTest(RedisServer server) {
     this.server = server;
   }
 
@@ -56,17 +55,18 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   /**
-   * The trouble is there: reported at once, waited out when it ends, and the reason when it lasts.
+   * Asserts that the current error fails a single attempt immediately, is the reason of a wait that
+   * times out, and is retried until it ends.
    */
-  private void assertWaitedOut(Reason reason, String code, Runnable end) {
-    LockStoreException now = trouble(locker.tryAcquire("key", OPTIONS));
+  private void assertTransientError(Reason reason, String code, Runnable end) {
+    LockStoreException now = storeError(locker.tryAcquire("key", OPTIONS));
     assertThat(now.reason()).as(now.toString()).isEqualTo(reason);
     assertThat(now.isTransient()).isTrue();
     assertThat(now).hasMessageContaining(code);
 
-    // long enough for another connection, as one that leads to a replica is left
+    // Long enough to reconnect, because a connection to a replica is closed.
     LockStoreException lasting =
-        trouble(locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMillis(1_500))));
+        storeError(locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMillis(1_500))));
     assertThat(lasting.reason()).as(lasting.toString()).isEqualTo(reason);
 
     CompletableFuture<Lock> waiting =
@@ -75,26 +75,24 @@ class ServerTroubleTest extends LockerUnderFault {
     end.run();
     assertThat(waiting)
         .succeedsWithin(Duration.ofSeconds(5))
-        .satisfies(lock -> assertThat(released(lock)).isTrue());
+        .satisfies(lock -> assertThat(releaseWithRetry(lock)).isTrue());
   }
 
   @Test
-  @DisplayName("B92: another client's long script is waited out, and tryAcquire says BUSY at once")
-  void busyIsWaitedOut() {
+  void busyErrorIsRetried() {
     BusyScript script = server.keepBusy();
-    assertWaitedOut(SERVER_STATE, "BUSY", script::end);
+    assertTransientError(SERVER_STATE, "BUSY", script::end);
   }
 
   @Test
-  @DisplayName("B92: a script of ours stays short with as many keys as a lock may have")
-  void ourScriptsAreShort() {
+  void scriptsStayFastWithMaximumNumberOfKeys() {
     List<String> keys = IntStream.range(0, 1_024).mapToObj(i -> "key" + i).toList();
     locker.withLock(keys, OPTIONS.fenced(true), lock -> Mono.just(true)).block(LIMIT);
 
     double start = serverCpuSeconds();
     Lock lock = locker.acquire(keys, OPTIONS.fenced(true)).block(LIMIT);
     double acquired = serverCpuSeconds();
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
 
     assertThat(acquired - start).as("acquisition").isPositive().isLessThan(0.1);
     assertThat(serverCpuSeconds() - acquired).as("release").isLessThan(0.1);
@@ -111,20 +109,18 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B88: without memory nothing new is taken, but what is held is extended and freed")
-  void outOfMemoryIsWaitedOut() {
+  void outOfMemoryIsRetriedAndAllowsExtendAndRelease() {
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     server.configure("maxmemory", "1");
 
     held.extend(Duration.ofSeconds(120)).block(LIMIT);
     assertThat(held.ttl().block(LIMIT)).isGreaterThan(Duration.ofSeconds(100));
-    assertThat(released(held)).isTrue();
-    assertWaitedOut(SERVER_STATE, "OOM", server::restoreSettings);
+    assertThat(releaseWithRetry(held)).isTrue();
+    assertTransientError(SERVER_STATE, "OOM", server::restoreSettings);
   }
 
   @Test
-  @DisplayName("B84: without memory or with a list among its keys a set is taken not even in part")
-  void nothingIsTakenInPart() {
+  void wrongTypeAndOutOfMemoryLeaveNoPartialLock() {
     server.command("RPUSH", "list", "element");
     List<String> keys = List.of("free", "list");
 
@@ -133,21 +129,20 @@ class ServerTroubleTest extends LockerUnderFault {
         timed(
             () ->
                 failure[0] =
-                    trouble(locker.acquire(keys, OPTIONS.waitAtMost(Duration.ofSeconds(10)))));
+                    storeError(locker.acquire(keys, OPTIONS.waitAtMost(Duration.ofSeconds(10)))));
     assertThat(failure[0].reason()).isEqualTo(MISUSE);
     assertThat(failure[0].isTransient()).isFalse();
     assertThat(taken).isLessThan(Duration.ofSeconds(3));
 
     server.command("DEL", "list");
     server.configure("maxmemory", "1");
-    assertThat(trouble(locker.tryAcquire(keys, OPTIONS.fenced(true))).reason())
+    assertThat(storeError(locker.tryAcquire(keys, OPTIONS.fenced(true))).reason())
         .isEqualTo(SERVER_STATE);
     assertThat(KeyScanner.of(server).matching("*")).isEmpty();
   }
 
   @Test
-  @DisplayName("B89: a key that is named twice is one key, and one that only looks the same is not")
-  void duplicatesAreOneKey() {
+  void keysAreDeduplicatedButNotUnicodeNormalized() {
     String composed = "caf\u00e9";
     String decomposed = "cafe\u0301";
 
@@ -157,7 +152,7 @@ class ServerTroubleTest extends LockerUnderFault {
       assertThat(recorder.commands("evalsha"))
           .singleElement()
           .satisfies(
-              asked -> assertThat(asked.words().subList(2, 5)).containsExactly("2", "a", "b"));
+              command -> assertThat(command.words().subList(2, 5)).containsExactly("2", "a", "b"));
     }
     Lock one = locker.tryAcquire(List.of(composed), OPTIONS).block(LIMIT);
     Lock other = locker.tryAcquire(List.of(decomposed), OPTIONS).block(LIMIT);
@@ -166,18 +161,17 @@ class ServerTroubleTest extends LockerUnderFault {
     assertThat(one.isValid() && other.isValid()).isTrue();
     assertThat(KeyScanner.of(server).matching("*")).hasSize(4);
     for (Lock held : List.of(lock, one, other)) {
-      assertThat(released(held)).isTrue();
+      assertThat(releaseWithRetry(held)).isTrue();
     }
     assertThat(KeyScanner.of(server).matching("*")).isEmpty();
   }
 
   @Test
-  @DisplayName("B91: sets that overlap, named in any order, neither block each other nor stay")
-  void orderOfKeysDoesNotMatter() {
+  void overlappingKeySetsInAnyOrderDoNotDeadlock() {
     List<List<String>> overlapping =
         List.of(List.of("a", "b"), List.of("b", "a"), List.of("b", "c"), List.of("c", "a"));
     AtomicInteger inside = new AtomicInteger();
-    AtomicInteger most = new AtomicInteger();
+    AtomicInteger maxInside = new AtomicInteger();
 
     Long done =
         Flux.range(0, 200)
@@ -189,7 +183,8 @@ class ServerTroubleTest extends LockerUnderFault {
                         lock ->
                             Mono.fromCallable(
                                     () ->
-                                        most.accumulateAndGet(inside.incrementAndGet(), Math::max))
+                                        maxInside.accumulateAndGet(
+                                            inside.incrementAndGet(), Math::max))
                                 .delayElement(Duration.ofMillis(1))
                                 .doOnNext(any -> inside.decrementAndGet())),
                 50)
@@ -197,35 +192,32 @@ class ServerTroubleTest extends LockerUnderFault {
             .block(LIMIT);
 
     assertThat(done).isEqualTo(200);
-    assertThat(most).hasValue(1);
+    assertThat(maxInside).hasValue(1);
     assertThat(KeyScanner.of(server).matching("*")).isEmpty();
   }
 
   @Test
-  @DisplayName("B79: a server that became a replica is waited out until it is a primary again")
-  void readOnlyIsWaitedOut() {
+  void readOnlyErrorIsRetried() {
     server.command("REPLICAOF", "127.0.0.1", "1");
-    assertWaitedOut(SERVER_STATE, "READONLY", () -> server.command("REPLICAOF", "NO", "ONE"));
+    assertTransientError(SERVER_STATE, "READONLY", () -> server.command("REPLICAOF", "NO", "ONE"));
   }
 
   @Test
-  @DisplayName("B75: a replica without its primary that answers nothing at all is waited out")
-  void masterDownIsWaitedOut() {
+  void masterDownErrorIsRetried() {
     server.configure("replica-serve-stale-data", "no");
     server.command("REPLICAOF", "127.0.0.1", "1");
-    assertWaitedOut(SERVER_STATE, "MASTERDOWN", () -> server.command("REPLICAOF", "NO", "ONE"));
+    assertTransientError(
+        SERVER_STATE, "MASTERDOWN", () -> server.command("REPLICAOF", "NO", "ONE"));
   }
 
   @Test
-  @DisplayName("B76: too few replicas are waited out and have a reason of their own")
-  void tooFewReplicasAreWaitedOut() {
+  void noReplicasErrorIsRetriedAndReportedAsNotReplicated() {
     server.configure("min-replicas-to-write", "1");
-    assertWaitedOut(NOT_REPLICATED, "NOREPLICAS", server::restoreSettings);
+    assertTransientError(NOT_REPLICATED, "NOREPLICAS", server::restoreSettings);
   }
 
   @Test
-  @DisplayName("B75: a server that is loading its data is waited out")
-  void loadingIsWaitedOut() {
+  void loadingErrorIsRetried() {
     server.restartLoading(Duration.ofSeconds(1));
     CompletableFuture<Lock> waiting =
         locker.acquire("key", OPTIONS.waitAtMost(Duration.ofSeconds(15))).toFuture();
@@ -244,32 +236,30 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName(
-      "B94: a server that cannot save is waited out, and a release is not called done before it is")
-  void misconfIsWaitedOut() throws IOException {
+  void misconfErrorIsRetriedForAcquireAndRelease() throws IOException {
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     List<?> dir = (List<?>) server.command("CONFIG", "GET", "dir");
-    Path inTheWay = Files.createDirectory(Path.of((String) dir.get(1)).resolve("dump.rdb"));
+    Path obstacle = Files.createDirectory(Path.of((String) dir.get(1)).resolve("dump.rdb"));
     server.configure("save", "3600 1");
     saveInBackground("err");
 
-    LockStoreException refused = trouble(held.release());
+    LockStoreException refused = storeError(held.release());
     assertThat(refused.reason()).isEqualTo(SERVER_STATE);
     assertThat(refused).hasMessageContaining("MISCONF");
     assertThat(exists(server, "held")).isTrue();
-    assertWaitedOut(
+    assertTransientError(
         SERVER_STATE,
         "MISCONF",
         () -> {
           try {
-            Files.delete(inTheWay);
+            Files.delete(obstacle);
           } catch (IOException e) {
             throw new AssertionError(e);
           }
           saveInBackground("ok");
         });
     await().until(() -> !exists(server, "held"));
-    assertThat(released(held)).isTrue();
+    assertThat(releaseWithRetry(held)).isTrue();
   }
 
   private void saveInBackground(String outcome) {
@@ -290,8 +280,7 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B95: a key that is evicted is a lock that is lost, which the next refresh notices")
-  void evictionIsNoticed() {
+  void evictedKeyIsDetectedAtNextRefresh() {
     RedisClient filler = RedisClient.create(server.uri());
     try {
       CompletableFuture<Object> body =
@@ -337,8 +326,7 @@ class ServerTroubleTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B97: while writes are paused a result comes in time and the release later")
-  void releaseOfASaturatedServerIsLate() {
+  void pausedWritesDelayReleaseButNotResult() {
     Mono<?> pause =
         Mono.fromCallable(() -> server.command("CLIENT", "PAUSE", "60000", "WRITE"))
             .subscribeOn(Schedulers.boundedElastic());

@@ -19,17 +19,18 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
-/** A command whose answer never came is neither a success nor a failure, and is settled. */
-class AmbiguityTest extends LockerBehindProxy {
+/**
+ * A command without a reply is neither a success nor a failure, and the locker resolves it later.
+ */
+class UnknownOutcomeTest extends LockerBehindProxy {
 
-  AmbiguityTest(RedisServer server) {
+  UnknownOutcomeTest(RedisServer server) {
     super(server);
   }
 
@@ -49,25 +50,22 @@ class AmbiguityTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName(
-      "B43: an acquisition that timed out has an unknown outcome, and what it took is freed")
-  void timeOut() {
+  void timedOutAcquisitionHasUnknownOutcomeAndIsReleased() {
     openWithShortTimeout();
 
     server.pause();
     assertUnknown(() -> locker.acquire("key", ONCE).block(LIMIT));
-    // by now the mute connection is given up, and whether this one is sent is a matter of luck
+    // The unresponsive connection is closed by now, so this command may or may not be sent.
     assertThatThrownBy(() -> locker.tryAcquire("key", ONCE).block(LIMIT))
         .isInstanceOf(LockStoreException.class);
     server.resume();
-    await().atMost(SOON).until(() -> asked.releases("key") > 0);
+    await().atMost(SOON).until(() -> sent.releases("key") > 0);
     awaitFree("key", SOON);
   }
 
   @ParameterizedTest
   @EnumSource(DisconnectedBehavior.class)
-  @DisplayName("B43: disconnected before the answer, whatever the client is configured to do then")
-  void disconnect(DisconnectedBehavior behavior) {
+  void disconnectBeforeReplyHasUnknownOutcomeAndIsReleased(DisconnectedBehavior behavior) {
     client.setOptions(ClientOptions.builder().disconnectedBehavior(behavior).build());
     proxy.cut();
     await()
@@ -83,8 +81,7 @@ class AmbiguityTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B43: without a connection nothing was sent, and the outcome is known")
-  void noConnection() {
+  void acquisitionWithoutConnectionFailsAsUnavailable() {
     proxy.refuse();
     proxy.cut();
     await()
@@ -98,8 +95,7 @@ class AmbiguityTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B43: the next attempt of an acquisition whose answer was lost takes its own key")
-  void lostAnswerDoesNotBlockTheNextAttempt() {
+  void lostReplyDoesNotBlockNextAttempt() {
     LockOptions eager = OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(10)));
     proxy.dropReplies(true);
     CompletableFuture<Lock> lock = locker.acquire("key", eager).toFuture();
@@ -119,27 +115,25 @@ class AmbiguityTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B43: a repeated acquire with the same token is one lock")
-  void sameTokenIsOneLock() {
-    LockOptions own = ONCE.token("Our-own-token-22-chars");
-    Lock first = locker.acquire("key", own).block(LIMIT);
+  void repeatedAcquisitionWithSameTokenIsOneLock() {
+    LockOptions withToken = ONCE.token("Our-own-token-22-chars");
+    Lock first = locker.acquire("key", withToken).block(LIMIT);
     proxy.dropReplies(true);
-    CompletableFuture<Lock> unanswered = locker.acquire("key", own).toFuture();
-    assertUnknown(() -> timingOut(Mono.fromFuture(unanswered)).block(LIMIT));
+    CompletableFuture<Lock> inFlight = locker.acquire("key", withToken).toFuture();
+    assertUnknown(() -> skippingTimeouts(Mono.fromFuture(inFlight)).block(LIMIT));
     proxy.dropReplies(false);
 
-    Lock again = locker.acquire("key", own.waitAtMost(Duration.ofSeconds(5))).block(LIMIT);
+    Lock again = locker.acquire("key", withToken.waitAtMost(Duration.ofSeconds(5))).block(LIMIT);
 
     assertThat(again.token()).isEqualTo(first.token());
     assertThat(server.commandAsString("GET", "key")).isEqualTo(first.token());
-    assertThat(released(first)).isTrue();
+    assertThat(releaseWithRetry(first)).isTrue();
     assertThat(isFree("key")).isTrue();
-    assertThat(released(again)).isFalse();
+    assertThat(releaseWithRetry(again)).isFalse();
   }
 
   @Test
-  @DisplayName("B110: closed before the answer, the waiter fails and the key is freed")
-  void closeBeforeTheAnswer() {
+  void closeBeforeAcquireReplyFailsWaiterAndReleasesKey() {
     HeldReplies held = proxy.holdReplies();
     CompletableFuture<Lock> lock = locker.acquire("key", OPTIONS).toFuture();
     awaitTaken("key");
@@ -156,82 +150,76 @@ class AmbiguityTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B110: closed while a release is unanswered, the release still goes through")
-  void closeBeforeTheReleaseIsAnswered() {
+  void releaseInFlightAtCloseStillSucceeds() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropRequests(true);
-    CompletableFuture<Boolean> unanswered = lock.release().toFuture();
+    CompletableFuture<Boolean> inFlight = lock.release().toFuture();
     CompletableFuture<Void> closed = locker.close().toFuture();
     proxy.dropRequests(false);
 
     assertThat(closed).succeedsWithin(LIMIT);
-    assertThat(released(lock)).isTrue();
-    assertThat(unanswered).isDone();
+    assertThat(releaseWithRetry(lock)).isTrue();
+    assertThat(inFlight).isDone();
     assertThat(isFree("key")).isTrue();
   }
 
   @Test
-  @DisplayName("B28: a release that was executed twice is a success")
-  void releaseExecutedTwice() {
+  void releaseExecutedTwiceReturnsTrue() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
     CompletableFuture<Boolean> first = lock.release().toFuture();
     awaitFree("key", SOON);
     proxy.dropReplies(false);
 
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     await().until(first::isDone);
   }
 
   @Test
-  @DisplayName("B28: a release that was cancelled before its answer goes on, and can be joined")
-  void cancelledRelease() {
+  void cancelledReleaseContinuesAndCanBeJoined() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropRequests(true);
     lock.release().subscribe().dispose();
-    assertUnknown(() -> timingOut(lock.release()).block(LIMIT));
+    assertUnknown(() -> skippingTimeouts(lock.release()).block(LIMIT));
     assertThat(isFree("key")).isFalse();
     proxy.dropRequests(false);
 
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     assertThat(isFree("key")).isTrue();
   }
 
   @Test
-  @DisplayName("B28: a release is tried until the ttl is over, however long no answer comes")
-  void releaseOutlivesALongOutage() {
+  void releaseIsRetriedThroughOutage() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.refuse();
     proxy.cut();
-    assertThatThrownBy(() -> timingOut(lock.release()).block(LIMIT))
+    assertThatThrownBy(() -> skippingTimeouts(lock.release()).block(LIMIT))
         .isInstanceOf(LockStoreException.class);
     assertThat(isFree("key")).isFalse();
     proxy.accept();
 
     awaitFree("key", SOON);
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
   }
 
   @Test
-  @DisplayName("B43: an extension that was lost is unknown, and the old deadline still counts")
-  void lostExtension() {
+  void extensionWithLostReplyKeepsOldDeadline() {
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
     CompletableFuture<Void> extension = lock.extend(Duration.ofMinutes(10)).toFuture();
     await().until(() -> pttl("key") > 120_000);
-    assertUnknown(() -> timingOut(Mono.fromFuture(extension)).block(LIMIT));
+    assertUnknown(() -> skippingTimeouts(Mono.fromFuture(extension)).block(LIMIT));
     assertThat(lock.remaining()).isPositive().isLessThan(OPTIONS.ttl());
     proxy.dropReplies(false);
 
-    // it took effect, and so the release may not give up before that ttl is over
+    // The extension took effect, so the release must be retried for the extended TTL.
     assertThat(server.commandAsLong("PTTL", "key")).isGreaterThan(120_000);
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     assertThat(isFree("key")).isTrue();
   }
 
   @Test
-  @DisplayName("B38: a lock that expired behind a dead connection cannot be extended to life again")
-  void expiredIsNotRevived() {
+  void lockThatExpiredDuringOutageCannotBeExtended() {
 
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.blackHole(true);
@@ -239,19 +227,19 @@ class AmbiguityTest extends LockerBehindProxy {
     server.command("SET", "key", "token-of-another-cli-1", "PX", "60000");
     server.command("DEL", "key");
     proxy.blackHole(false);
-    awaitAnswer();
+    awaitReply();
 
     for (Mono<?> late : List.of(lock.extend(Duration.ofSeconds(10)), lock.keepAlive())) {
       assertThatThrownBy(() -> late.block(LIMIT)).isInstanceOf(LockLostException.class);
     }
     assertThat(lock.ttl().block(LIMIT)).isZero();
-    awaitAnswer(); // by then, whatever was sent before has been executed
-    assertThat(asked.extensions("key")).isZero();
+    awaitReply(); // all earlier commands have been executed by then
+    assertThat(sent.extensions("key")).isZero();
     assertThat(isFree("key")).isTrue();
   }
 
-  /** Waits until there is a connection over which Redis answers. */
-  private void awaitAnswer() {
+  /** Waits until Redis replies on a connection. */
+  private void awaitReply() {
     await()
         .ignoreExceptionsInstanceOf(LockStoreException.class)
         .until(() -> locker.inspect("other").hasElement().block(LIMIT).equals(false));

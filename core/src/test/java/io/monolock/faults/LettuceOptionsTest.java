@@ -39,7 +39,6 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -49,9 +48,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Lettuce, set up so that it replays, swallows, refuses or never ends what it is asked. */
+/** Lettuce configurations that replay, drop or reject commands, or never complete them. */
 @ExtendWith(RedisExtension.class)
-class HostileLettuceTest extends LockerUnderFault {
+class LettuceOptionsTest extends LockerUnderFault {
 
   private static final LockOptions SHORT_WAIT = OPTIONS.waitAtMost(Duration.ofMillis(600));
   private static final LockOptions LONG_WAIT = OPTIONS.waitAtMost(Duration.ofSeconds(10));
@@ -59,7 +58,7 @@ class HostileLettuceTest extends LockerUnderFault {
   private final RedisServer server;
   private FaultProxy proxy;
 
-  HostileLettuceTest(RedisServer server) {
+  LettuceOptionsTest(RedisServer server) {
     this.server = server;
   }
 
@@ -80,11 +79,11 @@ class HostileLettuceTest extends LockerUnderFault {
     NO_TIMEOUT(options -> options.timeoutOptions(TimeoutOptions.create())),
     SHORT_TIMEOUT(
         options -> options.timeoutOptions(TimeoutOptions.enabled(Duration.ofMillis(150)))),
-    FILTER_THAT_SWALLOWS(options -> options.replayFilter(command -> true)),
+    DROPPING_REPLAY_FILTER(options -> options.replayFilter(command -> true)),
     REJECT_COMMANDS(options -> options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS)),
     NO_RECONNECT(options -> options.autoReconnect(false)),
     SHORT_QUEUE(options -> options.requestQueueSize(10)),
-    OTHER_THREADS(options -> options.publishOnScheduler(true)),
+    PUBLISH_ON_SCHEDULER(options -> options.publishOnScheduler(true)),
     RESP2(options -> options.protocolVersion(ProtocolVersion.RESP2));
 
     private final UnaryOperator<ClientOptions.Builder> change;
@@ -109,8 +108,8 @@ class HostileLettuceTest extends LockerUnderFault {
     return locker;
   }
 
-  /** All that a user can ask for, and how it ended. */
-  private static Flux<String> everything(ReactiveLocker locker, Lock held) {
+  /** Calls the locker's and the lock's operations, and emits the outcome of each. */
+  private static Flux<String> callAllOperations(ReactiveLocker locker, Lock held) {
     return Flux.mergeSequential(
         outcome("acquire", () -> locker.acquire("acquire", SHORT_WAIT)),
         outcome("tryAcquire", () -> locker.tryAcquire("tryAcquire", OPTIONS)),
@@ -122,27 +121,27 @@ class HostileLettuceTest extends LockerUnderFault {
         outcome("forceRelease", () -> locker.forceRelease("other")));
   }
 
-  private static void assertAllEndWithTrouble(ReactiveLocker locker, Lock held) {
+  private static void assertAllFailWithStoreError(ReactiveLocker locker, Lock held) {
     Duration taken =
         timed(
             () ->
-                assertThat(everything(locker, held).collectList().block(LIMIT))
+                assertThat(callAllOperations(locker, held).collectList().block(LIMIT))
                     .hasSize(8)
                     .allMatch(outcome -> outcome.endsWith(": LockStoreException")));
     assertThat(taken).isLessThan(Duration.ofSeconds(10));
     assertThat(held.isValid()).isTrue();
   }
 
-  private void assertAllIsWellAgain(ReactiveLocker locker, Lock held) {
+  private void assertRecovered(ReactiveLocker locker, Lock held) {
     await()
         .atMost(LIMIT)
         .until(
             () ->
-                everything(locker, held)
+                callAllOperations(locker, held)
                     .all(outcome -> !outcome.endsWith(": LockStoreException"))
                     .block(LIMIT));
-    assertThat(released(held)).isTrue();
-    // the acquisitions above left their locks to their ttl, and all that failed has to be freed
+    assertThat(releaseWithRetry(held)).isTrue();
+    // The successful acquisitions above are still held. The locker must free all other keys.
     for (String key : List.of("acquire", "tryAcquire")) {
       locker.forceRelease(key).block(LIMIT);
     }
@@ -151,75 +150,70 @@ class HostileLettuceTest extends LockerUnderFault {
 
   @ParameterizedTest
   @EnumSource
-  @DisplayName("B100, B111: however Lettuce is configured, no call outlives our own deadline")
   @Tag("thorough")
-  void everyCallEndsWhileNothingIsAnswered(Setup setup) {
+  void everyCallTimesOutWithoutReplies(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     proxy.blackHole(true);
 
-    assertAllEndWithTrouble(locker, held);
+    assertAllFailWithStoreError(locker, held);
 
     proxy.blackHole(false);
-    assertAllIsWellAgain(locker, held);
+    assertRecovered(locker, held);
   }
 
   @ParameterizedTest
   @EnumSource
-  @DisplayName("B100, B107, B111: nor does a call that comes while there is no connection")
   @Tag("thorough")
-  void everyCallEndsWhileThereIsNoConnection(Setup setup) {
+  void everyCallFailsWithoutConnection(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     proxy.refuse();
     proxy.cut();
 
-    assertAllEndWithTrouble(locker, held);
+    assertAllFailWithStoreError(locker, held);
 
     proxy.accept();
-    assertAllIsWellAgain(locker, held);
+    assertRecovered(locker, held);
   }
 
   @Test
-  void everyCallEndsWithoutLettuceTimeouts() {
-    everyCallEndsWhileNothingIsAnswered(Setup.NO_TIMEOUT);
-    everyCallEndsWhileThereIsNoConnection(Setup.NO_TIMEOUT);
+  void everyCallTerminatesWithoutLettuceTimeouts() {
+    everyCallTimesOutWithoutReplies(Setup.NO_TIMEOUT);
+    everyCallFailsWithoutConnection(Setup.NO_TIMEOUT);
   }
 
   @ParameterizedTest
   @EnumSource
-  @DisplayName("B98: an acquisition whose answer is lost is granted once and numbered once")
-  void acquisitionIsNotDoubled(Setup setup) throws Exception {
+  void acquisitionWithLostReplyGetsOneGrantAndOneFencingToken(Setup setup) throws Exception {
     ReactiveLocker locker = locker(setup, LONG_TIMEOUT);
     locker.withLock("other", OPTIONS.fenced(true), lock -> Mono.just(1)).block(LIMIT);
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
       proxy.dropReplies(true);
       CompletableFuture<Lock> acquiring = locker.acquire("key", LONG_WAIT.fenced(true)).toFuture();
       await().until(() -> exists(server, "key"));
-      String number = server.commandAsString("GET", "key:fence");
+      String fence = server.commandAsString("GET", "key:fence");
       proxy.dropReplies(false);
 
       Lock lock = acquiring.get(10, TimeUnit.SECONDS);
-      assertThat(server.commandAsString("GET", "key:fence")).isEqualTo(number);
-      assertThat(number).startsWith(lock.fencingToken().getAsLong() + " ");
+      assertThat(server.commandAsString("GET", "key:fence")).isEqualTo(fence);
+      assertThat(fence).startsWith(lock.fencingToken().getAsLong() + " ");
       await().until(() -> events.attempts("key").size() == 1);
       int attempts = events.attempts("key").get(0);
       assertThat(attempts).isGreaterThanOrEqualTo(2);
       assertThat(
               recorder.commands("evalsha").stream()
                   .filter(command -> command.words().contains("key")))
-          .as("our own attempts, none of Lettuce's")
+          .as("attempts by the locker, without replays by Lettuce")
           .hasSizeLessThanOrEqualTo(attempts);
-      assertThat(released(lock)).isTrue();
+      assertThat(releaseWithRetry(lock)).isTrue();
     }
     assertThat(exists(server, "key")).isFalse();
   }
 
   @ParameterizedTest
   @EnumSource
-  @DisplayName(
-      "B98: a release whose answer is lost is a release, though a second one finds nothing")
-  void releaseIsStillOurs(Setup setup) {
+  void releaseWithLostReplyReturnsTrue(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
@@ -227,13 +221,12 @@ class HostileLettuceTest extends LockerUnderFault {
     await().until(() -> !exists(server, "key"));
     proxy.dropReplies(false);
 
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     await().until(release::isDone);
   }
 
   @Test
-  @DisplayName("B98: an extension whose answer is lost says so, and the lock is kept")
-  void extensionIsInDoubt() {
+  void extensionWithLostReplyHasUnknownOutcomeAndKeepsLock() {
     ReactiveLocker locker = locker(Setup.DEFAULT);
     Lock lock = locker.acquire("key", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
@@ -255,8 +248,7 @@ class HostileLettuceTest extends LockerUnderFault {
   @EnumSource(
       value = Setup.class,
       names = {"DEFAULT", "REJECT_COMMANDS"})
-  @DisplayName("B109: a call that its connection took along is in doubt, and what it took is freed")
-  void whatWasUnderWayIsInDoubt(Setup setup) {
+  void acquisitionInFlightAtDisconnectIsInDoubtAndReleased(Setup setup) {
     ReactiveLocker locker = locker(setup, LONG_TIMEOUT);
     proxy.dropReplies(true);
     CompletableFuture<Lock> acquiring = locker.acquire("key", NO_RETRY).toFuture();
@@ -274,8 +266,7 @@ class HostileLettuceTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B108: with REJECT_COMMANDS the first call, which opens the connection, succeeds")
-  void firstCallIsNotRejected() {
+  void firstCallSucceedsDespiteRejectCommands() {
     ReactiveLocker locker =
         locker(client(null, Setup.REJECT_COMMANDS.options()), RedisURI.create(proxy.uri()));
 
@@ -291,9 +282,8 @@ class HostileLettuceTest extends LockerUnderFault {
   @ParameterizedTest
   @EnumSource(
       value = Setup.class,
-      names = {"DEFAULT", "FILTER_THAT_SWALLOWS", "REJECT_COMMANDS", "OTHER_THREADS"})
-  @DisplayName("B110: a close fails all waiters as closed, and none as cancelled")
-  void closeIsNoCancellation(Setup setup) {
+      names = {"DEFAULT", "DROPPING_REPLAY_FILTER", "REJECT_COMMANDS", "PUBLISH_ON_SCHEDULER"})
+  void closeFailsWaitersAsClosedAndNotAsCancelled(Setup setup) {
     ReactiveLocker locker = locker(setup);
     server.command("SET", "busy", "another client", "PX", "60000");
     List<CompletableFuture<Lock>> waiting =
@@ -318,36 +308,36 @@ class HostileLettuceTest extends LockerUnderFault {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  @DisplayName("B112: Lettuce's threads shut down under us end no lock later than our own clock")
-  void shutDownResourcesHangNoCall(boolean otherThreads) throws Exception {
+  void callsFailInsteadOfHangingAfterResourcesShutDown(boolean publishOnScheduler)
+      throws Exception {
     ClientResources resources = DefaultClientResources.create();
-    // a client without resources cannot be shut down, which would only wait for its threads
+    // This client is never shut down: without its resources, that would hang waiting for threads.
     RedisClient client = RedisClient.create(resources);
-    client.setOptions((otherThreads ? Setup.OTHER_THREADS : Setup.DEFAULT).options());
+    client.setOptions((publishOnScheduler ? Setup.PUBLISH_ON_SCHEDULER : Setup.DEFAULT).options());
     ReactiveLocker locker = locker(client, RedisURI.create(proxy.uri()), COMMAND_TIMEOUT);
     warmUp(locker);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
     Lock released = locker.acquire("released", OPTIONS).block(LIMIT);
     proxy.dropReplies(true);
-    CompletableFuture<List<String>> underWay = everything(locker, held).collectList().toFuture();
+    CompletableFuture<List<String>> inFlight =
+        callAllOperations(locker, held).collectList().toFuture();
     CompletableFuture<Boolean> release = released.release().toFuture();
 
     resources.shutdown(0, 0, TimeUnit.SECONDS).get(5, TimeUnit.SECONDS);
 
-    assertThat(underWay)
+    assertThat(inFlight)
         .succeedsWithin(LIMIT)
         .asInstanceOf(org.assertj.core.api.InstanceOfAssertFactories.list(String.class))
         .hasSize(8)
         .allMatch(outcome -> outcome.endsWith(": LockStoreException"));
     assertThat(release).failsWithin(LIMIT);
-    assertAllEndWithTrouble(locker, held);
+    assertAllFailWithStoreError(locker, held);
     Duration closing = timed(() -> locker.close().block(LIMIT));
     assertThat(closing).isLessThan(Duration.ofSeconds(10));
   }
 
   @Test
-  @DisplayName("B102: calls that wait for a connection that never opens end, and hold up no close")
-  void connectThatHangsHoldsNothingUp() {
+  void hangingConnectDelaysNeitherCallsNorClose() {
     ReactiveLocker locker =
         locker(
             client(null, Setup.DEFAULT.options()), RedisURI.create(proxy.uri()), COMMAND_TIMEOUT);
@@ -368,8 +358,7 @@ class HostileLettuceTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B102: a full request queue refuses, and refused is not in doubt")
-  void fullQueueIsNoDoubt() {
+  void fullRequestQueueFailsAsUnavailable() {
     ReactiveLocker locker = locker(Setup.SHORT_QUEUE);
     proxy.blackHole(true);
     List<CompletableFuture<Lock>> calls =
@@ -383,8 +372,7 @@ class HostileLettuceTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B102: a queue of ten is enough for a hundred waiters")
-  void shortQueueIsWaitedOut() {
+  void requestQueueOfTenServesHundredWaiters() {
     ReactiveLocker locker = locker(Setup.SHORT_QUEUE);
 
     Long done =
@@ -398,9 +386,8 @@ class HostileLettuceTest extends LockerUnderFault {
   }
 
   @Test
-  @DisplayName("B113: a connection that Lettuce moves elsewhere and holds back is given up")
   @SuppressWarnings({"unchecked", "rawtypes"})
-  void connectionHeldBackIsGivenUp() {
+  void connectionStalledByRebindIsReplaced() {
     Object started = rebindStarted();
     Queue<Channel> channels = new ConcurrentLinkedQueue<>();
     ClientResources resources =
@@ -421,7 +408,7 @@ class HostileLettuceTest extends LockerUnderFault {
     warmUp(locker);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
 
-    // Lettuce itself may put back what the test sets
+    // Repeated, because Lettuce may reset the attribute.
     await()
         .until(
             () -> {
@@ -430,14 +417,14 @@ class HostileLettuceTest extends LockerUnderFault {
                       channel
                           .attr((AttributeKey) AttributeKey.valueOf("rebindAddress"))
                           .set(started));
-              return isTransientTrouble(locker.acquire("key", NO_RETRY));
+              return failsWithTransientError(locker.acquire("key", NO_RETRY));
             });
-    assertAllIsWellAgain(locker, held);
+    assertRecovered(locker, held);
     closeAll();
     resources.shutdown(0, 2, TimeUnit.SECONDS);
   }
 
-  private static boolean isTransientTrouble(Mono<Lock> acquisition) {
+  private static boolean failsWithTransientError(Mono<Lock> acquisition) {
     return Boolean.TRUE.equals(
         acquisition
             .flatMap(Lock::release)
@@ -446,7 +433,7 @@ class HostileLettuceTest extends LockerUnderFault {
             .block(LIMIT));
   }
 
-  /** What Lettuce 7 sets on a channel while it moves to another server. */
+  /** Returns the state that Lettuce 7 sets on a channel while it rebinds to another server. */
   private static Object rebindStarted() {
     try {
       return Stream.of(Class.forName("io.lettuce.core.protocol.RebindState").getEnumConstants())
@@ -454,7 +441,7 @@ class HostileLettuceTest extends LockerUnderFault {
           .findFirst()
           .orElseThrow();
     } catch (ClassNotFoundException e) {
-      assumeTrue(false, "this version of Lettuce moves no connections");
+      assumeTrue(false, "this version of Lettuce does not rebind connections");
       return "";
     }
   }

@@ -6,12 +6,12 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Trouble between a locker and its Redis, which lasts until it is ended.
+ * A fault between a locker and Redis, which lasts until the test ends it.
  *
- * @param reason why a lock is lost that it keeps from being refreshed
- * @param begin begins it; what it gives ends it
+ * @param reason the reason with which a lock is lost if the fault prevents its refresh
+ * @param begin starts the fault and returns a handle that ends it
  */
-record Trouble(String name, Reason reason, Function<LockerBehindProxy, AutoCloseable> begin) {
+record Fault(String name, Reason reason, Function<LockerBehindProxy, AutoCloseable> begin) {
 
   AutoCloseable beginFor(LockerBehindProxy test) {
     return begin.apply(test);
@@ -22,48 +22,48 @@ record Trouble(String name, Reason reason, Function<LockerBehindProxy, AutoClose
     return name;
   }
 
-  /** That in which no lease is prolonged. */
-  static Stream<Trouble> all() {
+  /** Returns the faults that prevent every extension. */
+  static Stream<Fault> all() {
     return Stream.of(
-        new Trouble(
-            "a server that stands still",
+        new Fault(
+            "server paused",
             Reason.UNREACHABLE,
             test -> {
               test.server.pause();
               return test.server::resume;
             }),
-        new Trouble("a busy server", Reason.REFUSED, test -> test.server.keepBusy()),
-        new Trouble(
-            "a server without its replicas",
+        new Fault("server busy", Reason.REFUSED, test -> test.server.keepBusy()),
+        new Fault(
+            "too few replicas",
             Reason.REFUSED,
             test -> {
               test.server.configure("min-replicas-to-write", "1");
               return test.server::restoreSettings;
             }),
-        new Trouble(
-            "a server that has become a replica",
+        new Fault(
+            "server demoted to replica",
             Reason.REFUSED,
             test -> {
               test.server.command("REPLICAOF", "127.0.0.1", "1");
               return () -> test.server.command("REPLICAOF", "NO", "ONE");
             }),
-        new Trouble(
-            "a connection that is cut",
+        new Fault(
+            "connection cut",
             Reason.UNREACHABLE,
             test -> {
               test.proxy.refuse();
               test.proxy.cut();
               return test.proxy::accept;
             }),
-        new Trouble(
-            "answers that are lost",
+        new Fault(
+            "replies lost",
             Reason.UNREACHABLE,
             test -> {
               test.proxy.dropReplies(true);
               return () -> test.proxy.dropReplies(false);
             }),
-        new Trouble(
-            "a network that swallows everything",
+        new Fault(
+            "network black hole",
             Reason.UNREACHABLE,
             test -> {
               test.proxy.blackHole(true);

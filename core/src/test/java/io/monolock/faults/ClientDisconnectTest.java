@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Publisher;
 import reactor.core.Disposable;
@@ -24,15 +23,15 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** Requests over a socket, cancelled when the client closes it, as a web server does. */
-class DisconnectTest extends LockerBehindProxy {
+/** Socket requests that are cancelled when the client disconnects, as in a web server. */
+class ClientDisconnectTest extends LockerBehindProxy {
 
   private final AtomicBoolean isRunning = new AtomicBoolean();
   private final AtomicBoolean isCancelled = new AtomicBoolean();
   private final AtomicBoolean mayEnd = new AtomicBoolean();
   private WebServer web;
 
-  DisconnectTest(RedisServer server) {
+  ClientDisconnectTest(RedisServer server) {
     super(server);
   }
 
@@ -42,8 +41,8 @@ class DisconnectTest extends LockerBehindProxy {
     web.close();
   }
 
-  private Socket request(Publisher<?> answer) throws IOException {
-    web = new WebServer(answer);
+  private Socket request(Publisher<?> response) throws IOException {
+    web = new WebServer(response);
     return new Socket(InetAddress.getLoopbackAddress(), web.port());
   }
 
@@ -54,8 +53,7 @@ class DisconnectTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B30: a client that disconnects during the body frees the key")
-  void duringTheBody() throws IOException {
+  void disconnectDuringBodyReleasesLock() throws IOException {
     proxy.delayReplies(Duration.ofMillis(20));
     Socket browser = request(locker.withLock("key", OPTIONS, lock -> untilCancelled()));
     await().untilTrue(isRunning);
@@ -66,8 +64,7 @@ class DisconnectTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B30: a client that disconnects during a stream frees the key")
-  void duringAStream() throws IOException {
+  void disconnectDuringStreamReleasesLock() throws IOException {
     Socket browser =
         request(
             locker.withLockMany(
@@ -85,21 +82,19 @@ class DisconnectTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B24: a client that disconnects before the lock is granted leaves no key")
-  void beforeTheGrant() throws IOException {
+  void disconnectBeforeGrantLeavesNoKey() throws IOException {
     HeldReplies held = proxy.holdReplies();
     Socket browser = request(locker.withLock("key", OPTIONS, lock -> untilCancelled()));
     awaitTaken("key");
     browser.close();
-    await().until(web::isOver);
+    await().until(web::isDisconnected);
     held.release();
 
     awaitFree("key", SOON);
   }
 
   @Test
-  @DisplayName("B30: the key is freed although the connection breaks in the same moment")
-  void whileTheConnectionBreaks() throws IOException {
+  void lockIsReleasedEvenIfRedisConnectionBreaksAtSameTime() throws IOException {
     Socket browser = request(locker.withLock("key", OPTIONS, lock -> untilCancelled()));
     await().untilTrue(isRunning);
     proxy.dropRequests(true);
@@ -112,10 +107,9 @@ class DisconnectTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B31: by default the key is free at once, though the body ignores its cancellation")
-  void bodyThatIgnoresItsCancellation() throws IOException {
+  void lockIsReleasedImmediatelyEvenIfBodyIgnoresCancel() throws IOException {
     AtomicBoolean ended = new AtomicBoolean();
-    Socket browser = request(locker.withLock("key", OPTIONS, lock -> stubborn(ended)));
+    Socket browser = request(locker.withLock("key", OPTIONS, lock -> uninterruptibleBody(ended)));
     await().untilTrue(isRunning);
     browser.close();
 
@@ -126,16 +120,17 @@ class DisconnectTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B31: with finishOnCancel the key is kept until the body ends")
-  void bodyThatMayFinish() throws IOException {
+  void finishOnCancelKeepsLockUntilBodyEnds() throws IOException {
     AtomicBoolean ended = new AtomicBoolean();
     Socket browser =
-        request(locker.withLock("key", OPTIONS.finishOnCancel(true), lock -> stubborn(ended)));
+        request(
+            locker.withLock(
+                "key", OPTIONS.finishOnCancel(true), lock -> uninterruptibleBody(ended)));
     await().untilTrue(isRunning);
 
     browser.close();
 
-    await().until(web::isOver);
+    await().until(web::isDisconnected);
     for (int i = 0; i < 7; i++) {
       refresh(1);
       assertThat(isFree("key")).as("the key before the end of the body").isFalse();
@@ -145,8 +140,8 @@ class DisconnectTest extends LockerBehindProxy {
     assertThat(ended).isTrue();
   }
 
-  /** Blocks a thread and takes no notice of interruptions. */
-  private Mono<Object> stubborn(AtomicBoolean ended) {
+  /** Blocks a thread and ignores interrupts. */
+  private Mono<Object> uninterruptibleBody(AtomicBoolean ended) {
     return Mono.fromRunnable(
             () -> {
               isRunning.set(true);
@@ -159,14 +154,14 @@ class DisconnectTest extends LockerBehindProxy {
         .subscribeOn(Schedulers.boundedElastic());
   }
 
-  /** Serves one request, and cancels its answer when the client closes the connection. */
+  /** Serves one request, and cancels the response when the client closes the connection. */
   private static final class WebServer implements Closeable {
 
     private final ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-    private final AtomicBoolean over = new AtomicBoolean();
+    private final AtomicBoolean disconnected = new AtomicBoolean();
 
-    WebServer(Publisher<?> answer) throws IOException {
-      Thread thread = new Thread(() -> serve(answer), "monolock-web-server");
+    WebServer(Publisher<?> response) throws IOException {
+      Thread thread = new Thread(() -> serve(response), "monolock-web-server");
       thread.setDaemon(true);
       thread.start();
     }
@@ -175,18 +170,18 @@ class DisconnectTest extends LockerBehindProxy {
       return listener.getLocalPort();
     }
 
-    boolean isOver() {
-      return over.get();
+    boolean isDisconnected() {
+      return disconnected.get();
     }
 
-    private void serve(Publisher<?> answer) {
+    private void serve(Publisher<?> response) {
       try (Socket client = listener.accept()) {
-        Disposable request = Flux.from(answer).subscribe();
+        Disposable request = Flux.from(response).subscribe();
         while (client.getInputStream().read() >= 0) {
-          // the request itself is of no interest
+          // discard the request
         }
         request.dispose();
-        over.set(true);
+        disconnected.set(true);
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

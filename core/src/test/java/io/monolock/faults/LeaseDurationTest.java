@@ -15,7 +15,6 @@ import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,19 +23,21 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
-/** How long a lease lasts, in Redis and for its holder. */
-class LeaseTest extends LockerBehindProxy {
+/** Checks how long a lease lasts, in Redis and for its holder. */
+class LeaseDurationTest extends LockerBehindProxy {
 
-  LeaseTest(RedisServer server) {
+  LeaseDurationTest(RedisServer server) {
     super(server);
   }
 
-  /** Starts to wait for a key of another client, and skips twice the TTL. */
-  private CompletableFuture<Lock> waitLong() {
+  /**
+   * Starts waiting for a key that another client holds, and advances the clock by twice the TTL.
+   */
+  private CompletableFuture<Lock> waitLongerThanTtl() {
     server.command("SET", "key", "another client", "PX", "600000");
     CompletableFuture<Lock> waiter =
         locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMinutes(10))).toFuture();
-    await().until(() -> asked.scripts() > 1);
+    await().until(() -> sent.scripts() > 1);
     clock.skip(OPTIONS.ttl().multipliedBy(2));
     return waiter;
   }
@@ -47,8 +48,7 @@ class LeaseTest extends LockerBehindProxy {
 
   @ParameterizedTest
   @ValueSource(ints = {32, 300, 365})
-  @DisplayName("B48 B49: leases of many days last that long, to the longest that is allowed")
-  void longLeases(int days) {
+  void leasesOfUpToOneYearLastTheirFullTtl(int days) {
     Duration ttl = Duration.ofDays(days);
 
     Lock lock = acquire(LockOptions.of(ttl));
@@ -58,15 +58,14 @@ class LeaseTest extends LockerBehindProxy {
     lock.extend(ttl).block(LIMIT);
     assertThat(pttl("key")).isBetween(ttl.minus(LIMIT).toMillis(), ttl.toMillis());
     CompletableFuture<Object> loss = lock.keepAlive().toFuture();
-    assertThat(released(lock)).isTrue();
+    assertThat(releaseWithRetry(lock)).isTrue();
     await().until(loss::isCompletedExceptionally);
   }
 
   @Test
-  @DisplayName("B47 B48 B50: leases beyond the longest or below the shortest never reach Redis")
-  void leasesOutOfRange() {
+  void outOfRangeTtlIsRejectedWithoutCommand() {
     Lock lock = acquire(LockOptions.of(Duration.ofSeconds(30)));
-    long scripts = asked.scripts();
+    long scripts = sent.scripts();
 
     for (Duration ttl :
         new Duration[] {
@@ -85,26 +84,23 @@ class LeaseTest extends LockerBehindProxy {
       assertThatThrownBy(() -> lock.extend(ttl)).isInstanceOf(IllegalArgumentException.class);
     }
 
-    assertThat(asked.scripts()).isEqualTo(scripts);
+    assertThat(sent.scripts()).isEqualTo(scripts);
     assertThat(pttl("key")).isPositive();
   }
 
   @Test
-  @DisplayName("B50 B51: parts of a millisecond are rounded up, in an extension, too")
-  void partsOfAMillisecond() {
+  void fractionalMillisecondsAreRoundedUp() {
     Lock lock = acquire(LockOptions.of(Duration.ofMillis(59_999).plusNanos(1)));
 
     lock.extend(Duration.ofMillis(60_000).plusNanos(1)).block(LIMIT);
 
-    assertThat(asked.lastExtension("key")).isEqualTo("60001");
-    assertThat(released(lock)).isTrue();
+    assertThat(sent.lastExtension("key")).isEqualTo("60001");
+    assertThat(releaseWithRetry(lock)).isTrue();
   }
 
   @Test
-  @DisplayName(
-      "B54: a waiter that waits longer than its ttl gets all of its ttl, counted from the grant")
-  void waitLongerThanTheTtl() {
-    CompletableFuture<Lock> waiter = waitLong();
+  void waiterGetsFullTtlAfterWaitingLongerThanTtl() {
+    CompletableFuture<Lock> waiter = waitLongerThanTtl();
 
     server.command("DEL", "key");
 
@@ -115,8 +111,7 @@ class LeaseTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B54: a waiter that may wait shorter than the holder's ttl waits that long")
-  void waitShorterThanTheTtl() {
+  void waiterTimesOutAtWaitAtMostBeforeHolderExpires() {
     server.command("SET", "key", "another client", "PX", "60000");
     long begin = System.nanoTime();
 
@@ -130,10 +125,9 @@ class LeaseTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B56: a slow answer counts against the lease, time spent waiting does not")
-  void slowAnswerCounts() {
+  void replyDelayReducesValidityButWaitTimeDoesNot() {
     proxy.delayReplies(Duration.ofMillis(300));
-    CompletableFuture<Lock> waiter = waitLong();
+    CompletableFuture<Lock> waiter = waitLongerThanTtl();
 
     server.command("DEL", "key");
 
@@ -148,8 +142,7 @@ class LeaseTest extends LockerBehindProxy {
 
   @ParameterizedTest(name = "waits {0} ms")
   @ValueSource(ints = {0, 3_000})
-  @DisplayName("B57: a grant that is answered after the ttl is no lock, and is freed")
-  void grantAfterTheTtl(int wait) {
+  void grantArrivingAfterTtlFailsAndIsReleased(int wait) {
     LockOptions once =
         LockOptions.of(Duration.ofSeconds(1))
             .waitAtMost(Duration.ofMillis(wait))
@@ -157,7 +150,7 @@ class LeaseTest extends LockerBehindProxy {
     CompletableFuture<Lock> acquisition;
     try (HeldReplies replies = proxy.holdReplies()) {
       acquisition = locker.acquire("key", once).toFuture();
-      await().until(() -> asked.scripts() > 0);
+      await().until(() -> sent.scripts() > 0);
       awaitFree("key", SOON);
       replies.release();
     }
@@ -167,45 +160,42 @@ class LeaseTest extends LockerBehindProxy {
         .withThrowableThat()
         .withCauseInstanceOf(LockStoreException.class);
     await().until(() -> events.count("abandoned") == 1);
-    await().until(() -> asked.releases("key") >= 1);
+    await().until(() -> sent.releases("key") >= 1);
   }
 
   @Test
-  @DisplayName("B57: nor is one of a server that stood still for longer than the ttl")
-  void grantOfAServerThatStoodStill() {
+  void grantFromServerPausedLongerThanTtlFailsAndIsReleased() {
     LockOptions once = LockOptions.of(Duration.ofMillis(300)).waitAtMost(Duration.ZERO);
     server.pause();
     CompletableFuture<Lock> acquisition = locker.acquire("key", once).toFuture();
-    pass(Duration.ofMillis(400));
+    sleep(Duration.ofMillis(400));
 
     server.resume();
 
     await().until(acquisition::isCompletedExceptionally);
-    await().until(() -> asked.releases("key") >= 1);
+    await().until(() -> sent.releases("key") >= 1);
     assertThat(isFree("key")).isTrue();
   }
 
   @Test
-  @DisplayName("B58: releasing a lock that is over is false, however it ended")
-  void releaseOfALockThatIsOver() {
+  void releaseOfExpiredDeletedOrTakenLockReturnsFalse() {
     Lock expired = acquire(OPTIONS.autoRefresh(false));
     expire("key");
     assertThat(expired.isValid()).isFalse();
-    assertThat(released(expired)).isFalse();
+    assertThat(releaseWithRetry(expired)).isFalse();
 
     Lock deleted = acquire(LockOptions.of(Duration.ofSeconds(30)));
     server.command("DEL", "key");
-    assertThat(released(deleted)).isFalse();
+    assertThat(releaseWithRetry(deleted)).isFalse();
 
     Lock taken = acquire(LockOptions.of(Duration.ofSeconds(30)));
     server.command("SET", "key", "another client", "PX", "60000");
-    assertThat(released(taken)).isFalse();
+    assertThat(releaseWithRetry(taken)).isFalse();
     assertThat(server.commandAsString("GET", "key")).isEqualTo("another client");
   }
 
   @Test
-  @DisplayName("B58: a body that outlives its lease ends with the loss, not with a value")
-  void bodyThatOutlivesItsLease() {
+  void bodyThatOutlivesLeaseFailsWithLoss() {
     CompletableFuture<Object> scope = hold(OPTIONS.autoRefresh(false), Mono.never());
 
     expire("key");
@@ -215,10 +205,9 @@ class LeaseTest extends LockerBehindProxy {
   }
 
   @Test
-  @DisplayName("B58: nor does a body that blocks past its lease the very thread that signals it")
-  void bodyThatBlocksPastItsLease() {
-    Scheduler only = Schedulers.newSingle("only");
-    ReactiveLocker busy = built(ReactiveLocker.builder(store()).publishOn(only));
+  void bodyThatBlocksCallbackThreadPastDeadlineFailsWithLoss() {
+    Scheduler singleThread = Schedulers.newSingle("only");
+    ReactiveLocker busy = buildLocker(ReactiveLocker.builder(store()).publishOn(singleThread));
     LockOptions brief = OPTIONS.autoRefresh(false);
 
     assertThatThrownBy(
@@ -234,12 +223,11 @@ class LeaseTest extends LockerBehindProxy {
                                 }))
                     .block(LIMIT))
         .isInstanceOf(LockLostException.class);
-    only.dispose();
+    singleThread.dispose();
   }
 
   @Test
-  @DisplayName("B60: the ttl of a key that is gone, foreign or without one is zero, never negative")
-  void ttlOfAKeyThatIsNotOurs() {
+  void ttlIsZeroForMissingForeignOrPersistentKey() {
     Lock lock = acquire(LockOptions.of(Duration.ofSeconds(30)));
     assertThat(lock.ttl().block(LIMIT)).isBetween(Duration.ofSeconds(20), Duration.ofSeconds(30));
 
@@ -251,12 +239,11 @@ class LeaseTest extends LockerBehindProxy {
     assertThat(lock.ttl().block(LIMIT)).isZero();
     server.command("DEL", "key");
     assertThat(lock.ttl().block(LIMIT)).isZero();
-    assertThat(released(lock)).isFalse();
+    assertThat(releaseWithRetry(lock)).isFalse();
   }
 
   @Test
-  @DisplayName("B53: a key without a time to live is no lock, and not waited on for ever")
-  void keyWithoutATtl() {
+  void waiterTimesOutOnKeyWithoutTtl() {
     server.command("SET", "key", "a value of another client");
 
     assertThatThrownBy(
