@@ -33,7 +33,7 @@ class DeprecatedApiTest {
               });
 
   @Test
-  void handOverTimeAndZeroHandOversSetTheTurn() {
+  void handOverTimeAndZeroHandOversSetTurn() {
     builder.handOvers(8).handOverTime(Duration.ofSeconds(2)).stepBack(Duration.ZERO).handOvers(0);
 
     assertThat(calls).containsExactly("turn PT2S", "turn PT0S");
@@ -54,7 +54,7 @@ class DeprecatedApiTest {
   }
 
   @Test
-  void invalidValuesAreRejectedUnderTheDeprecatedName() {
+  void invalidValuesAreRejectedUnderDeprecatedName() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> builder.handOvers(-1))
         .withMessage("handOvers must be between 0 and 4096, was -1");
@@ -67,7 +67,7 @@ class DeprecatedApiTest {
   }
 
   @Test
-  void activityWithoutAModeIsExclusive() {
+  void activityWithoutModeIsExclusive() {
     LockActivity activity =
         new LockActivity(1, Set.of("a"), LockActivity.State.HELD, Duration.ZERO, Duration.ZERO);
 

@@ -14,7 +14,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -47,7 +46,7 @@ class LockOptionsTest {
     return Arrays.stream(LockOptions.class.getMethods())
         .filter(method -> !Modifier.isStatic(method.getModifiers()))
         .filter(method -> method.getReturnType() == LockOptions.class)
-        .filter(method -> !method.getName().equals("shared")); // another name of some permits
+        .filter(method -> !method.getName().equals("shared")); // an alias for permits
   }
 
   private static Map<String, Object> values(LockOptions options) {
@@ -75,7 +74,7 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @MethodSource("withers")
-  void eachMethodChangesExactlyItsOwnOption(Method wither) {
+  void eachMethodChangesOnlyItsOwnOption(Method wither) {
     Map<String, Object> expected = values(OPTIONS);
     assertThat(expected.put(wither.getName(), OTHER_VALUES.get(wither.getName())))
         .isNotEqualTo(OTHER_VALUES.get(wither.getName()));
@@ -85,7 +84,7 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @MethodSource("withers")
-  void eachMethodKeepsEveryOptionThatWasSetBefore(Method last) {
+  void eachMethodPreservesOtherOptions(Method last) {
     LockOptions all =
         withers()
             .filter(wither -> !wither.equals(last))
@@ -95,7 +94,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void anInstanceIsNeverChanged() {
+  void instancesAreImmutable() {
     Map<String, Object> before = values(OPTIONS);
     withers().forEach(wither -> with(OPTIONS, wither));
 
@@ -103,7 +102,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void theTextShowsEveryOptionThatHasOne() {
+  void toStringShowsEveryOptionExceptRetry() {
     Set<String> names = new TreeSet<>(OTHER_VALUES.keySet());
     names.remove("retry");
 
@@ -134,7 +133,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void sharedIsAnUnlimitedNumberOfPermits() {
+  void sharedMeansUnlimitedPermits() {
     assertThat(OPTIONS.shared()).isFalse();
     assertThat(OPTIONS.shared(true).permits()).isEqualTo(LockOptions.UNLIMITED);
     assertThat(OPTIONS.shared(true).shared()).isTrue();
@@ -148,7 +147,7 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, 1_000_001, Integer.MIN_VALUE})
-  void permitsOutOfRangeAreRefused(int permits) {
+  void outOfRangePermitsAreRejected(int permits) {
     assertThatThrownBy(() -> OPTIONS.permits(permits))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageStartingWith("permits must be between 1 and 1,000,000");
@@ -156,7 +155,7 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"PT0.01S", "PT1S", "PT8760H"})
-  void aTtlWithinTheRangeIsTaken(Duration ttl) {
+  void durationsWithinRangeAreAccepted(Duration ttl) {
     assertThat(LockOptions.of(ttl).ttl()).isEqualTo(ttl);
     assertThat(OPTIONS.maxHold(ttl).maxHold()).isEqualTo(ttl);
     assertThat(OPTIONS.holdAtLeast(ttl).holdAtLeast()).isEqualTo(ttl);
@@ -165,16 +164,14 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"PT0S", "PT-1S", "PT0.009999999S", "PT8760H0.000000001S"})
-  @DisplayName("B47, B50: a ttl out of range is refused with the rule and the value")
-  void aTtlOutOfRangeIsRefused(Duration ttl) {
+  void outOfRangeTtlIsRejectedWithRuleAndValue(Duration ttl) {
     assertThatThrownBy(() -> LockOptions.of(ttl))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("ttl must be between 10 ms and 365 days, was " + ttl);
   }
 
   @Test
-  @DisplayName("B47: durations beyond every clock are refused without overflow")
-  void hugeDurationsAreRefused() {
+  void hugeDurationsAreRejectedWithoutOverflow() {
     Duration huge = Duration.ofSeconds(Long.MAX_VALUE, 999_999_999);
     Stream.<Runnable>of(
             () -> OPTIONS.ttl(huge),
@@ -191,8 +188,7 @@ class LockOptionsTest {
   }
 
   @Test
-  @DisplayName("B50: parts of a millisecond are rounded up")
-  void partsOfAMillisecondAreRoundedUp() {
+  void fractionalMillisecondsAreRoundedUp() {
     Duration odd = Duration.ofNanos(10_000_001);
     Duration whole = Duration.ofMillis(11);
 
@@ -204,7 +200,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void metadataMayBeAsLongAsAKey() {
+  void metadataIsLimitedToMaximumKeyLength() {
     String longest = "ä".repeat(32 * 1_024);
 
     assertThat(OPTIONS.metadata(longest).metadata()).isEqualTo(longest);
@@ -215,7 +211,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void metadataWithUnpairedSurrogatesIsRefused() {
+  void metadataWithUnpairedSurrogateIsRejected() {
     assertThatThrownBy(() -> OPTIONS.metadata("x\ud800"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("surrogate");
@@ -231,7 +227,7 @@ class LockOptionsTest {
         "0123456789abcdefghij+/",
         "0123456789abcdefghijkl\n"
       })
-  void aTokenThatIsNotOneIsRefusedWithoutBeingShown(String token) {
+  void malformedTokenIsRejectedWithItsLength(String token) {
     assertThatThrownBy(() -> OPTIONS.token(token))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("22 characters")
@@ -239,7 +235,7 @@ class LockOptionsTest {
   }
 
   @Test
-  void nullIsRefused() {
+  void nullIsRejected() {
     Stream.<Runnable>of(
             () -> OPTIONS.ttl(null),
             () -> OPTIONS.retry(null),

@@ -26,7 +26,7 @@ import reactor.core.publisher.Mono;
 class Snippets {
 
   @Test
-  void lockerRunsOnTheCustomStore() {
+  void lockerRunsOnCustomStore() {
     ReactiveLocker locker = ReactiveLocker.create(new MapLockStore());
 
     Mono<Boolean> second = locker.tryAcquire("order:42").hasElement();

@@ -115,7 +115,7 @@ class DocsTest {
   }
 
   @Test
-  void documentedVersionsMatchThePom() {
+  void documentedVersionsMatchPom() {
     String revision =
         read(ROOT.resolve("pom.xml")).replaceFirst("(?s).*<revision>(.*)</revision>.*", "$1");
 
@@ -132,12 +132,12 @@ class DocsTest {
   }
 
   @Test
-  void everyFailureScenarioNamesATest() {
+  void everyFailureScenarioNamesTest() {
     assertThat(scenarioRows()).isNotEmpty().allMatch(NAMED_TEST.asPredicate());
   }
 
   @Test
-  void everyGuaranteeIsShownByTests() {
+  void everyGuaranteeIsCoveredByTests() {
     String page = read(DOCS.resolve("guarantees.md"));
     List<String> guarantees = anchors(page.replaceAll("(?m)^##? .*$", ""));
     List<String> rows = scenarioRows();

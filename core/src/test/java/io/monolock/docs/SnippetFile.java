@@ -53,7 +53,9 @@ record SnippetFile(String statements, List<String> visibleNames) {
         .filter(name -> words.contains(name.substring(name.lastIndexOf('.') + 1)));
   }
 
-  /** Returns the lines without imports, and without what the formatter may change. */
+  /**
+   * Returns the lines without imports, indentation and blank lines, which the formatter may change.
+   */
   private static String statementsOf(String code) {
     return IMPORT
         .matcher(code)

@@ -63,7 +63,7 @@ class Snippets {
   }
 
   @Test
-  void sentinels() {
+  void sentinelLockerCanBeCreated() {
     RedisURI uri = RedisURI.create("redis-sentinel://one:26379,two:26379,three:26379#orders");
     ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uri));
 
@@ -71,7 +71,7 @@ class Snippets {
   }
 
   @Test
-  void cluster() {
+  void clusterLockerCanBeCreated() {
     List<RedisURI> seeds = List.of(RedisURI.create("redis://one"), RedisURI.create("redis://two"));
 
     RedisClusterClient cluster = RedisClusterClient.create(seeds);
@@ -82,7 +82,7 @@ class Snippets {
   }
 
   @Test
-  void primaryAndReplicas() {
+  void primaryReplicaLockerCanBeCreated() {
     List<RedisURI> uris = List.of(RedisURI.create("redis://one"), RedisURI.create("redis://two"));
     ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uris));
 
@@ -90,7 +90,7 @@ class Snippets {
   }
 
   @Test
-  void grantsThatReplicasHave() {
+  void acquisitionFailsWithoutReplicaAcknowledgement() {
     RedisURI uri = RedisURI.create(server.uri());
     RedisLockStore store =
         RedisLockStore.builder(client, uri).replicas(1, Duration.ofMillis(500)).build();
@@ -148,7 +148,7 @@ class Snippets {
   }
 
   @Test
-  void gettingStartedProgramRunsOneTaskAtATime() {
+  void gettingStartedProgramRunsTasksSequentially() {
     PrintStream original = System.out;
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     System.setOut(new PrintStream(output, true, UTF_8));
@@ -163,7 +163,7 @@ class Snippets {
   }
 
   @Test
-  void firstSteps() {
+  void withLockEmitsBodyResult() {
     Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
 
     Mono<Receipt> receipt = locker.withLock("order:42", Duration.ofSeconds(30), charge);
@@ -172,7 +172,7 @@ class Snippets {
   }
 
   @Test
-  void withOptions() {
+  void withLockAcceptsOptions() {
     LockOptions options = locker.defaults().waitAtMost(Duration.ofSeconds(5));
 
     Mono<Receipt> receipt = locker.withLock("order:42", options, lock -> charge("order:42"));
@@ -185,7 +185,7 @@ class Snippets {
   }
 
   @Test
-  void singleAttempt() {
+  void tryWithLockSkipsBodyIfKeyIsHeld() {
     Mono<Void> rebuild = Mono.empty();
 
     Mono<Boolean> ran = locker.tryWithLock("index", rebuild.thenReturn(true)).defaultIfEmpty(false);
@@ -195,7 +195,7 @@ class Snippets {
   }
 
   @Test
-  void errors() {
+  void lockErrorsMapToFallbackValues() {
     LockOptions options = locker.defaults().waitAtMost(Duration.ZERO);
 
     Mono<String> answer =
@@ -210,7 +210,7 @@ class Snippets {
   }
 
   @Test
-  void severalKeys() {
+  void multiKeyLockHoldsAllKeys() {
     Mono<Long> transfer = locker.list("account:").count();
 
     Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), transfer);
@@ -219,7 +219,7 @@ class Snippets {
   }
 
   @Test
-  void readWriteLock() {
+  void readersShareLockAndWriterAcquiresIt() {
     Mono<Report> read = Mono.just(new Report("read"));
     Mono<Report> rebuild = Mono.just(new Report("rebuilt"));
 
@@ -233,7 +233,7 @@ class Snippets {
   }
 
   @Test
-  void semaphore() {
+  void semaphoreLimitsHolders() {
     Mono<Report> render = Mono.just(new Report("rendered"));
 
     LockOptions fiveAtATime = locker.defaults().permits(5);
@@ -246,7 +246,7 @@ class Snippets {
   }
 
   @Test
-  void weightedPermits() {
+  void weightedPermitsLimitTotalWeight() {
     Mono<Report> render = Mono.just(new Report("rendered"));
 
     LockOptions threeHundredMb = locker.defaults().permits(1_000).weight(300);
@@ -259,7 +259,7 @@ class Snippets {
   }
 
   @Test
-  void fairLock() {
+  void fairLockRunsBody() {
     Mono<Receipt> book = charge("seats");
 
     Mono<Receipt> receipt = locker.withLock("seats", locker.defaults().fair(true), book);
@@ -268,7 +268,7 @@ class Snippets {
   }
 
   @Test
-  void many() {
+  void withLockManyEmitsAllElements() {
     Flux<String> rows = Flux.just("1", "2");
 
     Flux<String> exported = locker.withLockMany("export", rows.concatMap(row -> write(row)));
@@ -281,7 +281,7 @@ class Snippets {
   }
 
   @Test
-  void manualLock() {
+  void usingWhenReleasesManualLock() {
     Mono<Report> work = Mono.just(new Report("done"));
 
     Mono<Report> report =
@@ -292,7 +292,7 @@ class Snippets {
   }
 
   @Test
-  void configuration() {
+  void configuredPrefixAndMetadataAreStored() {
     RedisURI uri = RedisURI.create(server.uri());
     String hostName = "host-7";
 
@@ -309,7 +309,7 @@ class Snippets {
   }
 
   @Test
-  void administration() {
+  void locksCanBeListedInspectedAndForceReleased() {
     locker.acquire("order:42", locker.defaults().metadata("host-7")).block(LIMIT);
 
     Flux<LockInfo> held = locker.list("order:").take(100);
@@ -322,7 +322,7 @@ class Snippets {
   }
 
   @Test
-  void whileHeld() {
+  void whileHeldRunsBodyAndKeepsLock() {
     Mono<Report> work = Mono.just(new Report("done"));
     Lock lock = locker.acquire("report", Duration.ofSeconds(30)).block(LIMIT);
     Mono<Report> report = lock.whileHeld(work);
@@ -331,7 +331,7 @@ class Snippets {
   }
 
   @Test
-  void keepAlive() {
+  void keepAliveRacesWithWorkAndKeepsLock() {
     Mono<Report> work = Mono.just(new Report("done"));
     Lock lock = locker.acquire("report", Duration.ofSeconds(30)).block(LIMIT);
 

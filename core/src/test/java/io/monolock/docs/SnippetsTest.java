@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What documents and javadoc show is code that the {@code Snippets} of a module run. */
+/** Every example in the manual and the Javadoc is code that a {@code Snippets} class runs. */
 class SnippetsTest {
 
   private static final Path README = ROOT.resolve("README.md");
@@ -27,14 +27,14 @@ class SnippetsTest {
   private static final Pattern JAVADOC_BLOCK =
       Pattern.compile("<pre>\\{@code\n(.*?)\\n}</pre>", Pattern.DOTALL);
 
-  /** Getting started names the packages of these types. */
+  /** The getting started page names the packages of these types. */
   private static final String WELL_KNOWN =
       "java\\.(time|util)\\.\\w+|reactor\\.core\\.publisher\\.(Mono|Flux)";
 
   private static final List<SnippetFile> SNIPPETS =
       files(".*/src/test/.*/Snippets\\.(java|kt)").map(SnippetFile::of).toList();
 
-  static Stream<String> shownCode() {
+  static Stream<String> documentedExamples() {
     List<String> comments =
         files(
                 "\\.\\./(core|quorum|micrometer|[a-z-]+-adapter|[a-z-]+-starter|kotlin-coroutines-test|testing/support|integrations/[a-z-]+)/src/main/.*\\.(java|kt)")
@@ -51,8 +51,8 @@ class SnippetsTest {
   }
 
   @ParameterizedTest
-  @MethodSource("shownCode")
-  void shownCodeIsCompiledAndRun(String code) {
+  @MethodSource("documentedExamples")
+  void everyExampleIsCompiledAndRun(String code) {
     assertThat(SNIPPETS)
         .withFailMessage("No Snippets file contains this example:%n%s", code)
         .anyMatch(file -> file.contains(code));
@@ -77,7 +77,7 @@ class SnippetsTest {
   }
 
   @Test
-  void readmeBeginsWithTheRunAndTheTestCommand() {
+  void readmeStartsWithRunAndTestCommands() {
     List<String> commands =
         blocks(SHELL_BLOCK, read(README))
             .flatMap(String::lines)

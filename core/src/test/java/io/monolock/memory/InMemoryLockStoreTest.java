@@ -31,7 +31,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void timeIsThatOfTheClock() {
+  void expiryFollowsInjectedClock() {
     VirtualTimeScheduler clock = VirtualTimeScheduler.create();
     LockStore virtual = InMemoryLockStore.create(clock);
     virtual.acquire(A, ALICE, "", LONG, false).block();
@@ -47,7 +47,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void fencingNumbersIncreaseEvenWhenTheClockStands() {
+  void fencingTokenIncreasesWhileClockIsStopped() {
     LockStore virtual = InMemoryLockStore.create(VirtualTimeScheduler.create());
     Granted first = (Granted) virtual.acquire(A, ALICE, "", LONG, true).block();
     virtual.release(A, ALICE, Duration.ZERO).block();
@@ -56,7 +56,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
         .isGreaterThan(first.fencingToken().orElseThrow());
   }
 
-  /** B34: keys that are never released do not pile up. */
+  /** Keys that are never released must not accumulate. */
   @Test
   void expiredKeysAreDropped() {
     VirtualTimeScheduler clock = VirtualTimeScheduler.create();
@@ -69,14 +69,14 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void releasedKeysAreDroppedAtOnce() {
+  void releasedKeysAreDroppedImmediately() {
     store.acquire(AB, ALICE, "", LONG, true).block();
     store.release(AB, ALICE, Duration.ZERO).block();
     assertThat(store.size()).isZero();
   }
 
   @Test
-  void twoStoresKnowNothingOfEachOther() {
+  void storesAreIndependent() {
     store.acquire(A, ALICE, "", LONG, false).block();
     LockStore other = InMemoryLockStore.create();
     assertThat(other.acquire(A, BOB, "", LONG, false).block()).isInstanceOf(Granted.class);
@@ -85,19 +85,19 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   private final VirtualTimeScheduler clock = VirtualTimeScheduler.create();
   private final InMemoryLockStore virtual = InMemoryLockStore.create(clock);
 
-  /** How often each set of keys was said to be worth another attempt. */
+  /** Subscribes to wake-ups for these key sets, and returns the list that records them. */
   private List<LockKeys> wakeUpsFor(LockKeys... waiting) {
     List<LockKeys> wakeUps = new ArrayList<>();
     for (LockKeys keys : waiting) {
       virtual.wakeUps(keys).subscribe(wakeUps::add);
     }
-    assertThat(wakeUps).containsExactly(waiting); // for what happened before
+    assertThat(wakeUps).containsExactly(waiting); // the initial wake-up covers earlier changes
     wakeUps.clear();
     return wakeUps;
   }
 
   @Test
-  void aReleaseWakesEverySetWithTheKey() {
+  void releaseWakesEveryKeySetContainingKey() {
     virtual.acquire(A, ALICE, "", LONG, false).block();
     List<LockKeys> wakeUps = wakeUpsFor(A, AB, B);
 
@@ -110,7 +110,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void aReleaseOfSeveralKeysWakesOnce() {
+  void multiKeyReleaseWakesOnce() {
     virtual.acquire(AB, ALICE, "", LONG, false).block();
     List<LockKeys> wakeUps = wakeUpsFor(AB);
 
@@ -120,7 +120,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void aForcedReleaseWakes() {
+  void forceReleaseWakesWaiter() {
     virtual.acquire(A, ALICE, "", LONG, false).block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
 
@@ -130,7 +130,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void theEndOfAKeyWakesThoughItWasProlonged() {
+  void expiryOfExtendedKeyWakesWaiter() {
     virtual.acquire(A, ALICE, "", LONG, false).block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
     clock.advanceTimeBy(LONG.dividedBy(2));
@@ -144,7 +144,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void theEndOfAKeyWakesThoughItWasTakenAfterwards() {
+  void expiryOfKeyAcquiredAfterSubscriptionWakesWaiter() {
     List<LockKeys> wakeUps = wakeUpsFor(A);
     virtual.acquire(A, ALICE, "", LONGER, false).block();
     virtual.release(A, ALICE, LONG).block();
@@ -155,7 +155,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void aTransferWakesNoWaiter() {
+  void transferWakesNoWaiter() {
     virtual.acquire(AB, ALICE, "", LONG, false).block();
     List<LockKeys> wakeUps = wakeUpsFor(A, AB);
 
@@ -165,7 +165,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void movingAnEntryBackWakesTheWaiterThatItHeldUp() {
+  void movingEntryBackWakesWaiterThatItBlocked() {
     LockStore fair = virtual.in(new Mode(1, true));
     virtual.acquire(B, CAROL, "", LONG, false).block();
     fair.acquire(AB, ALICE, "", LONG, false, new Turn(LONGER, false)).block();
@@ -179,7 +179,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void releaseWakesExactlyThePermitWaitersThatFit() {
+  void releaseWakesOnlyPermitWaitersThatFit() {
     LockStore permits = virtual.in(new Mode(3, false));
     virtual.acquire(A, CAROL, "", LONG, false).block();
     List<Integer> woken = new ArrayList<>();
@@ -202,7 +202,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void aWokenWaiterMayTryAtOnce() {
+  void waiterCanAcquireFromWithinWakeUp() {
     virtual.acquire(A, ALICE, "", LONG, false).block();
     List<Grant> grants = new ArrayList<>();
     virtual
@@ -215,9 +215,8 @@ class InMemoryLockStoreTest implements AllStoreContracts {
     assertThat(grants).last().isInstanceOf(Granted.class);
   }
 
-  /** B115 */
   @Test
-  void waitersThatHaveGoneLeaveNothing() {
+  void cancelledWakeUpSubscriptionsLeaveNoState() {
     virtual.acquire(AB, ALICE, "", LONG, false).block();
     Disposable one = virtual.wakeUps(AB).subscribe();
     Disposable other = virtual.wakeUps(A).subscribe();
@@ -229,7 +228,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   }
 
   @Test
-  void releaseDoesNotWakeTheTailOfALongQueue() {
+  void releaseDoesNotWakeTailOfLongQueue() {
     LockStore fair = InMemoryLockStore.create(VirtualTimeScheduler.create()).in(new Mode(1, true));
     List<Integer> woken = new ArrayList<>();
     IntFunction<String> token = i -> "%022d".formatted(i);

@@ -10,7 +10,7 @@ class DelegatingLockStoreTest {
 
   /** A default method that is not forwarded silently disables a feature of the delegate. */
   @Test
-  void onlyMethodsThatWouldBypassASubclassKeepTheirDefaults() {
+  void onlyMethodsThatWouldBypassSubclassKeepTheirDefaults() {
     assertThat(DelegatingLockStore.class.getMethods())
         .filteredOn(Method::isDefault)
         .extracting(Method::getName)

@@ -58,7 +58,7 @@ class ForwardingLockStoreTest {
 
   @ParameterizedTest
   @MethodSource("methodsExceptExtendAll")
-  void forwardsToTheSameMethodWithTheSameArguments(Method method) throws Exception {
+  void forwardsToSameMethodWithSameArguments(Method method) throws Exception {
     List<Object> received = new ArrayList<>();
     LockStore recorder =
         (LockStore)
@@ -114,7 +114,7 @@ class ForwardingLockStoreTest {
   }
 
   @Test
-  void extendAllCallsAnOverriddenExtend() {
+  void extendAllCallsOverriddenExtend() {
     LockStore decorator =
         new Decorator(new BatchingStore()) {
           @Override

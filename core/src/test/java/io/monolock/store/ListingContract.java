@@ -58,7 +58,7 @@ public interface ListingContract {
   }
 
   @Test
-  default void listingTreatsThePrefixAsLiteralText() {
+  default void listingTreatsPrefixAsLiteralText() {
     List<String> keys =
         Stream.of("a", "*", "?", "[a]", "\\", "\u00fc", "x:fence")
             .map(text -> "lock:" + text)
@@ -71,7 +71,7 @@ public interface ListingContract {
   }
 
   @Test
-  default void listingRejectsAnEmptyPrefix() {
+  default void listingRejectsEmptyPrefix() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> store().list(""))
         .withMessageContaining("prefix must not be empty");

@@ -24,7 +24,7 @@ class LockKeysTest {
   }
 
   @Test
-  void setsOfTheSameKeysAreEqual() {
+  void instancesWithSameKeysAreEqual() {
     assertThat(LockKeys.of(List.of("b", "a")))
         .isEqualTo(LockKeys.of(List.of("a", "b", "a")))
         .hasSameHashCodeAs(LockKeys.of(List.of("a", "b")))
@@ -32,7 +32,7 @@ class LockKeysTest {
   }
 
   @Test
-  void laterChangesOfTheGivenCollectionAreNotSeen() {
+  void givenCollectionIsCopied() {
     List<String> given = new ArrayList<>(List.of("a"));
     LockKeys keys = LockKeys.of(given);
     given.add("b");
@@ -41,7 +41,7 @@ class LockKeysTest {
   }
 
   @Test
-  void keysCannotBeChanged() {
+  void keyViewsAreUnmodifiable() {
     LockKeys keys = LockKeys.of("a");
 
     assertThatThrownBy(() -> keys.asSet().add("b"))
@@ -51,7 +51,7 @@ class LockKeysTest {
   }
 
   @Test
-  void asManyKeysAsAllowedAreTaken() {
+  void maximumKeyCountIsAcceptedAfterDeduplication() {
     List<String> keys = IntStream.range(0, 2 * 1_024).mapToObj(i -> "k" + i / 2).toList();
 
     assertThat(LockKeys.of(keys).size()).isEqualTo(1_024);
@@ -59,7 +59,7 @@ class LockKeysTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a", "é", "€", "𝄞"})
-  void theLengthOfAKeyCountsInBytesOfUtf8(String character) {
+  void keyLengthIsMeasuredInUtf8Bytes(String character) {
     int bytes = character.getBytes(java.nio.charset.StandardCharsets.UTF_8).length;
     String filled = character.repeat(64 * 1_024 / bytes) + "x".repeat(64 * 1_024 % bytes);
 
@@ -71,12 +71,12 @@ class LockKeysTest {
 
   @ParameterizedTest
   @ValueSource(strings = {" ", "\u0000", "{tag}", "a\nb", "日本", "\ud834\udd1e"})
-  void anyValidUnicodeIsAKey(String key) {
+  void anyValidUnicodeIsAcceptedAsKey(String key) {
     assertThat(LockKeys.of(key).asList()).containsExactly(key);
   }
 
   @Test
-  void aMessageShowsTheFirstKeysAndSaysHowManyThereAre() {
+  void displayTextIsTruncatedForManyOrLongKeys() {
     List<String> keys = IntStream.range(0, 1_024).mapToObj(i -> "k" + i).toList();
 
     assertThat(LockKeys.shown(keys.subList(0, 16))).startsWith("[k0, k1, ").endsWith(", k15]");

@@ -20,21 +20,23 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 
 /**
- * What every {@link LockStore} has to do. The test class of a store implements this interface and
- * thereby gets all tests; it needs nothing but {@link #store()}.
+ * The tests that every {@link LockStore} must pass. A store's test class inherits them by
+ * implementing this interface and {@link #store()}.
  */
 public interface LockStoreContract {
 
-  /** The token of one holder. */
+  /** The owner token of one holder. */
   String ALICE = "Alice-Alice-Alice-Alic";
 
-  /** The token of another holder; it differs from {@link #ALICE} only at its end. */
+  /**
+   * The owner token of another holder. It differs from {@link #ALICE} only in its last character.
+   */
   String ALICE_TOO = "Alice-Alice-Alice-Alix";
 
-  /** The token of a third holder. */
+  /** The owner token of a third holder. */
   String BOB = "Bob_Bob_Bob_Bob_Bob_Bo";
 
-  /** Some single key. */
+  /** A single key. */
   LockKeys A = LockKeys.of("lock:{contract}:a");
 
   /** Another single key. */
@@ -43,31 +45,31 @@ public interface LockStoreContract {
   /** Both keys. */
   LockKeys AB = LockKeys.of(List.of("lock:{contract}:a", "lock:{contract}:b"));
 
-  /** Longer than any test. */
+  /** A TTL that outlasts any test. */
   Duration LONG = Duration.ofSeconds(60);
 
-  /** Much longer than any test. */
+  /** A TTL that is much longer than {@link #LONG}. */
   Duration LONGER = Duration.ofSeconds(600);
 
-  /** Over soon, but not at once. */
+  /** A TTL that expires during a test, but not immediately. */
   Duration SHORT = Duration.ofMillis(60);
 
   /**
-   * The store under test.
+   * Returns the store under test.
    *
-   * @return the same store throughout a test; empty at its beginning
+   * @return the same store throughout a test, which is empty when the test starts
    */
   LockStore store();
 
   /** A closed store fails most calls, so each method's error path is compared. */
   @Test
-  default void errorsAreNotDroppedByADownstreamOnErrorContinue() {
+  default void errorsAreNotDroppedByDownstreamOnErrorContinue() {
     store().close().block();
 
     PublisherMethods.assertImmuneToOnErrorContinue(
         LockStore.class,
         () -> new PublisherMethods.Subject(store(), call -> call.blockLast(LONG)),
-        // These need not end.
+        // These publishers need not terminate.
         "wakeUps",
         "primaryChanges");
   }
@@ -80,11 +82,11 @@ public interface LockStoreContract {
     return result(store().acquire(keys, token, "", ttl, false));
   }
 
-  private long fenced(LockKeys keys, String token) {
-    return number(result(store().acquire(keys, token, "", LONG, true)));
+  private long acquireFenced(LockKeys keys, String token) {
+    return fencingTokenOf(result(store().acquire(keys, token, "", LONG, true)));
   }
 
-  private static long number(Grant grant) {
+  private static long fencingTokenOf(Grant grant) {
     return ((Granted) grant).fencingToken().orElseThrow();
   }
 
@@ -104,8 +106,8 @@ public interface LockStoreContract {
     return result(store().remaining(keys, token));
   }
 
-  private Transfer transfer(LockKeys keys, String from, String to, boolean fenced) {
-    return result(store().transfer(keys, from, to, "", LONG, fenced));
+  private Transfer transfer(LockKeys keys, String from, String to, boolean isFenced) {
+    return result(store().transfer(keys, from, to, "", LONG, isFenced));
   }
 
   private Optional<Holder> inspect(LockKeys key) {
@@ -136,7 +138,7 @@ public interface LockStoreContract {
   // acquire
 
   @Test
-  default void aFreeKeyIsGrantedFresh() {
+  default void freeKeyIsGrantedAsFresh() {
     assertThat(acquire(A, ALICE, LONG)).isEqualTo(fresh());
     assertAbout(LONG, remaining(A, ALICE));
   }
@@ -150,7 +152,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aRepeatedAcquisitionReenters() {
+  default void repeatedAcquisitionReenters() {
     acquire(AB, ALICE, LONG);
     assertThat(acquire(AB, ALICE, LONG)).isEqualTo(reentered());
     assertThat(release(AB, ALICE)).isTrue();
@@ -158,28 +160,28 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aHeldKeyIsBusyForOthersAndSaysHowLong() {
+  default void heldKeyIsBusyWithRemainingTtl() {
     acquire(A, ALICE, LONG);
     assertBusy(LONG, acquire(A, BOB, LONGER));
     assertAbout(LONG, remaining(A, ALICE));
   }
 
   @Test
-  default void busySaysTheLongestTimeOfAllForeignKeys() {
+  default void busyReportsLongestTtlOfOtherHolders() {
     acquire(A, ALICE, LONG);
     acquire(B, ALICE_TOO, LONGER);
     assertBusy(LONGER, acquire(AB, BOB, LONG));
   }
 
   @Test
-  default void busyDoesNotCountOwnKeys() {
+  default void busyIgnoresTtlOfOwnKeys() {
     acquire(A, BOB, LONGER);
     acquire(B, ALICE, LONG);
     assertBusy(LONG, acquire(AB, BOB, LONG));
   }
 
   @Test
-  default void severalKeysAreTakenAllOrNone() {
+  default void multiKeyAcquisitionIsAllOrNothing() {
     acquire(B, ALICE, LONG);
     assertThat(acquire(AB, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(inspect(A)).isEmpty();
@@ -187,7 +189,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aRefusedSetOfKeysLeavesTheOwnOneAsItWas() {
+  default void refusedAcquisitionLeavesOwnKeyUnchanged() {
     result(store().acquire(A, BOB, "before", LONG, false));
     acquire(B, ALICE, LONG);
     assertThat(result(store().acquire(AB, BOB, "after", LONGER, true))).isInstanceOf(Busy.class);
@@ -196,7 +198,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void oneKeyAndASetWithItExcludeEachOther() {
+  default void overlappingKeySetsExcludeEachOther() {
     acquire(AB, ALICE, LONG);
     assertThat(acquire(A, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(acquire(B, BOB, LONG)).isInstanceOf(Busy.class);
@@ -206,7 +208,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aTokenThatHoldsSomeKeysMayTakeMore() {
+  default void holderCanAcquireAdditionalKeys() {
     acquire(A, ALICE, LONGER);
     assertThat(acquire(AB, ALICE, LONG)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
@@ -214,28 +216,28 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void reenteringNeverShortens() {
+  default void reentryNeverShortensTtl() {
     acquire(A, ALICE, LONGER);
     assertThat(acquire(A, ALICE, SHORT)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
   }
 
   @Test
-  default void reenteringProlongs() {
+  default void reentryExtendsTtl() {
     acquire(A, ALICE, LONG);
     assertThat(acquire(A, ALICE, LONGER)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
   }
 
   @Test
-  default void reenteringWritesTheMetadataAnew() {
+  default void reentryOverwritesMetadata() {
     result(store().acquire(A, ALICE, "first", LONG, false));
     result(store().acquire(A, ALICE, "second", LONG, false));
     assertThat(inspect(A).orElseThrow().metadata()).contains("second");
   }
 
   @Test
-  default void tokensThatDifferOnlyAtTheirEndAreDifferent() {
+  default void tokensAreComparedInFull() {
     acquire(A, ALICE, LONG);
     assertThat(acquire(A, ALICE_TOO, LONG)).isInstanceOf(Busy.class);
     assertThat(extend(A, ALICE_TOO, LONG)).isFalse();
@@ -244,7 +246,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void metadataIsNoPartOfTheToken() {
+  default void metadataIsNotTreatedAsToken() {
     result(store().acquire(A, ALICE, BOB, LONG, false));
     assertThat(acquire(A, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(release(A, BOB)).isFalse();
@@ -252,7 +254,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aKeyIsFreeWhenItsTimeIsOver() {
+  default void keyIsFreeAfterTtlExpires() {
     acquire(A, ALICE, SHORT);
     await().untilAsserted(() -> assertThat(acquire(A, BOB, LONG)).isEqualTo(fresh()));
     assertThat(extend(A, ALICE, LONG)).isFalse();
@@ -261,13 +263,13 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void oneMillisecondIsATimeToLive() {
+  default void ttlOfOneMillisecondIsSupported() {
     assertThat(acquire(A, ALICE, Duration.ofMillis(1))).isEqualTo(fresh());
     awaitFree(A, ALICE);
   }
 
   @Test
-  default void aYearIsATimeToLive() {
+  default void ttlOfOneYearIsSupported() {
     Duration year = Duration.ofDays(365);
     acquire(AB, ALICE, year);
     assertAbout(year, remaining(AB, ALICE));
@@ -277,7 +279,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void ofManyAtOnceExactlyOneIsGranted() {
+  default void exactlyOneConcurrentAcquisitionIsGranted() {
     List<Grant> grants =
         Flux.range(10, 16)
             .flatMap(
@@ -294,7 +296,7 @@ public interface LockStoreContract {
   // extend
 
   @Test
-  default void extendProlongsEveryKey() {
+  default void extendAppliesToEveryKey() {
     acquire(AB, ALICE, LONG);
     assertThat(extend(AB, ALICE, LONGER)).isTrue();
     assertAbout(LONGER, remaining(A, ALICE));
@@ -321,13 +323,13 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void extendDoesNotReviveAFreeKey() {
+  default void extendDoesNotReviveFreeKey() {
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(inspect(A)).isEmpty();
   }
 
   @Test
-  default void extendKeepsTheMetadata() {
+  default void extendKeepsMetadata() {
     result(store().acquire(A, ALICE, "kept", LONG, false));
     assertThat(extend(A, ALICE, LONGER)).isTrue();
     assertThat(inspect(A).orElseThrow().metadata()).contains("kept");
@@ -358,7 +360,7 @@ public interface LockStoreContract {
   // release
 
   @Test
-  default void aReleasedKeyIsFree() {
+  default void releasedKeyIsFree() {
     acquire(AB, ALICE, LONG);
     assertThat(release(AB, ALICE)).isTrue();
     assertThat(inspect(A)).isEmpty();
@@ -366,7 +368,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aSecondReleaseIsFalse() {
+  default void secondReleaseReturnsFalse() {
     acquire(A, ALICE, LONG);
     assertThat(release(A, ALICE)).isTrue();
     assertThat(release(A, ALICE)).isFalse();
@@ -384,7 +386,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aReleaseCanKeepTheKeysForAShorterTime() {
+  default void releaseWithKeepForCanShortenTtl() {
     acquire(AB, ALICE, LONGER);
     assertThat(release(AB, ALICE, LONG)).isTrue();
     assertAbout(LONG, remaining(AB, ALICE));
@@ -392,14 +394,14 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aReleaseCanKeepTheKeysForALongerTime() {
+  default void releaseWithKeepForCanLengthenTtl() {
     acquire(AB, ALICE, LONG);
     assertThat(release(AB, ALICE, LONGER)).isTrue();
     assertAbout(LONGER, remaining(AB, ALICE));
   }
 
   @Test
-  default void keysThatAReleaseKeptAreFreeAfterwards() {
+  default void keysKeptByReleaseExpire() {
     acquire(A, ALICE, LONG);
     assertThat(release(A, ALICE, SHORT)).isTrue();
     awaitFree(A, ALICE);
@@ -409,7 +411,7 @@ public interface LockStoreContract {
   // remaining
 
   @Test
-  default void remainingIsTheShortestOfAllKeys() {
+  default void remainingIsShortestTtlOfAllKeys() {
     acquire(A, ALICE, LONGER);
     acquire(B, ALICE, LONG);
     assertAbout(LONG, remaining(AB, ALICE));
@@ -427,7 +429,7 @@ public interface LockStoreContract {
   // transfer
 
   @Test
-  default void transferHandsAllKeysOver() {
+  default void transferMovesAllKeysToNewToken() {
     result(store().acquire(AB, ALICE, "Alice's", LONGER, false));
     Transfer transfer = result(store().transfer(AB, ALICE, BOB, "Bob's", LONG, false));
     assertThat(transfer).isEqualTo(new Transfer(true, fresh()));
@@ -437,7 +439,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void aRepeatedTransferIsGrantedAgain() {
+  default void repeatedTransferIsGrantedAgain() {
     acquire(AB, ALICE, LONG);
     transfer(AB, ALICE, BOB, false);
     assertThat(transfer(AB, ALICE, BOB, false)).isEqualTo(new Transfer(false, reentered()));
@@ -445,13 +447,13 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void transferOfKeysThatBecameFreeIsGranted() {
+  default void transferOfFreeKeysIsGranted() {
     assertThat(transfer(AB, ALICE, BOB, false)).isEqualTo(new Transfer(false, fresh()));
     assertAbout(LONG, remaining(AB, BOB));
   }
 
   @Test
-  default void transferOfKeysOfAnotherHolderIsBusy() {
+  default void transferOfKeysHeldByOtherTokenIsBusy() {
     acquire(AB, ALICE_TOO, LONGER);
     Transfer transfer = transfer(AB, ALICE, BOB, false);
     assertThat(transfer.released()).isFalse();
@@ -460,7 +462,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void transferOfKeysThatAreHeldInPartIsBusy() {
+  default void transferOfPartlyHeldKeysIsBusy() {
     acquire(A, ALICE, LONG);
     Transfer transfer = transfer(AB, ALICE, BOB, true);
     assertThat(transfer.released()).isFalse();
@@ -469,137 +471,137 @@ public interface LockStoreContract {
     assertThat(inspect(B)).isEmpty();
   }
 
-  // fencing numbers
+  // fencing tokens
 
   @Test
-  default void withoutFencingThereIsNoNumber() {
+  default void unfencedGrantHasNoFencingToken() {
     assertThat(((Granted) acquire(A, ALICE, LONG)).fencingToken()).isEmpty();
   }
 
   @Test
-  default void fencingNumbersArePositiveAndExact() {
-    assertThat(fenced(A, ALICE)).isBetween(1L, 1L << 52);
+  default void fencingTokenIsPositiveAndExactAsDouble() {
+    assertThat(acquireFenced(A, ALICE)).isBetween(1L, 1L << 52);
   }
 
   @Test
-  default void fencingNumbersIncreaseFromHolderToHolder() {
+  default void fencingTokenIncreasesWithEachHolder() {
     long last = 0;
     for (String token : List.of(ALICE, BOB, ALICE, ALICE, BOB)) {
-      long number = fenced(A, token);
-      assertThat(number).isGreaterThan(last);
-      last = number;
+      long fencingToken = acquireFenced(A, token);
+      assertThat(fencingToken).isGreaterThan(last);
+      last = fencingToken;
       assertThat(release(A, token)).isTrue();
     }
   }
 
   @Test
-  default void fencingNumbersIncreaseAfterAnExpiry() {
-    long first = number(result(store().acquire(A, ALICE, "", SHORT, true)));
+  default void fencingTokenIncreasesAfterExpiry() {
+    long first = fencingTokenOf(result(store().acquire(A, ALICE, "", SHORT, true)));
     awaitFree(A, ALICE);
-    assertThat(fenced(A, BOB)).isGreaterThan(first);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(first);
   }
 
   @Test
-  default void fencingNumbersIncreaseWithUnfencedHoldersInBetween() {
-    long first = fenced(A, ALICE);
+  default void fencingTokenIncreasesAcrossUnfencedHolders() {
+    long first = acquireFenced(A, ALICE);
     release(A, ALICE);
     acquire(A, BOB, LONG);
     release(A, BOB);
-    assertThat(fenced(A, ALICE)).isGreaterThan(first);
+    assertThat(acquireFenced(A, ALICE)).isGreaterThan(first);
   }
 
   @Test
-  default void severalKeysGetOneNumberAboveThatOfEach() {
-    long a = fenced(A, ALICE);
+  default void multiKeyFencingTokenExceedsThatOfEachKey() {
+    long a = acquireFenced(A, ALICE);
     assertThat(result(store().raiseFence(A, ALICE, a + 1_000_000_000L))).isTrue();
-    long b = fenced(B, BOB);
+    long b = acquireFenced(B, BOB);
     release(A, ALICE);
     release(B, BOB);
-    long both = fenced(AB, ALICE);
+    long both = acquireFenced(AB, ALICE);
     assertThat(both).isGreaterThan(a + 1_000_000_000L).isGreaterThan(b);
     release(AB, ALICE);
-    assertThat(fenced(B, BOB)).isGreaterThan(both);
-    assertThat(fenced(A, BOB)).isGreaterThan(both);
+    assertThat(acquireFenced(B, BOB)).isGreaterThan(both);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(both);
   }
 
   @Test
-  default void aRepeatedAcquisitionHasTheSameNumber() {
-    long number = fenced(AB, ALICE);
-    assertThat(fenced(AB, ALICE)).isEqualTo(number);
+  default void repeatedAcquisitionKeepsFencingToken() {
+    long fencingToken = acquireFenced(AB, ALICE);
+    assertThat(acquireFenced(AB, ALICE)).isEqualTo(fencingToken);
     acquire(AB, ALICE, LONG);
-    assertThat(fenced(AB, ALICE)).isEqualTo(number);
+    assertThat(acquireFenced(AB, ALICE)).isEqualTo(fencingToken);
   }
 
   @Test
-  default void anAcquisitionOfMoreKeysHasANewNumber() {
-    long number = fenced(A, ALICE);
-    long more = fenced(AB, ALICE);
-    assertThat(more).isGreaterThan(number);
-    assertThat(fenced(AB, ALICE)).isEqualTo(more);
+  default void acquiringAdditionalKeysIssuesNewFencingToken() {
+    long fencingToken = acquireFenced(A, ALICE);
+    long more = acquireFenced(AB, ALICE);
+    assertThat(more).isGreaterThan(fencingToken);
+    assertThat(acquireFenced(AB, ALICE)).isEqualTo(more);
   }
 
   @Test
-  default void keysTakenOneByOneGetANewNumberTogether() {
-    long a = fenced(A, ALICE);
-    long b = fenced(B, ALICE);
-    assertThat(fenced(AB, ALICE)).isGreaterThan(a).isGreaterThan(b);
+  default void combiningSeparatelyHeldKeysIssuesNewFencingToken() {
+    long a = acquireFenced(A, ALICE);
+    long b = acquireFenced(B, ALICE);
+    assertThat(acquireFenced(AB, ALICE)).isGreaterThan(a).isGreaterThan(b);
   }
 
   @Test
-  default void fencingThatIsAskedForLaterGivesANewNumber() {
-    long number = fenced(A, ALICE);
+  default void fencedReentryOfUnfencedLockIssuesNewFencingToken() {
+    long fencingToken = acquireFenced(A, ALICE);
     release(A, ALICE);
     acquire(A, BOB, LONG);
-    assertThat(fenced(A, BOB)).isGreaterThan(number);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(fencingToken);
   }
 
   @Test
-  default void aTransferGivesANewNumberAndItsRepetitionTheSame() {
-    long first = fenced(AB, ALICE);
-    long second = number(transfer(AB, ALICE, BOB, true).grant());
+  default void transferIssuesNewFencingTokenOnlyOnce() {
+    long first = acquireFenced(AB, ALICE);
+    long second = fencingTokenOf(transfer(AB, ALICE, BOB, true).grant());
     assertThat(second).isGreaterThan(first);
-    assertThat(number(transfer(AB, ALICE, BOB, true).grant())).isEqualTo(second);
-    assertThat(fenced(AB, BOB)).isEqualTo(second);
+    assertThat(fencingTokenOf(transfer(AB, ALICE, BOB, true).grant())).isEqualTo(second);
+    assertThat(acquireFenced(AB, BOB)).isEqualTo(second);
   }
 
   @Test
-  default void aRaisedFenceLiftsLaterNumbers() {
-    long number = fenced(AB, ALICE);
-    long raised = number + 1_000_000_000L;
+  default void raiseFenceIncreasesLaterFencingTokens() {
+    long fencingToken = acquireFenced(AB, ALICE);
+    long raised = fencingToken + 1_000_000_000L;
     assertThat(result(store().raiseFence(AB, ALICE, raised))).isTrue();
     assertThat(result(store().raiseFence(AB, ALICE, raised))).isTrue();
     release(AB, ALICE);
-    assertThat(fenced(A, BOB)).isGreaterThan(raised);
-    assertThat(fenced(B, BOB)).isGreaterThan(raised);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(raised);
+    assertThat(acquireFenced(B, BOB)).isGreaterThan(raised);
   }
 
   @Test
-  default void raisingNeverLowersTheFence() {
-    long far = fenced(A, ALICE) + 1_000_000_000L;
+  default void raiseFenceNeverLowersFence() {
+    long far = acquireFenced(A, ALICE) + 1_000_000_000L;
     assertThat(result(store().raiseFence(A, ALICE, far))).isTrue();
     assertThat(result(store().raiseFence(A, ALICE, 1))).isTrue();
     release(A, ALICE);
-    assertThat(fenced(A, BOB)).isGreaterThan(far);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(far);
   }
 
   @Test
-  default void onlyTheHolderOfEveryKeyRaisesTheFence() {
-    long far = fenced(A, ALICE) + 1_000_000_000_000L;
+  default void raiseFenceRequiresHoldingEveryKey() {
+    long far = acquireFenced(A, ALICE) + 1_000_000_000_000L;
     assertThat(result(store().raiseFence(A, BOB, far))).isFalse();
     assertThat(result(store().raiseFence(AB, ALICE, far))).isFalse();
     release(A, ALICE);
-    assertThat(fenced(A, BOB)).isLessThan(far);
+    assertThat(acquireFenced(A, BOB)).isLessThan(far);
   }
 
-  // observers and operators
+  // inspection and administration
 
   @Test
-  default void aFreeKeyHasNoHolder() {
+  default void inspectOfFreeKeyIsEmpty() {
     assertThat(inspect(A)).isEmpty();
   }
 
   @Test
-  default void inspectShowsMetadataAndTimeButNotTheToken() {
+  default void inspectShowsMetadataAndTtlButNotToken() {
     String metadata = "node 7, \u00fcber\u2192all \ud83d\udd12";
     result(store().acquire(A, ALICE, metadata, LONG, false));
     Holder holder = inspect(A).orElseThrow();
@@ -610,13 +612,13 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void inspectShowsThatThereIsNoMetadata() {
+  default void inspectShowsEmptyMetadata() {
     acquire(A, ALICE, LONG);
     assertThat(inspect(A).orElseThrow().metadata()).contains("");
   }
 
   @Test
-  default void aForcedReleaseFreesTheKeyWhateverItsToken() {
+  default void forceReleaseFreesKeyRegardlessOfToken() {
     acquire(AB, ALICE, LONG);
     assertThat(result(store().forceRelease(A.asList().get(0)))).isTrue();
     assertThat(inspect(A)).isEmpty();
@@ -626,14 +628,14 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void fencingNumbersIncreaseAfterAForcedRelease() {
-    long number = fenced(A, ALICE);
+  default void fencingTokenIncreasesAfterForceRelease() {
+    long fencingToken = acquireFenced(A, ALICE);
     result(store().forceRelease(A.asList().get(0)));
-    assertThat(fenced(A, BOB)).isGreaterThan(number);
+    assertThat(acquireFenced(A, BOB)).isGreaterThan(fencingToken);
   }
 
   @Test
-  default void aStoreThatReportsItsHealthNamesItsTopologyAndFailsOnceItIsClosed() {
+  default void healthIfSupportedNamesTopologyAndFailsAfterClose() {
     Optional<StoreHealth> health = store().health().blockOptional(Duration.ofSeconds(20));
     health.ifPresent(
         reported -> {
@@ -645,19 +647,20 @@ public interface LockStoreContract {
         });
   }
 
-  // as a whole
+  // general properties
 
   /**
-   * Checks what is true once an extension has been answered.
+   * Runs an assertion that depends on an extension having taken effect. A store that may still be
+   * extending after its reply overrides this method to wait.
    *
-   * @param check the assertion, made at once unless a store may still be extending somewhere
+   * @param check the assertion, which runs immediately by default
    */
   default void whenExtended(Runnable check) {
     check.run();
   }
 
   @Test
-  default void keysAreSetsOfAnySize() {
+  default void maximumNumberOfKeysIsSupported() {
     LockKeys many =
         LockKeys.of(
             IntStream.range(0, LockKeys.MAX_KEYS).mapToObj(i -> "lock:{contract}:" + i).toList());
@@ -671,7 +674,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void nothingHappensBeforeACallIsSubscribed() {
+  default void nothingHappensBeforeSubscription() {
     Mono<Grant> later = store().acquire(A, ALICE, "", LONG, false);
     assertThat(inspect(A)).isEmpty();
     assertThat(result(later)).isEqualTo(fresh());
@@ -685,7 +688,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void eachSubscriptionIsACallOfItsOwn() {
+  default void eachSubscriptionIsSeparateCall() {
     Mono<Grant> call = store().acquire(A, ALICE, "", LONG, false);
     assertThat(result(call)).isEqualTo(fresh());
     assertThat(result(call)).isEqualTo(reentered());
@@ -694,7 +697,7 @@ public interface LockStoreContract {
   }
 
   @Test
-  default void afterCloseEveryCallFails() {
+  default void everyCallFailsAfterClose() {
     acquire(A, ALICE, LONG);
     store().close().block(Duration.ofSeconds(20));
     store().close().block(Duration.ofSeconds(20));

@@ -25,9 +25,9 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * What a {@link LockStore} has to do, beside {@link SharingContract}, whose keys may have a number
- * of holders, and which numbers those that share: a store that is one place, as majorities cannot
- * count.
+ * The tests for a {@link LockStore} that supports permits and fencing tokens for readers, in
+ * addition to {@link SharingContract}. A quorum cannot count holders, so these apply only to a
+ * single store.
  */
 public interface PermitsContract {
 
@@ -35,14 +35,14 @@ public interface PermitsContract {
   String KEY = A.asList().get(0);
 
   /**
-   * The store under test.
+   * Returns the store under test.
    *
-   * @return the same store throughout a test; empty at its beginning
+   * @return the same store throughout a test, which is empty when the test starts
    */
   LockStore store();
 
-  private LockStore permits(int number) {
-    return store().in(new Mode(number, false));
+  private LockStore permits(int limit) {
+    return store().in(new Mode(limit, false));
   }
 
   private LockStore shared() {
@@ -57,7 +57,7 @@ public interface PermitsContract {
     return result(store.acquire(keys, token, "", ttl, false));
   }
 
-  private static long fenced(LockStore store, String token, Duration ttl) {
+  private static long acquireFenced(LockStore store, String token, Duration ttl) {
     Granted granted = (Granted) result(store.acquire(A, token, "", ttl, true));
     return granted.fencingToken().orElseThrow();
   }
@@ -91,7 +91,7 @@ public interface PermitsContract {
   // permits
 
   @Test
-  default void neverMoreHoldAKeyThanThereArePermits() {
+  default void holderCountDoesNotExceedPermits() {
     List<Grant> grants =
         Flux.range(10, 64)
             .flatMap(
@@ -107,7 +107,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aPermitThatIsGivenBackIsGrantedAgain() {
+  default void releasedPermitIsGrantedAgain() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONG);
     assertThat(acquire(permits(2), A, BOB, LONG)).isInstanceOf(Busy.class);
@@ -116,7 +116,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aPermitReturnsWhenItsTimeIsOver() {
+  default void expiredPermitIsGrantedAgain() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, SHORT);
     await().untilAsserted(() -> assertThat(acquire(permits(2), A, BOB, LONG)).isEqualTo(fresh()));
@@ -124,14 +124,14 @@ public interface PermitsContract {
   }
 
   @Test
-  default void busyTellsWhenTheFirstPermitLapses() {
+  default void busyReportsTimeUntilFirstPermitExpires() {
     acquire(permits(2), A, ALICE, LONGER);
     acquire(permits(2), A, ALICE_TOO, LONG);
     assertBusy(LONG, true, acquire(permits(2), A, BOB, LONGER));
   }
 
   @Test
-  default void busyTellsWhetherHoldersShare() {
+  default void busyReportsWhetherKeyIsShared() {
     acquire(shared(), A, ALICE, LONG);
     assertBusy(LONG, true, acquire(store(), A, BOB, LONG));
     acquire(store(), B, ALICE_TOO, LONGER);
@@ -141,7 +141,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aHolderReentersAtTheLimit() {
+  default void permitHolderReentersAtLimit() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONG);
     assertThat(acquire(permits(2), A, ALICE, LONGER)).isEqualTo(reentered());
@@ -149,7 +149,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void eachCallerCountsByItsOwnNumber() {
+  default void eachCallerAppliesItsOwnLimit() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONG);
     assertThat(acquire(permits(2), A, BOB, LONG)).isInstanceOf(Busy.class);
@@ -157,7 +157,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aHolderWithoutALimitCounts() {
+  default void readerCountsTowardPermitLimit() {
     acquire(shared(), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONG);
     assertThat(acquire(permits(2), A, BOB, LONG)).isInstanceOf(Busy.class);
@@ -165,7 +165,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aHolderWithAPermitAndAnExclusiveOneExcludeEachOther() {
+  default void permitAndExclusiveLockExcludeEachOther() {
     acquire(permits(2), A, ALICE, LONG);
     assertThat(acquire(store(), A, BOB, LONG)).isInstanceOf(Busy.class);
     release(permits(2), A, ALICE);
@@ -174,7 +174,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void permitsOfSeveralKeysAreTakenAllOrNone() {
+  default void multiKeyPermitIsAllOrNothing() {
     acquire(permits(2), B, ALICE, LONG);
     acquire(permits(2), B, ALICE_TOO, LONG);
     assertThat(acquire(permits(2), AB, BOB, LONG)).isInstanceOf(Busy.class);
@@ -182,7 +182,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aPermitThatIsKeptCounts() {
+  default void permitKeptByReleaseCountsTowardLimit() {
     acquire(permits(2), A, ALICE, LONGER);
     acquire(permits(2), A, ALICE_TOO, LONGER);
     assertThat(result(permits(2).release(A, ALICE, LONG))).isTrue();
@@ -190,7 +190,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aTransferHandsOnExactlyOnePermit() {
+  default void transferMovesExactlyOnePermit() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONGER);
     Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false));
@@ -206,7 +206,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aTransferToOneThatHasAPermitShortensNothing() {
+  default void transferToPermitHolderDoesNotShortenItsTtl() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, BOB, LONGER);
     assertThat(result(permits(2).transfer(A, ALICE, BOB, "", SHORT, false)).released()).isTrue();
@@ -214,7 +214,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aTransferGivesBackOnlyWhileOthersHaveMorePermits() {
+  default void transferOnlyReleasesIfOtherHoldersFillLimit() {
     acquire(permits(3), A, ALICE, LONG);
     acquire(permits(3), A, ALICE_TOO, LONG);
     acquire(permits(3), A, "Carol_Carol_Carol_Caro", LONG);
@@ -226,7 +226,7 @@ public interface PermitsContract {
   }
 
   @Test
-  default void aTransferOfAPermitThatWasLostIsAnAcquisition() {
+  default void transferOfLostPermitActsAsAcquisition() {
     assertThat(result(permits(2).transfer(A, ALICE, BOB, "", LONG, false)))
         .isEqualTo(new Transfer(false, fresh()));
     acquire(permits(2), A, ALICE_TOO, LONG);
@@ -239,7 +239,7 @@ public interface PermitsContract {
   // holders
 
   @Test
-  default void allHoldersAreShownTheLongestFirst() {
+  default void holdersAreListedByDescendingTtl() {
     assertThat(holders()).isEmpty();
     result(shared().acquire(A, ALICE, "", LONG, false));
     result(permits(9).acquire(A, BOB, "Bob's", LONGER, false));
@@ -254,13 +254,13 @@ public interface PermitsContract {
   }
 
   @Test
-  default void theHolderOfAnExclusiveKeyIsShown() {
+  default void holdersListsExclusiveHolder() {
     result(store().acquire(A, ALICE, "Alice's", LONG, false));
     assertThat(holders().stream().map(Holder::metadata)).containsExactly(Optional.of("Alice's"));
   }
 
   @Test
-  default void reenteringWritesTheMetadataOfThatHolderAnew() {
+  default void sharedReentryOverwritesOnlyOwnMetadata() {
     result(shared().acquire(A, ALICE, "first", LONG, false));
     result(shared().acquire(A, BOB, "Bob's", LONGER, false));
     result(shared().acquire(A, ALICE, "second", LONG, false));
@@ -271,42 +271,42 @@ public interface PermitsContract {
         .containsExactly(Optional.of("Bob's"), Optional.of(""));
   }
 
-  // fencing numbers of those that share
+  // fencing tokens of readers
 
   @Test
-  default void allThatShareAtOneTimeHaveOneNumberBetweenThoseOfExclusiveHolders() {
-    long before = fenced(store(), BOB, LONG);
+  default void concurrentReadersShareFencingTokenBetweenThoseOfWriters() {
+    long before = acquireFenced(store(), BOB, LONG);
     release(store(), A, BOB);
 
-    long number = fenced(shared(), ALICE, LONG);
-    assertThat(number).isGreaterThan(before);
-    assertThat(fenced(shared(), ALICE_TOO, LONG)).isEqualTo(number);
-    assertThat(fenced(shared(), ALICE, LONG)).isEqualTo(number);
+    long fencingToken = acquireFenced(shared(), ALICE, LONG);
+    assertThat(fencingToken).isGreaterThan(before);
+    assertThat(acquireFenced(shared(), ALICE_TOO, LONG)).isEqualTo(fencingToken);
+    assertThat(acquireFenced(shared(), ALICE, LONG)).isEqualTo(fencingToken);
     release(shared(), A, ALICE);
-    assertThat(fenced(shared(), BOB, LONG)).isEqualTo(number);
+    assertThat(acquireFenced(shared(), BOB, LONG)).isEqualTo(fencingToken);
     release(shared(), A, ALICE_TOO);
     release(shared(), A, BOB);
 
-    assertThat(fenced(store(), BOB, LONG)).isGreaterThan(number);
+    assertThat(acquireFenced(store(), BOB, LONG)).isGreaterThan(fencingToken);
   }
 
   @Test
-  default void anotherTimeOfSharingHasAnotherNumber() {
-    long first = fenced(shared(), ALICE, SHORT);
+  default void newGroupOfReadersGetsHigherFencingToken() {
+    long first = acquireFenced(shared(), ALICE, SHORT);
     await().untilAsserted(() -> assertThat(holders()).isEmpty());
-    long second = fenced(shared(), ALICE, LONG);
+    long second = acquireFenced(shared(), ALICE, LONG);
     assertThat(second).isGreaterThan(first);
     result(store().forceRelease(KEY));
-    assertThat(fenced(shared(), BOB, LONG)).isGreaterThan(second);
+    assertThat(acquireFenced(shared(), BOB, LONG)).isGreaterThan(second);
   }
 
   @Test
-  default void aTimeOfSharingThatBeganUnfencedGetsItsNumberLater() {
-    long before = fenced(store(), BOB, LONG);
+  default void unfencedGroupOfReadersGetsFencingTokenOnDemand() {
+    long before = acquireFenced(store(), BOB, LONG);
     release(store(), A, BOB);
     acquire(shared(), A, ALICE, LONG);
-    long number = fenced(shared(), ALICE_TOO, LONG);
-    assertThat(number).isGreaterThan(before);
-    assertThat(fenced(shared(), ALICE, LONG)).isEqualTo(number);
+    long fencingToken = acquireFenced(shared(), ALICE_TOO, LONG);
+    assertThat(fencingToken).isGreaterThan(before);
+    assertThat(acquireFenced(shared(), ALICE, LONG)).isEqualTo(fencingToken);
   }
 }

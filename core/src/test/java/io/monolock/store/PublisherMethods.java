@@ -30,13 +30,16 @@ public final class PublisherMethods {
   /**
    * An object in the state under test.
    *
-   * @param await subscribes, and returns once the publisher has ended or clearly will not
+   * @param await subscribes, and returns once the publisher has terminated or clearly will not
    */
   public record Subject(Object target, Function<Flux<?>, ?> await) {}
 
   private PublisherMethods() {}
 
-  /** Asserts that each publisher ends alike with and without a downstream onErrorContinue. */
+  /**
+   * Asserts that each publisher has the same outcome with and without a downstream {@code
+   * onErrorContinue}.
+   */
   public static void assertImmuneToOnErrorContinue(
       Class<?> type, Supplier<Subject> subjects, String... except) {
     List<Method> methods =
@@ -53,10 +56,10 @@ public final class PublisherMethods {
     }
   }
 
-  private static String outcome(Subject subject, Method method, boolean continues) {
+  private static String outcome(Subject subject, Method method, boolean withOnErrorContinue) {
     List<String> outcome = new CopyOnWriteArrayList<>();
     Flux<?> call = Flux.defer(() -> call(subject.target(), method));
-    if (continues) {
+    if (withOnErrorContinue) {
       call = call.onErrorContinue((error, element) -> outcome.add("dropped an error"));
     }
     Object unused =

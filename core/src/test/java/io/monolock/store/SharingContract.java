@@ -26,15 +26,15 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * What a {@link LockStore} has to do whose keys any number of holders may share, beside {@link
- * LockStoreContract}. The test class of a store gets all tests by implementing this interface.
+ * The tests for a {@link LockStore} that supports shared locks, in addition to {@link
+ * LockStoreContract}. A store's test class inherits them by implementing this interface.
  */
 public interface SharingContract {
 
   /**
-   * The store under test.
+   * Returns the store under test.
    *
-   * @return the same store throughout a test; empty at its beginning
+   * @return the same store throughout a test, which is empty when the test starts
    */
   LockStore store();
 
@@ -50,7 +50,7 @@ public interface SharingContract {
     return result(store.acquire(keys, token, "", ttl, false));
   }
 
-  private Grant share(LockKeys keys, String token, Duration ttl) {
+  private Grant acquireShared(LockKeys keys, String token, Duration ttl) {
     return acquire(shared(), keys, token, ttl);
   }
 
@@ -95,19 +95,19 @@ public interface SharingContract {
             failure -> assertThat(failure.isTransient()).isFalse());
   }
 
-  // who excludes whom
+  // exclusion
 
   @Test
-  default void anyNumberShareAKey() {
-    assertThat(share(A, ALICE, LONG)).isEqualTo(fresh());
-    assertThat(share(A, ALICE_TOO, LONG)).isEqualTo(fresh());
-    assertThat(share(A, BOB, LONGER)).isEqualTo(fresh());
+  default void multipleReadersShareKey() {
+    assertThat(acquireShared(A, ALICE, LONG)).isEqualTo(fresh());
+    assertThat(acquireShared(A, ALICE_TOO, LONG)).isEqualTo(fresh());
+    assertThat(acquireShared(A, BOB, LONGER)).isEqualTo(fresh());
     assertAbout(LONG, remaining(A, ALICE));
     assertAbout(LONGER, remaining(A, BOB));
   }
 
   @Test
-  default void allThatAskAtTheSameTimeShare() {
+  default void allConcurrentReadersAreGranted() {
     List<Grant> grants =
         Flux.range(10, 16)
             .flatMap(
@@ -121,9 +121,9 @@ public interface SharingContract {
   }
 
   @Test
-  default void holdersThatShareKeepAnExclusiveOneOut() {
-    share(A, ALICE, LONG);
-    share(A, ALICE_TOO, LONGER);
+  default void readersExcludeWriter() {
+    acquireShared(A, ALICE, LONG);
+    acquireShared(A, ALICE_TOO, LONGER);
     assertBusy(LONGER, acquire(store(), A, BOB, LONG));
     assertThat(acquire(store(), AB, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(isFree(B)).isTrue();
@@ -135,20 +135,20 @@ public interface SharingContract {
   }
 
   @Test
-  default void anExclusiveHolderKeepsAllOutThatWouldShare() {
+  default void writerExcludesReaders() {
     acquire(store(), A, ALICE, LONGER);
-    assertBusy(LONGER, share(A, BOB, LONG));
-    assertThat(share(AB, BOB, LONG)).isInstanceOf(Busy.class);
+    assertBusy(LONGER, acquireShared(A, BOB, LONG));
+    assertThat(acquireShared(AB, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(isFree(B)).isTrue();
 
     result(store().release(A, ALICE, Duration.ZERO));
-    assertThat(share(A, BOB, LONG)).isEqualTo(fresh());
+    assertThat(acquireShared(A, BOB, LONG)).isEqualTo(fresh());
   }
 
   @Test
-  default void oneKeyOfASharedSetExcludes() {
-    share(AB, ALICE, LONG);
-    assertThat(share(B, BOB, LONGER)).isEqualTo(fresh());
+  default void multiKeyReaderExcludesWritersOnEachKey() {
+    acquireShared(AB, ALICE, LONG);
+    assertThat(acquireShared(B, BOB, LONGER)).isEqualTo(fresh());
     assertThat(acquire(store(), A, ALICE_TOO, LONG)).isInstanceOf(Busy.class);
     assertThat(acquire(store(), B, ALICE_TOO, LONG)).isInstanceOf(Busy.class);
     assertThat(release(AB, ALICE)).isTrue();
@@ -157,18 +157,18 @@ public interface SharingContract {
   }
 
   @Test
-  default void severalKeysAreSharedAllOrNone() {
+  default void multiKeyReadLockIsAllOrNothing() {
     acquire(store(), B, BOB, LONG);
-    assertThat(share(AB, ALICE, LONG)).isInstanceOf(Busy.class);
+    assertThat(acquireShared(AB, ALICE, LONG)).isInstanceOf(Busy.class);
     assertThat(isFree(A)).isTrue();
   }
 
   @Test
-  default void aTokenThatSharesAKeyCannotTakeItForItself() {
-    share(A, ALICE, LONG);
+  default void upgradeToExclusiveFailsAsMisuse() {
+    acquireShared(A, ALICE, LONG);
     assertMisuse(store().acquire(A, ALICE, "", LONG, false));
     assertMisuse(store().acquire(AB, ALICE, "", LONG, false));
-    share(A, BOB, LONG);
+    acquireShared(A, BOB, LONG);
     assertMisuse(store().acquire(A, ALICE, "", LONG, false));
 
     assertAbout(LONG, remaining(A, ALICE));
@@ -177,7 +177,7 @@ public interface SharingContract {
   }
 
   @Test
-  default void aTokenThatHasAKeyForItselfCannotShareIt() {
+  default void downgradeToSharedFailsAsMisuse() {
     acquire(store(), A, ALICE, LONG);
     assertMisuse(shared().acquire(A, ALICE, "", LONGER, false));
     assertMisuse(shared().acquire(AB, ALICE, "", LONGER, false));
@@ -187,8 +187,8 @@ public interface SharingContract {
   }
 
   @Test
-  default void whatIsSharedIsNotHeldExclusivelyNorTheOtherWayRound() {
-    share(A, ALICE, LONG);
+  default void operationsInOtherModeDoNotAffectLock() {
+    acquireShared(A, ALICE, LONG);
     acquire(store(), B, ALICE, LONG);
     assertThat(result(store().extend(A, ALICE, LONGER))).isFalse();
     assertThat(result(store().release(A, ALICE, Duration.ZERO))).isFalse();
@@ -202,29 +202,29 @@ public interface SharingContract {
     assertAbout(LONG, result(store().remaining(B, ALICE)));
   }
 
-  // each holder by itself
+  // independent leases of readers
 
   @Test
-  default void aRepeatedAcquisitionReentersAndNeverShortens() {
-    share(A, ALICE, LONGER);
-    assertThat(share(A, ALICE, LONG)).isEqualTo(reentered());
+  default void readerReentersWithoutShorteningTtl() {
+    acquireShared(A, ALICE, LONGER);
+    assertThat(acquireShared(A, ALICE, LONG)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
     assertThat(release(A, ALICE)).isTrue();
     assertThat(isFree(A)).isTrue();
   }
 
   @Test
-  default void aTokenThatSharesSomeKeysMayShareMore() {
-    share(A, ALICE, LONGER);
-    assertThat(share(AB, ALICE, LONG)).isEqualTo(reentered());
+  default void readerCanAcquireAdditionalKeys() {
+    acquireShared(A, ALICE, LONGER);
+    assertThat(acquireShared(AB, ALICE, LONG)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
     assertAbout(LONG, remaining(B, ALICE));
   }
 
   @Test
-  default void aRepeatedReleaseIsFalse() {
-    share(A, ALICE, LONG);
-    share(A, BOB, LONG);
+  default void secondReleaseOfReaderReturnsFalse() {
+    acquireShared(A, ALICE, LONG);
+    acquireShared(A, BOB, LONG);
     assertThat(release(A, ALICE)).isTrue();
     assertThat(release(A, ALICE)).isFalse();
     assertAbout(LONG, remaining(A, BOB));
@@ -232,8 +232,8 @@ public interface SharingContract {
 
   @Test
   default void releaseChangesNothingUnlessEveryKeyIsShared() {
-    share(A, ALICE, LONG);
-    share(B, BOB, LONG);
+    acquireShared(A, ALICE, LONG);
+    acquireShared(B, BOB, LONG);
     assertThat(release(AB, ALICE)).isFalse();
     assertThat(extend(AB, ALICE, LONGER)).isFalse();
     assertAbout(LONG, remaining(A, ALICE));
@@ -241,9 +241,9 @@ public interface SharingContract {
   }
 
   @Test
-  default void extendIsForTheOwnShareOnly() {
-    share(AB, ALICE, LONG);
-    share(AB, BOB, LONG);
+  default void extendAffectsOnlyCallingReader() {
+    acquireShared(AB, ALICE, LONG);
+    acquireShared(AB, BOB, LONG);
     assertThat(extend(AB, ALICE, LONGER)).isTrue();
     assertAbout(LONGER, remaining(AB, ALICE));
     assertAbout(LONG, remaining(AB, BOB));
@@ -253,11 +253,11 @@ public interface SharingContract {
   }
 
   @Test
-  default void extendAddsNoHolderAndRevivesNone() {
+  default void extendNeitherAddsNorRevivesReader() {
     assertThat(extend(A, ALICE, LONG)).isFalse();
-    share(A, BOB, LONG);
+    acquireShared(A, BOB, LONG);
     assertThat(extend(A, ALICE, LONG)).isFalse();
-    share(A, ALICE, SHORT);
+    acquireShared(A, ALICE, SHORT);
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(release(A, ALICE)).isFalse();
@@ -265,32 +265,32 @@ public interface SharingContract {
   }
 
   @Test
-  default void aHolderThatEndedComesBackAsANewOne() {
-    share(A, BOB, LONG);
-    share(A, ALICE, SHORT);
+  default void expiredReaderIsGrantedAsFresh() {
+    acquireShared(A, BOB, LONG);
+    acquireShared(A, ALICE, SHORT);
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
-    assertThat(share(A, ALICE, LONG)).isEqualTo(fresh());
+    assertThat(acquireShared(A, ALICE, LONG)).isEqualTo(fresh());
   }
 
   @Test
-  default void theKeyEndsWithTheLastHolderThatIsLeft() {
-    share(A, ALICE, LONGER);
-    share(A, BOB, LONG);
+  default void keyTtlFollowsLastRemainingReader() {
+    acquireShared(A, ALICE, LONGER);
+    acquireShared(A, BOB, LONG);
     assertThat(release(A, ALICE)).isTrue();
     assertBusy(LONG, acquire(store(), A, ALICE_TOO, LONG));
   }
 
   @Test
-  default void nothingIsLeftWhenAllHaveCrashed() {
-    share(AB, ALICE, SHORT);
-    share(AB, BOB, SHORT.multipliedBy(2));
+  default void keysAreFreeAfterAllReadersExpire() {
+    acquireShared(AB, ALICE, SHORT);
+    acquireShared(AB, BOB, SHORT.multipliedBy(2));
     await().untilAsserted(() -> assertThat(acquire(store(), AB, ALICE, LONG)).isEqualTo(fresh()));
     assertThat(remaining(A, BOB)).isZero();
   }
 
   @Test
-  default void aReleaseCanKeepTheShareForAShorterOrALongerTime() {
-    share(A, ALICE, LONGER);
+  default void releaseWithKeepForSetsTtlOfReader() {
+    acquireShared(A, ALICE, LONGER);
     assertThat(result(shared().release(A, ALICE, LONG))).isTrue();
     assertAbout(LONG, remaining(A, ALICE));
     assertBusy(LONG, acquire(store(), A, BOB, LONG));
@@ -299,18 +299,18 @@ public interface SharingContract {
   }
 
   @Test
-  default void aTransferBetweenTwoThatShareIsGranted() {
-    share(A, ALICE, LONG);
+  default void transferBetweenReadersIsGranted() {
+    acquireShared(A, ALICE, LONG);
     Transfer transfer = result(shared().transfer(A, ALICE, BOB, "", LONGER, false));
     assertThat(transfer).isEqualTo(new Transfer(true, fresh()));
     assertThat(remaining(A, ALICE)).isZero();
     assertAbout(LONGER, remaining(A, BOB));
   }
 
-  // operators
+  // inspection and administration
 
   @Test
-  default void inspectShowsOneOfThemAndNoToken() {
+  default void inspectShowsReaderButNotToken() {
     result(shared().acquire(A, ALICE, "Alice", LONG, false));
     Holder holder = result(store().inspect(A.asList().get(0)));
     assertThat(holder.key()).isEqualTo(A.asList().get(0));
@@ -321,32 +321,32 @@ public interface SharingContract {
   }
 
   @Test
-  default void aForcedReleaseFreesTheKeyOfAll() {
-    share(AB, ALICE, LONG);
-    share(A, BOB, LONG);
+  default void forceReleaseRemovesAllReaders() {
+    acquireShared(AB, ALICE, LONG);
+    acquireShared(A, BOB, LONG);
     assertThat(result(store().forceRelease(A.asList().get(0)))).isTrue();
     assertThat(isFree(A)).isTrue();
     assertThat(extend(AB, ALICE, LONG)).isFalse();
     assertThat(extend(A, BOB, LONG)).isFalse();
     assertThat(result(store().forceRelease(A.asList().get(0)))).isFalse();
 
-    assertThat(share(A, ALICE_TOO, LONG)).isEqualTo(fresh());
+    assertThat(acquireShared(A, ALICE_TOO, LONG)).isEqualTo(fresh());
     assertThat(extend(A, BOB, LONG)).isFalse();
     assertThat(release(A, BOB)).isFalse();
     assertAbout(LONG, remaining(A, ALICE_TOO));
   }
 
-  // as a whole
+  // general properties
 
   @Test
-  default void aViewOfTheExclusiveModeIsTheStoreAsItIs() {
+  default void exclusiveViewIsEquivalentToStore() {
     acquire(store().in(Mode.EXCLUSIVE), A, ALICE, LONG);
     acquire(shared().in(Mode.EXCLUSIVE), B, ALICE, LONG);
     assertAbout(LONG, result(store().remaining(AB, ALICE)));
   }
 
   @Test
-  default void nothingHappensBeforeACallInAModeIsSubscribed() {
+  default void sharedViewDoesNothingBeforeSubscription() {
     Mono<Grant> later = shared().acquire(A, ALICE, "", LONG, false);
     assertThat(isFree(A)).isTrue();
     assertThat(result(later)).isEqualTo(fresh());
@@ -357,7 +357,7 @@ public interface SharingContract {
   }
 
   @Test
-  default void afterCloseEveryCallInAModeFails() {
+  default void everyCallOfSharedViewFailsAfterClose() {
     LockStore shared = shared();
     acquire(shared, A, ALICE, LONG);
     store().close().block(Duration.ofSeconds(20));

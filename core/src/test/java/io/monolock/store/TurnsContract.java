@@ -23,18 +23,18 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
 /**
- * What a {@link LockStore} has to do that serves waiters in the order of arrival, beside {@link
- * PermitsContract}. The test class of a store gets all tests by implementing this interface.
+ * The tests for a {@link LockStore} that serves waiters in FIFO order, in addition to {@link
+ * PermitsContract}. A store's test class inherits them by implementing this interface.
  */
 public interface TurnsContract {
 
-  /** A fourth token. */
+  /** The owner token of a fourth holder. */
   String CAROL = "Carol_Carol_Carol_Caro";
 
   /**
-   * The store under test.
+   * Returns the store under test.
    *
-   * @return the same store throughout a test; empty at its beginning
+   * @return the same store throughout a test, which is empty when the test starts
    */
   LockStore store();
 
@@ -54,17 +54,17 @@ public interface TurnsContract {
     return call.single().block(Duration.ofSeconds(20));
   }
 
-  private static Grant ask(LockStore store, LockKeys keys, String token) {
+  private static Grant attempt(LockStore store, LockKeys keys, String token) {
     return result(store.acquire(keys, token, "", LONG, false));
   }
 
-  /** The attempt of a waiter. */
-  private static Grant ask(LockStore store, LockKeys keys, String token, int seconds) {
-    return result(store.acquire(keys, token, "", LONG, false, turn(seconds)));
+  /** Makes an attempt as a waiter that has waited for this many seconds. */
+  private static Grant attempt(LockStore store, LockKeys keys, String token, int waitedSeconds) {
+    return result(store.acquire(keys, token, "", LONG, false, turn(waitedSeconds)));
   }
 
-  private static Turn turn(int seconds) {
-    return new Turn(Duration.ofSeconds(seconds), true);
+  private static Turn turn(int waitedSeconds) {
+    return new Turn(Duration.ofSeconds(waitedSeconds), true);
   }
 
   private static boolean release(LockStore store, LockKeys keys, String token) {
@@ -87,237 +87,238 @@ public interface TurnsContract {
   // exclusive locks
 
   @Test
-  default void theOldestWaiterIsServedFirstWhoeverAsksFirst() {
-    ask(fair(), A, ALICE);
-    assertAhead(0, ask(fair(), A, BOB, 10));
-    assertAhead(0, ask(fair(), A, CAROL, 20));
-    assertAhead(1, ask(fair(), A, BOB, 10));
+  default void oldestWaiterIsServedFirstRegardlessOfAttemptOrder() {
+    attempt(fair(), A, ALICE);
+    assertAhead(0, attempt(fair(), A, BOB, 10));
+    assertAhead(0, attempt(fair(), A, CAROL, 20));
+    assertAhead(1, attempt(fair(), A, BOB, 10));
 
     release(fair(), A, ALICE);
-    assertAhead(1, ask(fair(), A, BOB, 10));
-    assertGranted(ask(fair(), A, CAROL, 20));
-    assertAhead(0, ask(fair(), A, BOB, 10));
+    assertAhead(1, attempt(fair(), A, BOB, 10));
+    assertGranted(attempt(fair(), A, CAROL, 20));
+    assertAhead(0, attempt(fair(), A, BOB, 10));
     release(fair(), A, CAROL);
-    assertGranted(ask(fair(), A, BOB, 10));
+    assertGranted(attempt(fair(), A, BOB, 10));
   }
 
   @Test
-  default void aNewcomerDoesNotOvertake() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 10);
+  default void newCallerDoesNotOvertakeWaiter() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 10);
     release(fair(), A, ALICE);
 
-    assertAhead(1, ask(fair(), A, CAROL));
-    assertAhead(1, ask(shared(), A, CAROL));
-    assertAhead(1, ask(permits(2), A, CAROL));
-    assertGranted(ask(fair(), A, BOB, 10));
+    assertAhead(1, attempt(fair(), A, CAROL));
+    assertAhead(1, attempt(shared(), A, CAROL));
+    assertAhead(1, attempt(permits(2), A, CAROL));
+    assertGranted(attempt(fair(), A, BOB, 10));
   }
 
   @Test
-  default void aNewcomerTakesNoPlace() {
-    ask(fair(), A, ALICE);
-    assertAhead(0, ask(fair(), A, BOB));
+  default void attemptWithoutTurnCreatesNoQueueEntry() {
+    attempt(fair(), A, ALICE);
+    assertAhead(0, attempt(fair(), A, BOB));
     release(fair(), A, ALICE);
-    assertGranted(ask(fair(), A, CAROL));
+    assertGranted(attempt(fair(), A, CAROL));
   }
 
   @Test
-  default void aLockThatIsNotFairMayOvertake() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 10);
+  default void defaultLockMayOvertakeFairWaiter() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 10);
     release(fair(), A, ALICE);
-    assertGranted(ask(store(), A, CAROL));
-    assertAhead(0, ask(fair(), A, BOB, 10));
+    assertGranted(attempt(store(), A, CAROL));
+    assertAhead(0, attempt(fair(), A, BOB, 10));
   }
 
   @Test
-  default void aFairLockAndAnyOtherExclusiveOneAreOne() {
-    ask(fair(), A, ALICE);
-    assertAhead(0, ask(store(), A, BOB));
+  default void fairAndDefaultLocksAreInterchangeable() {
+    attempt(fair(), A, ALICE);
+    assertAhead(0, attempt(store(), A, BOB));
     assertThat(result(store().extend(A, ALICE, LONGER))).isTrue();
     assertThat(result(fair().extend(A, ALICE, LONGER))).isTrue();
     assertThat(result(fair().remaining(A, ALICE))).isGreaterThan(LONG);
-    assertThat(ask(fair(), A, ALICE))
+    assertThat(attempt(fair(), A, ALICE))
         .isInstanceOfSatisfying(Granted.class, again -> assertThat(again.fresh()).isFalse());
     assertThat(release(store(), A, ALICE)).isTrue();
     assertThat(release(fair(), A, ALICE)).isFalse();
   }
 
   @Test
-  default void aHolderReentersAheadOfAll() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 10);
-    assertGranted(ask(fair(), A, ALICE, 1));
+  default void holderReentersAheadOfWaiters() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 10);
+    assertGranted(attempt(fair(), A, ALICE, 1));
   }
 
   @Test
-  default void aWaiterThatReentersBlocksTheOthersNoMore() {
-    ask(fair(), AB, ALICE);
-    ask(fair(), AB, BOB, 10);
+  default void reentryRemovesQueueEntry() {
+    attempt(fair(), AB, ALICE);
+    attempt(fair(), AB, BOB, 10);
     release(fair(), AB, ALICE);
-    assertGranted(ask(store(), A, BOB)); // another caller with its token, which may overtake
-    assertGranted(ask(fair(), AB, BOB, 10));
+    assertGranted(
+        attempt(store(), A, BOB)); // another caller with the same token, which may overtake
+    assertGranted(attempt(fair(), AB, BOB, 10));
     release(fair(), AB, BOB);
-    assertGranted(ask(fair(), AB, CAROL));
+    assertGranted(attempt(fair(), AB, CAROL));
   }
 
   @Test
-  default void aWaiterThatLeavesBlocksTheOthersNoMore() {
-    ask(fair(), AB, ALICE);
-    ask(fair(), AB, BOB, 10);
+  default void leaveRemovesQueueEntry() {
+    attempt(fair(), AB, ALICE);
+    attempt(fair(), AB, BOB, 10);
     release(fair(), AB, ALICE);
-    assertAhead(1, ask(fair(), A, CAROL));
+    assertAhead(1, attempt(fair(), A, CAROL));
     leave(AB, BOB);
     leave(AB, BOB);
-    assertGranted(ask(fair(), AB, CAROL));
+    assertGranted(attempt(fair(), AB, CAROL));
   }
 
   @Test
-  default void aWaiterThatLostItsPlaceGetsItBack() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 30);
+  default void waiterRegainsPositionAfterLosingQueueEntry() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 30);
     leave(A, BOB);
-    assertAhead(0, ask(fair(), A, CAROL, 20));
-    assertAhead(0, ask(fair(), A, BOB, 30));
-    assertAhead(1, ask(fair(), A, CAROL, 20));
+    assertAhead(0, attempt(fair(), A, CAROL, 20));
+    assertAhead(0, attempt(fair(), A, BOB, 30));
+    assertAhead(1, attempt(fair(), A, CAROL, 20));
   }
 
   @Test
-  default void waitersThatLostSomeOfTheirPlacesDoNotWaitForEachOther() {
-    ask(fair(), AB, ALICE);
-    ask(fair(), AB, BOB, 10);
-    askAfter(AB, CAROL, 9_900);
+  default void waitersThatLostSomeQueueEntriesDoNotDeadlock() {
+    attempt(fair(), AB, ALICE);
+    attempt(fair(), AB, BOB, 10);
+    attemptAfterMillis(AB, CAROL, 9_900);
     leave(A, BOB);
     leave(A, CAROL);
-    askAfter(AB, BOB, 9_800); // the command was held up
-    askAfter(AB, CAROL, 9_900);
+    attemptAfterMillis(AB, BOB, 9_800); // the command was delayed
+    attemptAfterMillis(AB, CAROL, 9_900);
     release(fair(), AB, ALICE);
 
-    assertThat(List.of(askAfter(AB, BOB, 9_900), askAfter(AB, CAROL, 9_900)))
+    assertThat(List.of(attemptAfterMillis(AB, BOB, 9_900), attemptAfterMillis(AB, CAROL, 9_900)))
         .hasAtLeastOneElementOfType(Granted.class);
   }
 
-  private Grant askAfter(LockKeys keys, String token, int millis) {
-    Turn turn = new Turn(Duration.ofMillis(millis), true);
+  private Grant attemptAfterMillis(LockKeys keys, String token, int waitedMillis) {
+    Turn turn = new Turn(Duration.ofMillis(waitedMillis), true);
     return result(fair().acquire(keys, token, "", LONG, false, turn));
   }
 
   @Test
-  default void setsThatOverlapStandBehindEachOther() {
-    ask(fair(), B, ALICE);
-    assertAhead(0, ask(fair(), AB, BOB, 20));
-    assertAhead(1, ask(fair(), A, CAROL, 10));
+  default void overlappingKeySetsAreServedInFifoOrder() {
+    attempt(fair(), B, ALICE);
+    assertAhead(0, attempt(fair(), AB, BOB, 20));
+    assertAhead(1, attempt(fair(), A, CAROL, 10));
     release(fair(), B, ALICE);
-    assertAhead(1, ask(fair(), A, CAROL, 10));
-    assertGranted(ask(fair(), AB, BOB, 20));
+    assertAhead(1, attempt(fair(), A, CAROL, 10));
+    assertGranted(attempt(fair(), AB, BOB, 20));
     release(fair(), AB, BOB);
-    assertGranted(ask(fair(), A, CAROL, 10));
+    assertGranted(attempt(fair(), A, CAROL, 10));
   }
 
   @Test
-  default void fencingNumbersRiseInTheOrderOfArrival() {
-    long first = fenced(ALICE);
-    assertThat(fenced(ALICE)).isEqualTo(first);
+  default void fencingTokenIncreasesWithEachFairHolder() {
+    long first = acquireFenced(ALICE);
+    assertThat(acquireFenced(ALICE)).isEqualTo(first);
     release(fair(), A, ALICE);
-    long second = fenced(BOB);
+    long second = acquireFenced(BOB);
     assertThat(second).isGreaterThan(first);
     Transfer transfer = result(fair().transfer(A, BOB, CAROL, "", LONG, true, turn(1)));
     assertThat(((Granted) transfer.grant()).fencingToken().orElseThrow()).isGreaterThan(second);
   }
 
-  private long fenced(String token) {
+  private long acquireFenced(String token) {
     Grant grant = result(fair().acquire(A, token, "", LONG, true, turn(1)));
     return ((Granted) grant).fencingToken().orElseThrow();
   }
 
-  // those that share
+  // readers and permits
 
   @Test
-  default void aWriterThatWaitsClosesTheDoor() {
-    ask(shared(), A, ALICE);
-    assertThat(ask(fair(), A, BOB, 10))
+  default void waitingWriterBlocksNewReaders() {
+    attempt(shared(), A, ALICE);
+    assertThat(attempt(fair(), A, BOB, 10))
         .isInstanceOfSatisfying(Busy.class, busy -> assertThat(busy.shared()).isTrue());
 
-    assertAhead(1, ask(shared(), A, CAROL));
-    assertAhead(1, ask(shared(), A, CAROL, 5));
-    assertGranted(ask(shared(), A, ALICE));
+    assertAhead(1, attempt(shared(), A, CAROL));
+    assertAhead(1, attempt(shared(), A, CAROL, 5));
+    assertGranted(attempt(shared(), A, ALICE));
     assertThat(result(shared().extend(A, ALICE, LONGER))).isTrue();
 
     release(shared(), A, ALICE);
-    assertAhead(1, ask(shared(), A, CAROL, 5));
-    assertGranted(ask(fair(), A, BOB, 10));
+    assertAhead(1, attempt(shared(), A, CAROL, 5));
+    assertGranted(attempt(fair(), A, BOB, 10));
     release(fair(), A, BOB);
-    assertGranted(ask(shared(), A, CAROL, 5));
+    assertGranted(attempt(shared(), A, CAROL, 5));
   }
 
   @Test
-  default void readersThatCameBeforeTheNextWriterEnterTogether() {
-    ask(fair(), A, ALICE);
-    ask(shared(), A, BOB, 30);
-    ask(fair(), A, CAROL, 20);
-    assertAhead(0, ask(shared(), A, ALICE_TOO, 25));
+  default void readersAheadOfNextWriterAreGrantedTogether() {
+    attempt(fair(), A, ALICE);
+    attempt(shared(), A, BOB, 30);
+    attempt(fair(), A, CAROL, 20);
+    assertAhead(0, attempt(shared(), A, ALICE_TOO, 25));
     release(fair(), A, ALICE);
 
-    assertAhead(2, ask(fair(), A, CAROL, 20));
-    assertGranted(ask(shared(), A, ALICE_TOO, 25));
-    assertGranted(ask(shared(), A, BOB, 30));
-    assertAhead(0, ask(fair(), A, CAROL, 20));
+    assertAhead(2, attempt(fair(), A, CAROL, 20));
+    assertGranted(attempt(shared(), A, ALICE_TOO, 25));
+    assertGranted(attempt(shared(), A, BOB, 30));
+    assertAhead(0, attempt(fair(), A, CAROL, 20));
   }
 
   @Test
-  default void permitsAreGrantedInTheOrderOfArrival() {
-    ask(permits(1 + 1), A, ALICE);
-    ask(permits(2), A, ALICE_TOO);
-    ask(permits(2), A, BOB, 10);
-    assertAhead(0, ask(permits(2), A, CAROL, 20));
+  default void permitsAreGrantedInFifoOrder() {
+    attempt(permits(1 + 1), A, ALICE);
+    attempt(permits(2), A, ALICE_TOO);
+    attempt(permits(2), A, BOB, 10);
+    assertAhead(0, attempt(permits(2), A, CAROL, 20));
     release(permits(2), A, ALICE);
-    assertAhead(1, ask(permits(2), A, BOB, 10));
-    assertGranted(ask(shared(), A, "Dora_Dora_Dora_Dora_Do"));
+    assertAhead(1, attempt(permits(2), A, BOB, 10));
+    assertGranted(attempt(shared(), A, "Dora_Dora_Dora_Dora_Do"));
     release(shared(), A, "Dora_Dora_Dora_Dora_Do");
-    assertGranted(ask(permits(2), A, CAROL, 20));
+    assertGranted(attempt(permits(2), A, CAROL, 20));
   }
 
   @Test
-  default void permitWaiterIsAdmittedWhenItsRankFitsTheFreePermits() {
-    ask(fair(), A, ALICE);
+  default void permitWaiterIsAdmittedWhenItsRankFitsFreePermits() {
+    attempt(fair(), A, ALICE);
     for (int i = 0; i < 40; i++) {
-      ask(permits(30), A, numbered(i), 100 - i);
+      attempt(permits(30), A, numberedToken(i), 100 - i);
     }
     release(fair(), A, ALICE);
 
-    assertThat(ask(permits(30), A, numbered(30), 70)).isInstanceOf(Busy.class);
-    assertGranted(ask(permits(30), A, numbered(29), 71));
-    assertThat(ask(permits(30), A, numbered(30), 70)).isInstanceOf(Busy.class);
-    leave(A, numbered(3));
-    assertGranted(ask(permits(30), A, numbered(30), 70));
-    assertThat(ask(permits(30), A, BOB)).isInstanceOf(Busy.class);
-    assertGranted(ask(permits(41), A, BOB));
+    assertThat(attempt(permits(30), A, numberedToken(30), 70)).isInstanceOf(Busy.class);
+    assertGranted(attempt(permits(30), A, numberedToken(29), 71));
+    assertThat(attempt(permits(30), A, numberedToken(30), 70)).isInstanceOf(Busy.class);
+    leave(A, numberedToken(3));
+    assertGranted(attempt(permits(30), A, numberedToken(30), 70));
+    assertThat(attempt(permits(30), A, BOB)).isInstanceOf(Busy.class);
+    assertGranted(attempt(permits(41), A, BOB));
   }
 
-  private static String numbered(int number) {
+  private static String numberedToken(int number) {
     return "%022d".formatted(number);
   }
 
   @Test
-  default void waiterWithASmallerLimitIsNotOvertakenIndefinitely() {
-    ask(permits(4), A, ALICE);
-    ask(permits(4), A, ALICE_TOO);
-    assertAhead(0, ask(permits(2), A, BOB, 10));
+  default void waiterWithSmallerLimitIsNotOvertakenIndefinitely() {
+    attempt(permits(4), A, ALICE);
+    attempt(permits(4), A, ALICE_TOO);
+    assertAhead(0, attempt(permits(2), A, BOB, 10));
 
-    assertAhead(1, ask(permits(4), A, CAROL, 5));
+    assertAhead(1, attempt(permits(4), A, CAROL, 5));
     release(permits(4), A, ALICE);
-    assertAhead(1, ask(permits(4), A, CAROL, 5));
-    assertGranted(ask(permits(2), A, BOB, 10));
-    assertGranted(ask(permits(4), A, CAROL, 5));
+    assertAhead(1, attempt(permits(4), A, CAROL, 5));
+    assertGranted(attempt(permits(2), A, BOB, 10));
+    assertGranted(attempt(permits(4), A, CAROL, 5));
   }
 
   @Test
-  default void entryIsCheckedAtItsOldPositionBeforeItMovesBack() {
+  default void entryIsCheckedAtOldPositionBeforeItMovesBack() {
     Turn successor = new Turn(Duration.ofSeconds(1), false);
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 30);
-    ask(fair(), A, CAROL, 20);
-    ask(fair(), A, ALICE_TOO, 10);
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 30);
+    attempt(fair(), A, CAROL, 20);
+    attempt(fair(), A, ALICE_TOO, 10);
 
     assertAhead(2, result(fair().acquire(A, BOB, "", LONG, false, successor)));
     release(fair(), A, ALICE);
@@ -325,35 +326,35 @@ public interface TurnsContract {
   }
 
   @Test
-  default void grantWithoutATurnLeavesTheEntryOfItsTokenAlone() {
-    ask(fair(), B, ALICE);
-    assertAhead(0, ask(fair(), AB, BOB, 10));
+  default void grantWithoutTurnKeepsQueueEntryOfItsToken() {
+    attempt(fair(), B, ALICE);
+    assertAhead(0, attempt(fair(), AB, BOB, 10));
 
-    assertGranted(ask(shared(), A, BOB));
+    assertGranted(attempt(shared(), A, BOB));
 
-    assertAhead(1, ask(shared(), A, CAROL));
+    assertAhead(1, attempt(shared(), A, CAROL));
   }
 
   @Test
-  default void misuseLeavesNoPlace() {
-    ask(shared(), B, ALICE);
+  default void misuseLeavesNoQueueEntry() {
+    attempt(shared(), B, ALICE);
     assertThatExceptionOfType(StoreFailure.class)
-        .isThrownBy(() -> ask(fair(), AB, ALICE, 10))
+        .isThrownBy(() -> attempt(fair(), AB, ALICE, 10))
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.MISUSE));
-    assertGranted(ask(fair(), A, BOB));
+    assertGranted(attempt(fair(), A, BOB));
     assertThatExceptionOfType(StoreFailure.class)
-        .isThrownBy(() -> ask(shared(), AB, BOB, 10))
+        .isThrownBy(() -> attempt(shared(), AB, BOB, 10))
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.MISUSE));
     release(shared(), B, ALICE);
-    assertGranted(ask(fair(), B, CAROL));
+    assertGranted(attempt(fair(), B, CAROL));
   }
 
-  // passing on
+  // transfers
 
   @Test
-  default void aTransferIsForTheWaiterThatCameFirst() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 10);
+  default void transferToOldestWaiterIsGranted() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 10);
     Transfer transfer = result(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(20)));
     assertThat(transfer.released()).isTrue();
     assertGranted(transfer.grant());
@@ -361,36 +362,36 @@ public interface TurnsContract {
   }
 
   @Test
-  default void aTransferToALaterWaiterFreesTheKeysAndGivesItAPlace() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 20);
+  default void transferToYoungerWaiterReleasesKeysAndQueuesWaiter() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 20);
     Transfer transfer = result(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
     assertThat(transfer.released()).isTrue();
     assertAhead(1, transfer.grant());
     assertThat(result(fair().remaining(A, CAROL))).isZero();
 
-    assertAhead(2, ask(fair(), A, ALICE, 1));
-    assertGranted(ask(fair(), A, BOB, 20));
+    assertAhead(2, attempt(fair(), A, ALICE, 1));
+    assertGranted(attempt(fair(), A, BOB, 20));
   }
 
   @Test
-  default void aTransferOfKeysThatWereLostIsAnAttempt() {
-    ask(fair(), A, ALICE);
+  default void transferOfLostKeysActsAsAttempt() {
+    attempt(fair(), A, ALICE);
     Transfer transfer = result(fair().transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
     assertThat(transfer.released()).isFalse();
     assertAhead(0, transfer.grant());
-    assertAhead(1, ask(fair(), A, BOB, 5));
+    assertAhead(1, attempt(fair(), A, BOB, 5));
   }
 
   @Test
-  default void aPermitIsHandedOnInTheOrderOfArrival() {
-    ask(permits(2), A, ALICE);
-    ask(permits(2), A, ALICE_TOO);
-    ask(permits(2), A, BOB, 20);
+  default void permitTransferRespectsFifoOrder() {
+    attempt(permits(2), A, ALICE);
+    attempt(permits(2), A, ALICE_TOO);
+    attempt(permits(2), A, BOB, 20);
     Transfer late = result(permits(2).transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
     assertThat(late.released()).isTrue();
     assertAhead(1, late.grant());
-    assertGranted(ask(permits(2), A, BOB, 20));
+    assertGranted(attempt(permits(2), A, BOB, 20));
 
     Transfer first = result(permits(2).transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
     assertThat(first.released()).isTrue();
@@ -398,9 +399,9 @@ public interface TurnsContract {
   }
 
   @Test
-  default void whatSharersHandOnGoesByTheTimeThatTheNextOneHasWaited() {
-    ask(shared(), A, ALICE);
-    assertAhead(0, ask(fair(), A, BOB, 10));
+  default void transferBetweenReadersRespectsFifoOrder() {
+    attempt(shared(), A, ALICE);
+    assertAhead(0, attempt(fair(), A, BOB, 10));
     Transfer late = result(shared().transfer(A, ALICE, CAROL, "", LONG, false, turn(5)));
     assertAhead(1, late.grant());
     leave(A, CAROL);
@@ -410,40 +411,42 @@ public interface TurnsContract {
   }
 
   @Test
-  default void transferToAPermitHolderIsGrantedAndLeavesNoQueueEntry() {
-    ask(permits(2), A, ALICE);
-    ask(permits(2), A, BOB);
-    assertAhead(0, ask(permits(2), A, CAROL, 20));
+  default void transferToPermitHolderIsGrantedAndLeavesNoQueueEntry() {
+    attempt(permits(2), A, ALICE);
+    attempt(permits(2), A, BOB);
+    assertAhead(0, attempt(permits(2), A, CAROL, 20));
 
     Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10)));
 
     assertThat(transfer.released()).isTrue();
     assertThat(transfer.grant())
         .isInstanceOfSatisfying(Granted.class, again -> assertThat(again.fresh()).isFalse());
-    assertGranted(ask(permits(2), A, CAROL, 20));
+    assertGranted(attempt(permits(2), A, CAROL, 20));
     assertThat(release(permits(2), A, BOB)).isTrue();
-    assertGranted(ask(permits(2), A, ALICE_TOO));
+    assertGranted(attempt(permits(2), A, ALICE_TOO));
   }
 
   @Test
-  default void transferToAPermitHolderIsGrantedAboveTheLimit() {
-    List.of(ALICE, ALICE_TOO, BOB, CAROL).forEach(token -> ask(permits(4), A, token));
+  default void transferToPermitHolderIsGrantedAboveLimit() {
+    List.of(ALICE, ALICE_TOO, BOB, CAROL).forEach(token -> attempt(permits(4), A, token));
 
     assertGranted(result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10))).grant());
 
-    assertGranted(ask(permits(4), A, ALICE));
+    assertGranted(attempt(permits(4), A, ALICE));
   }
 
-  // waiters that have died
+  // crashed waiters
 
   @Test
   @Tag("thorough")
-  default void aWaiterThatHasDiedIsPassedOverAfterItsPlaceHasEnded() {
-    ask(fair(), A, ALICE);
-    ask(fair(), A, BOB, 10);
+  default void crashedWaiterIsSkippedAfterItsQueueEntryExpires() {
+    attempt(fair(), A, ALICE);
+    attempt(fair(), A, BOB, 10);
     long since = System.nanoTime();
     release(fair(), A, ALICE);
-    await().atMost(Duration.ofSeconds(20)).until(() -> ask(fair(), A, CAROL, 1) instanceof Granted);
+    await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() -> attempt(fair(), A, CAROL, 1) instanceof Granted);
     assertThat(Duration.ofNanos(System.nanoTime() - since)).isGreaterThan(Duration.ofMillis(2_800));
   }
 }

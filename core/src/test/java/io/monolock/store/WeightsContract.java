@@ -19,19 +19,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
 /**
- * What a {@link LockStore} with {@linkplain LockStore#weighted weights} has to do, beside {@link
- * TurnsContract}. The test class of a store gets all tests by implementing this interface.
+ * The tests for a {@link LockStore} with {@linkplain LockStore#weighted weights}, in addition to
+ * {@link TurnsContract}. A store's test class inherits them by implementing this interface.
  */
 public interface WeightsContract {
 
   /**
-   * The store under test.
+   * Returns the store under test.
    *
-   * @return the same store throughout a test; empty at its beginning
+   * @return the same store throughout a test, which is empty when the test starts
    */
   LockStore store();
 
-  private LockStore taking(int weight, int limit) {
+  private LockStore weightedView(int weight, int limit) {
     LockStore permits = store().in(new Mode(limit, false));
     return weight == 1 ? permits : permits.weighted(weight);
   }
@@ -44,27 +44,27 @@ public interface WeightsContract {
     return "%022d".formatted(number);
   }
 
-  private boolean takes(String token, int weight, Duration ttl) {
-    return result(taking(weight, 10).acquire(A, token, "w" + weight, ttl, false))
+  private boolean tryAcquire(String token, int weight, Duration ttl) {
+    return result(weightedView(weight, 10).acquire(A, token, "w" + weight, ttl, false))
         instanceof Grant.Granted;
   }
 
-  private boolean waiterTakes(String token, int weight, int limit, int waitedSeconds) {
+  private boolean tryAcquireAsWaiter(String token, int weight, int limit, int waitedSeconds) {
     Turn turn = new Turn(Duration.ofSeconds(waitedSeconds), true);
-    return result(taking(weight, limit).acquire(A, token, "", LONG, false, turn))
+    return result(weightedView(weight, limit).acquire(A, token, "", LONG, false, turn))
         instanceof Grant.Granted;
   }
 
   private boolean release(String token) {
-    return result(taking(1, 10).release(A, token, Duration.ZERO));
+    return result(weightedView(1, 10).release(A, token, Duration.ZERO));
   }
 
   /** Returns the largest weight that a new caller would be granted. */
   private int freePermits(LockKeys keys) {
     for (int weight = 10; weight > 0; weight--) {
-      if (result(taking(weight, 10).acquire(keys, token(99), "", LONG, false))
+      if (result(weightedView(weight, 10).acquire(keys, token(99), "", LONG, false))
           instanceof Grant.Granted) {
-        result(taking(1, 10).release(keys, token(99), Duration.ZERO));
+        result(weightedView(1, 10).release(keys, token(99), Duration.ZERO));
         return weight;
       }
     }
@@ -72,10 +72,10 @@ public interface WeightsContract {
   }
 
   @Test
-  default void weightIsTakenAndReleasedAsAWhole() {
-    assertThat(takes(ALICE, 3, LONG)).isTrue();
-    assertThat(takes(BOB, 6, LONGER)).isTrue();
-    assertThat(takes(token(1), 2, LONG)).isFalse();
+  default void weightIsAcquiredAndReleasedAtomically() {
+    assertThat(tryAcquire(ALICE, 3, LONG)).isTrue();
+    assertThat(tryAcquire(BOB, 6, LONGER)).isTrue();
+    assertThat(tryAcquire(token(1), 2, LONG)).isFalse();
     assertThat(freePermits(A)).isEqualTo(1);
 
     assertThat(release(BOB)).isTrue();
@@ -85,22 +85,22 @@ public interface WeightsContract {
   }
 
   @Test
-  default void weightIsTakenOnAllKeysOrNone() {
-    takes(ALICE, 8, LONG);
+  default void weightIsAcquiredOnAllKeysOrNone() {
+    tryAcquire(ALICE, 8, LONG);
 
-    assertThat(result(taking(3, 10).acquire(AB, BOB, "", LONG, false)))
+    assertThat(result(weightedView(3, 10).acquire(AB, BOB, "", LONG, false)))
         .isInstanceOf(Grant.Busy.class);
     assertThat(freePermits(B)).isEqualTo(10);
-    assertThat(result(taking(2, 10).acquire(AB, BOB, "", LONG, false)))
+    assertThat(result(weightedView(2, 10).acquire(AB, BOB, "", LONG, false)))
         .isInstanceOf(Grant.Granted.class);
     assertThat(freePermits(B)).isEqualTo(8);
   }
 
   @Test
   default void weightedHolderIsListedOnce() {
-    takes(ALICE, 5, LONGER);
-    takes(BOB, 4, LONG);
-    takes(token(1), 1, LONG.dividedBy(2));
+    tryAcquire(ALICE, 5, LONGER);
+    tryAcquire(BOB, 4, LONG);
+    tryAcquire(token(1), 1, LONG.dividedBy(2));
     String key = A.asList().get(0);
 
     assertThat(result(store().holders(key).collectList()))
@@ -112,101 +112,103 @@ public interface WeightsContract {
   /** The remaining time of a refusal is the time until the first permit in use expires. */
   @ParameterizedTest
   @ValueSource(strings = {"extend", "reenter", "reenter as a reader", "keep"})
-  default void everyViewProlongsTheWholeWeight(String how) {
-    takes(ALICE, 10, LONG);
-    LockStore view = taking(1, how.endsWith("reader") ? Mode.UNLIMITED : 10);
+  default void everyViewExtendsWholeWeight(String operation) {
+    tryAcquire(ALICE, 10, LONG);
+    LockStore view = weightedView(1, operation.endsWith("reader") ? Mode.UNLIMITED : 10);
 
-    switch (how) {
+    switch (operation) {
       case "extend" -> result(view.extend(A, ALICE, LONGER));
       case "keep" -> result(view.release(A, ALICE, LONGER));
       default -> result(view.acquire(A, ALICE, "", LONGER, false));
     }
 
-    assertThat(result(taking(1, 10).acquire(A, BOB, "", LONG, false)))
+    assertThat(result(weightedView(1, 10).acquire(A, BOB, "", LONG, false)))
         .isInstanceOfSatisfying(
             Grant.Busy.class,
             busy -> assertThat(busy.remaining().orElseThrow()).isGreaterThan(LONG));
   }
 
   @Test
-  default void tokenThatReentersKeepsItsWeightAndCannotRaiseIt() {
-    takes(ALICE, 4, LONG);
+  default void reentryKeepsWeightAndCannotRaiseIt() {
+    tryAcquire(ALICE, 4, LONG);
 
-    assertThat(takes(ALICE, 4, LONG)).isTrue();
-    assertThat(takes(ALICE, 2, LONG)).isTrue();
+    assertThat(tryAcquire(ALICE, 4, LONG)).isTrue();
+    assertThat(tryAcquire(ALICE, 2, LONG)).isTrue();
     assertThatExceptionOfType(StoreFailure.class)
-        .isThrownBy(() -> takes(ALICE, 5, LONG))
+        .isThrownBy(() -> tryAcquire(ALICE, 5, LONG))
         .matches(failure -> failure.reason() == StoreProblem.Reason.MISUSE);
     assertThat(freePermits(A)).isEqualTo(6);
   }
 
   @Test
   default void transferExchangesOneWeightForAnother() {
-    takes(ALICE, 5, LONG);
-    takes(token(1), 3, LONG);
+    tryAcquire(ALICE, 5, LONG);
+    tryAcquire(token(1), 3, LONG);
 
-    assertThat(result(taking(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
+    assertThat(result(weightedView(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
         .isInstanceOf(Grant.Granted.class);
     assertThat(freePermits(A)).isZero();
-    Transfer tooHeavy = result(taking(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
+    Transfer tooHeavy = result(weightedView(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
     assertThat(tooHeavy.released()).isTrue();
     assertThat(tooHeavy.grant()).isInstanceOf(Grant.Busy.class);
     assertThat(freePermits(A)).isEqualTo(7);
   }
 
   @Test
-  default void smallCallersLeaveRoomForAnEarlierLargeOne() {
-    takes(ALICE, 4, LONG);
-    assertThat(waiterTakes(BOB, 8, 10, 20)).isFalse();
+  default void lightCallersLeaveRoomForEarlierHeavyWaiter() {
+    tryAcquire(ALICE, 4, LONG);
+    assertThat(tryAcquireAsWaiter(BOB, 8, 10, 20)).isFalse();
 
-    assertThat(takes(token(1), 1, LONG)).isFalse();
-    assertThat(waiterTakes(token(2), 1, 10, 10)).isFalse();
+    assertThat(tryAcquire(token(1), 1, LONG)).isFalse();
+    assertThat(tryAcquireAsWaiter(token(2), 1, 10, 10)).isFalse();
     release(ALICE);
-    assertThat(waiterTakes(token(3), 2, 10, 5)).isFalse();
-    assertThat(waiterTakes(token(2), 1, 10, 10)).isTrue();
-    assertThat(waiterTakes(BOB, 8, 10, 20)).isTrue();
+    assertThat(tryAcquireAsWaiter(token(3), 2, 10, 5)).isFalse();
+    assertThat(tryAcquireAsWaiter(token(2), 1, 10, 10)).isTrue();
+    assertThat(tryAcquireAsWaiter(BOB, 8, 10, 20)).isTrue();
   }
 
   @Test
-  default void largeWaiterFarBackInALongQueueKeepsItsTurn() {
-    result(taking(100, 100).acquire(A, ALICE, "", LONG, false));
+  default void heavyWaiterFarBackInLongQueueKeepsItsPosition() {
+    result(weightedView(100, 100).acquire(A, ALICE, "", LONG, false));
     for (int i = 0; i < 20; i++) {
-      waiterTakes(token(i), 1, 100, 60 - i);
+      tryAcquireAsWaiter(token(i), 1, 100, 60 - i);
     }
-    waiterTakes(BOB, 80, 100, 30);
+    tryAcquireAsWaiter(BOB, 80, 100, 30);
     release(ALICE);
 
-    assertThat(waiterTakes(token(50), 1, 100, 10)).isFalse();
+    assertThat(tryAcquireAsWaiter(token(50), 1, 100, 10)).isFalse();
     for (int i = 0; i < 20; i++) {
-      assertThat(waiterTakes(token(i), 1, 100, 60 - i)).isTrue();
+      assertThat(tryAcquireAsWaiter(token(i), 1, 100, 60 - i)).isTrue();
     }
-    assertThat(waiterTakes(token(50), 1, 100, 10)).isFalse();
-    assertThat(waiterTakes(BOB, 80, 100, 30)).isTrue();
+    assertThat(tryAcquireAsWaiter(token(50), 1, 100, 10)).isFalse();
+    assertThat(tryAcquireAsWaiter(BOB, 80, 100, 30)).isTrue();
   }
 
   @Test
   default void waiterThatLacksAnotherKeyReservesOnlyItsOwnWeight() {
-    takes(ALICE, 10, LONG);
+    tryAcquire(ALICE, 10, LONG);
     result(store().acquire(B, ALICE, "", LONG, false));
     result(
-        taking(1, 10)
+        weightedView(1, 10)
             .acquire(AB, token(1), "", LONG, false, new Turn(Duration.ofSeconds(30), true)));
-    waiterTakes(BOB, 6, 10, 20);
-    waiterTakes(token(2), 10, 10, 10);
+    tryAcquireAsWaiter(BOB, 6, 10, 20);
+    tryAcquireAsWaiter(token(2), 10, 10, 10);
     release(ALICE);
 
-    assertThat(waiterTakes(BOB, 6, 10, 20)).isTrue();
+    assertThat(tryAcquireAsWaiter(BOB, 6, 10, 20)).isTrue();
   }
 
   @Test
-  default void waitersThatFitTogetherEnterInAnyOrder() {
-    takes(ALICE, 10, LONG);
+  default void waitersThatFitTogetherAreGrantedInAnyOrder() {
+    tryAcquire(ALICE, 10, LONG);
     for (int i = 0; i < 4; i++) {
-      waiterTakes(token(i), 3, 10, 40 - 10 * i);
+      tryAcquireAsWaiter(token(i), 3, 10, 40 - 10 * i);
     }
     release(ALICE);
 
-    assertThat(IntStream.of(3, 2, 1, 0).mapToObj(i -> waiterTakes(token(i), 3, 10, 40 - 10 * i)))
+    assertThat(
+            IntStream.of(3, 2, 1, 0)
+                .mapToObj(i -> tryAcquireAsWaiter(token(i), 3, 10, 40 - 10 * i)))
         .containsExactly(false, true, true, true);
   }
 }

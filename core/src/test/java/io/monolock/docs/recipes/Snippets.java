@@ -77,7 +77,7 @@ class Snippets {
   }
 
   @Test
-  void eachInstanceClaimsAnotherItem() {
+  void eachInstanceClaimsDifferentItem() {
     assertThat(onInstances(2, this::claim)).containsExactlyInAnyOrder("a", "b");
     assertThat(onInstances(2, this::claim)).containsExactly("c");
     assertThat(started).containsExactly("a", "b", "c");
