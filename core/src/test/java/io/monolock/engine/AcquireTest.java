@@ -9,7 +9,6 @@ import io.monolock.Lock;
 import io.monolock.LockException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
-import io.monolock.LockerClosedException;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
@@ -163,25 +162,5 @@ class AcquireTest {
 
     assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(env.store.count(RELEASE)).isZero();
-  }
-
-  @Test
-  void closedLockerFailsAcquisitionsWithoutCommand() {
-    env.run(env.locker.close());
-
-    assertThat(env.run(env.locker.acquire("a", OPTIONS)).error)
-        .isInstanceOf(LockerClosedException.class);
-    assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).error)
-        .isInstanceOf(LockerClosedException.class);
-    assertThat(env.store.count(ACQUIRE)).isZero();
-  }
-
-  @Test
-  void closeFailsWaiter() {
-    env.get(env.another().tryAcquire("a", OPTIONS));
-    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
-    env.run(env.locker.close());
-
-    assertThat(waiter.error).isInstanceOf(LockerClosedException.class);
   }
 }

@@ -199,6 +199,8 @@ class KeepAliveTest {
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
     assertThat(env.observed.count("lost [a] UNREACHABLE")).isEqualTo(1);
+    env.pass(TTL.multipliedBy(2));
+    assertThat(lock.isValid()).isFalse();
   }
 
   @Test
@@ -368,19 +370,6 @@ class KeepAliveTest {
     env.run(lock.keepAlive());
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
-  }
-
-  @Test
-  void lockIsLostIfNoRefreshSucceedsWithinTtl() {
-    VirtualLocker paused = new VirtualLocker();
-    Lock lock = paused.get(paused.locker.acquire("a", TTL));
-    SignalProbe<Object> probe = paused.run(lock.keepAlive());
-    paused.store.always(StoreOperation.EXTEND, neverReplies());
-
-    paused.pass(TTL.multipliedBy(2));
-
-    assertThat(lock.isValid()).isFalse();
-    assertThat(probe.error(LockLostException.class)).isNotNull();
   }
 
   @Test

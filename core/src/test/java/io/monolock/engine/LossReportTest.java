@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
-import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -68,17 +67,5 @@ class LossReportTest {
     env.pass(OPTIONS.ttl());
 
     assertThat(env.observed.events).containsOnlyOnce("lost [a] EXPIRED");
-  }
-
-  @Test
-  void retriedReleaseDoesNotReportItsOwnEffectAsLoss() {
-    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
-    env.store.next(RELEASE, ScriptedStore.replyLost());
-
-    var released = env.run(lock.release());
-    env.pass(Duration.ofSeconds(1));
-
-    assertThat(released.value()).isTrue();
-    assertThat(env.observed.count("lost")).isZero();
   }
 }

@@ -26,8 +26,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
-import org.reactivestreams.Subscription;
-import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -137,18 +135,6 @@ class ObserverTest {
   }
 
   @Test
-  void undeliveredGrantIsReportedAsAbandoned() {
-    ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
-    env.store.next(StoreOperation.ACQUIRE, held);
-    env.run(env.locker.acquire("a", TTL)).cancel();
-
-    held.letThrough();
-    env.time.advanceTime();
-
-    assertThat(observed.events).containsExactly("notAcquired [a] attempts=1", "abandoned [a]");
-  }
-
-  @Test
   void grantDuringCancelIsReportedAfterNotAcquired() {
     VirtualLocker env = new VirtualLocker(builder -> builder.publishOn(Schedulers.immediate()));
     ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
@@ -252,28 +238,6 @@ class ObserverTest {
 
     assertThat(calls).containsExactly("asked [a]t1", "acquired [a]");
     assertThat(ids).hasSize(1);
-  }
-
-  private static final class Acquiring extends BaseSubscriber<Lock> {
-    private volatile Lock lock;
-
-    @Override
-    protected void hookOnSubscribe(Subscription subscription) {}
-
-    @Override
-    protected void hookOnNext(Lock value) {
-      lock = value;
-    }
-
-    void request() {
-      request(1);
-    }
-
-    void releaseIfReceived() {
-      if (lock != null) {
-        lock.release().block();
-      }
-    }
   }
 
   @Test

@@ -41,7 +41,9 @@ class ReleaseOutcomeTest {
   }
 
   /** The waiter uses a different TTL, which forces a transfer instead of a local handoff. */
-  private void assertReleaseReturnsTrue(StoreProblem.Reason reason) {
+  @ParameterizedTest
+  @EnumSource
+  void releaseReturnsTrueIfNextAcquisitionFails(StoreProblem.Reason reason) {
     Lock lock = run(locker.acquire("a", OPTIONS)).value();
     run(locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(20))));
     store.reason = reason;
@@ -50,20 +52,6 @@ class ReleaseOutcomeTest {
 
     assertThat(release.value()).as("result of release").isTrue();
     assertThat(observed.events).contains("released [a] wasOurs=true");
-  }
-
-  @ParameterizedTest
-  @EnumSource(
-      mode = Mode.EXCLUDE,
-      names = {"TIMEOUT", "UNKNOWN_OUTCOME", "NOT_REPLICATED"})
-  void releaseReturnsTrueIfNextAcquisitionFails(StoreProblem.Reason reason) {
-    assertReleaseReturnsTrue(reason);
-  }
-
-  @ParameterizedTest
-  @EnumSource(names = {"TIMEOUT", "UNKNOWN_OUTCOME", "NOT_REPLICATED"})
-  void releaseReturnsTrueIfNextAcquisitionIsInDoubt(StoreProblem.Reason reason) {
-    assertReleaseReturnsTrue(reason);
   }
 
   @ParameterizedTest

@@ -174,6 +174,7 @@ class ReleaseTest {
     env.pass(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isTrue();
+    assertThat(env.observed.count("lost")).isZero();
   }
 
   @Test

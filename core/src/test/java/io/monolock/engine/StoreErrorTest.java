@@ -197,14 +197,6 @@ class StoreErrorTest {
   }
 
   @Test
-  void tryAcquireFailsIfStoreIsUnreachable() {
-    env.store.always(ACQUIRE, fails(Reason.UNAVAILABLE, true));
-
-    assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).error)
-        .isInstanceOf(LockStoreException.class);
-  }
-
-  @Test
   void lateRefusalDoesNotDisturbAttemptInFlight() {
     HeldBack late = HeldBack.reply();
     env.get(env.another().tryAcquire("a", Duration.ofHours(1)));

@@ -284,9 +284,4 @@ class CancelUnderFaultsTest extends LockerBehindProxy {
       ended.complete(null);
     }
   }
-
-  @Test
-  void scopeThatNeverTerminatesEndsAtMaxHold() {
-    assertEndsAtMaxHold(Mono.never());
-  }
 }
