@@ -44,7 +44,7 @@ import reactor.util.context.Context;
 
 /** Concurrent calls share scripts without affecting each other. */
 @ExtendWith(RedisExtension.class)
-class BatchingTest extends StoreOnRedis {
+class BatchingTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -65,19 +65,19 @@ class BatchingTest extends StoreOnRedis {
    * Makes all calls while neither the event loop nor the timer thread can flush, and returns
    * results or failure reasons.
    */
-  private static List<Object> together(RedisLockStore store, IntFunction<Mono<?>> call) {
+  private static List<Object> callConcurrently(RedisLockStore store, IntFunction<Mono<?>> call) {
     result(store.warmUp());
     PipelinedConnection connection =
         await()
             .until(
                 () -> store.topology.route("lock:a", Topology.Purpose.ANY).usable(),
                 Objects::nonNull);
-    CompletableFuture<Void> made = new CompletableFuture<>();
+    CompletableFuture<Void> allCallsMade = new CompletableFuture<>();
 
     return result(
         Flux.range(0, CALLS)
-            .doFirst(() -> SharedTimer.now(made::join))
-            .doFinally(signal -> made.complete(null))
+            .doFirst(() -> SharedTimer.now(allCallsMade::join))
+            .doFinally(signal -> allCallsMade.complete(null))
             .flatMapSequential(
                 i ->
                     call.apply(i)
@@ -93,13 +93,13 @@ class BatchingTest extends StoreOnRedis {
     long before = calls(server, "evalsha");
 
     assertThat(
-            together(
+            callConcurrently(
                 store,
                 i -> readers.acquire(A, token(i), "reader " + i, LONG.multipliedBy(1 + i), false)))
         .containsOnly(new Granted(true, OptionalLong.empty()));
     assertThat(server.commandAsString("HGET", "lock:a:about", token(7))).isEqualTo("reader 7");
     List<Object> released =
-        together(store, i -> readers.release(A, i == 7 ? BOB : token(i), Duration.ZERO));
+        callConcurrently(store, i -> readers.release(A, i == 7 ? BOB : token(i), Duration.ZERO));
 
     assertThat(calls(server, "evalsha") - before).isEqualTo(6);
     assertThat(released.remove(7)).isEqualTo(false);
@@ -111,12 +111,12 @@ class BatchingTest extends StoreOnRedis {
   @Test
   void batchDoesNotOvertakeAQueuedWriter() {
     LockStore readers = READER.of(store);
-    together(store, i -> readers.acquire(B, token(i), "", LONG, false));
+    callConcurrently(store, i -> readers.acquire(B, token(i), "", LONG, false));
     READER.acquire(store, A, ALICE);
     result(FAIR.of(store).acquire(A, BOB, "", LONG, false, new Turn(HOUR, false)));
 
     List<Object> grants =
-        together(
+        callConcurrently(
             store,
             i ->
                 readers.acquire(
@@ -135,12 +135,13 @@ class BatchingTest extends StoreOnRedis {
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "READER"})
   void failingExtensionDoesNotAffectItsBatch(LockType type) {
-    together(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    callConcurrently(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
     server.command("DEL", "lock:7", "lock:8");
     server.command("RPUSH", "lock:8", "element");
     long before = calls(server, "evalsha");
 
-    List<Object> extended = together(store, i -> type.of(store).extend(key(i), token(i), HOUR));
+    List<Object> extended =
+        callConcurrently(store, i -> type.of(store).extend(key(i), token(i), HOUR));
 
     assertThat(calls(server, "evalsha") - before).isEqualTo(5);
     assertThat(extended.remove(8)).isEqualTo(Reason.MISUSE);
@@ -152,7 +153,7 @@ class BatchingTest extends StoreOnRedis {
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "FAIR", "READER"})
   void extendAllSendsFullBatchesAndConfirmsEachFailure(LockType type) {
-    together(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    callConcurrently(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
     server.command("DEL", "lock:7", "lock:8");
     server.command("RPUSH", "lock:8", "element");
     long before = calls(server, "evalsha");
@@ -168,12 +169,12 @@ class BatchingTest extends StoreOnRedis {
 
   @Test
   void smallCallsOfExtendAllShareScripts() {
-    together(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
-    together(store, i -> store.acquire(key(CALLS + i), ALICE, "", LONG, false));
+    callConcurrently(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
+    callConcurrently(store, i -> store.acquire(key(CALLS + i), ALICE, "", LONG, false));
     long before = calls(server, "evalsha");
 
     List<Object> extended =
-        together(
+        callConcurrently(
             store,
             i ->
                 store
@@ -197,7 +198,8 @@ class BatchingTest extends StoreOnRedis {
         view.extendAll(all)
             .sort(Comparator.comparingInt(Extension.Result::index))
             .<Object>map(
-                one -> one.failure() instanceof StoreFailure e ? e.reason() : one.extended())
+                outcome ->
+                    outcome.failure() instanceof StoreFailure e ? e.reason() : outcome.extended())
             .collectList());
   }
 
@@ -205,7 +207,7 @@ class BatchingTest extends StoreOnRedis {
   @CsvSource({"true, false", "false, false", "true, true", "false, true"})
   void extensionsSucceedBehindAProxyThatRejectsOrMisroutesBatches(
       boolean rejects, boolean inOneCall) {
-    together(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
+    callConcurrently(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
     AtomicInteger batches = new AtomicInteger();
     CommandProxy.Rule rule =
         command -> {
@@ -221,13 +223,13 @@ class BatchingTest extends StoreOnRedis {
         };
     try (CommandProxy proxy = CommandProxy.before(server, () -> rule)) {
       RedisLockStore proxied = storeOn(RedisURI.create(proxy.uri()));
-      together(proxied, i -> Mono.empty());
+      callConcurrently(proxied, i -> Mono.empty());
       for (int round = 0; round < 2; round++) {
         batches.set(0);
         assertThat(
                 inOneCall
                     ? extendAll(proxied, i -> ALICE)
-                    : together(proxied, i -> proxied.extend(key(i), ALICE, HOUR)))
+                    : callConcurrently(proxied, i -> proxied.extend(key(i), ALICE, HOUR)))
             .containsOnly(true);
         if (round == 0) {
           // Within one call, the reply to the first batch may arrive before the second is sent.
@@ -242,7 +244,8 @@ class BatchingTest extends StoreOnRedis {
   @Test
   void tokenThatOccursTwiceInABatchIsFreshOnlyOnce() {
     List<Object> grants =
-        together(store, i -> READER.of(store).acquire(A, i == 0 ? BOB : ALICE, "", LONG, false));
+        callConcurrently(
+            store, i -> READER.of(store).acquire(A, i == 0 ? BOB : ALICE, "", LONG, false));
 
     assertThat(grants).filteredOn(grant -> ((Granted) grant).fresh()).hasSize(2);
   }

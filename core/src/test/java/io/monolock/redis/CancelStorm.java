@@ -24,7 +24,6 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -36,38 +35,40 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Scopes cancelled at a random moment leave nothing in Redis (G4), and nothing is dropped on the
- * way. {@code -Dmonolock.storm.rounds} says how many of each kind, {@code -Dmonolock.storm.delay}
- * by how many milliseconds at most the network delays each direction, by a random time that changes
- * all the while.
+ * Checks that scopes cancelled at a random moment leave no keys in Redis and drop no signals.
+ *
+ * <p>{@code -Dmonolock.storm.rounds} sets the number of scopes of each kind. {@code
+ * -Dmonolock.storm.delay} sets the maximum network delay per direction in milliseconds; the actual
+ * delay is random and changes continuously.
  */
 @ExtendWith(DroppedSignals.class)
 public abstract class CancelStorm {
 
   private static final int ROUNDS = Integer.getInteger("monolock.storm.rounds", 400);
-  private static final int DELAY = Integer.getInteger("monolock.storm.delay", 0);
+  private static final int MAX_NETWORK_DELAY_MILLIS = Integer.getInteger("monolock.storm.delay", 0);
 
-  /** Enough for the way there and back, and for a moment in the body. */
-  private static final long LONGEST = TimeUnit.MILLISECONDS.toNanos(2 + 3L * DELAY);
+  /** Covers a round trip and a short time in the body. */
+  private static final long MAX_CANCEL_DELAY_NANOS =
+      TimeUnit.MILLISECONDS.toNanos(2 + 3L * MAX_NETWORK_DELAY_MILLIS);
 
   private static final int IN_FLIGHT = 32;
   private static final String WITH_PERMITS = "a scope with one of three permits";
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(60));
 
   private FaultProxy proxy;
-  private Disposable weather;
+  private Disposable delayUpdates;
   private RedisClient client;
   private ReactiveLocker locker;
 
-  /** The server, which is empty at the beginning. */
+  /** Returns the server, which is initially empty. */
   protected abstract RedisURI server();
 
   protected abstract List<?> keys();
 
-  /** The section of {@code INFO} that counts commands. */
+  /** Returns the {@code commandstats} section of {@code INFO}. */
   protected abstract String commandStats();
 
-  /** What the locker keeps its locks in. */
+  /** Creates the store of the locker. */
   protected LockStore store(RedisClient client) {
     return RedisLockStore.create(client);
   }
@@ -75,8 +76,9 @@ public abstract class CancelStorm {
   @BeforeEach
   void open() {
     proxy = FaultProxy.before(server().getHost(), server().getPort());
-    weather = DELAY > 0 ? changingDelays() : Disposables.disposed();
-    client = RedisClient.create(DELAY > 0 ? RedisURI.create(proxy.uri()) : server());
+    delayUpdates = MAX_NETWORK_DELAY_MILLIS > 0 ? startRandomDelays() : Disposables.disposed();
+    client =
+        RedisClient.create(MAX_NETWORK_DELAY_MILLIS > 0 ? RedisURI.create(proxy.uri()) : server());
     locker = ReactiveLocker.create(store(client));
     locker.withLock("warm-up", OPTIONS, lock -> Mono.empty()).block(Duration.ofSeconds(10));
   }
@@ -85,19 +87,19 @@ public abstract class CancelStorm {
   void close(DroppedSignals dropped) {
     locker.close().block(Duration.ofSeconds(10));
     client.shutdown(0, 0, TimeUnit.SECONDS);
-    weather.dispose();
+    delayUpdates.dispose();
     proxy.close();
     assertNoLockIsDropped(dropped);
   }
 
-  /** The outcome of a release that is cancelled while it comes, Reactor's time-out drops. */
+  /** Reactor's timeout operator drops the result of a release that races with cancellation. */
   private static void assertNoLockIsDropped(DroppedSignals dropped) {
     dropped.allow();
     assertThat(dropped.errors()).isEmpty();
     assertThat(dropped.values()).allMatch(Boolean.class::isInstance);
   }
 
-  private Disposable changingDelays() {
+  private Disposable startRandomDelays() {
     return Schedulers.boundedElastic()
         .schedulePeriodically(
             () -> {
@@ -105,18 +107,18 @@ public abstract class CancelStorm {
               proxy.delayReplies(randomDelay());
             },
             0,
-            DELAY,
+            MAX_NETWORK_DELAY_MILLIS,
             TimeUnit.MILLISECONDS);
   }
 
   private static Duration randomDelay() {
-    long most = TimeUnit.MILLISECONDS.toNanos(DELAY);
+    long max = TimeUnit.MILLISECONDS.toNanos(MAX_NETWORK_DELAY_MILLIS);
     return Duration.ofNanos(
-        ThreadLocalRandom.current().nextLong(TimeUnit.MILLISECONDS.toNanos(1), most + 1));
+        ThreadLocalRandom.current().nextLong(TimeUnit.MILLISECONDS.toNanos(1), max + 1));
   }
 
-  /** What is cancelled, by its number of the round. */
-  private record Kind(String name, IntFunction<Mono<?>> of, ReactiveLocker[] locker) {
+  /** A kind of call to cancel, created from the round number. */
+  private record Kind(String name, IntFunction<Mono<?>> call, ReactiveLocker[] locker) {
     @Override
     public String toString() {
       return name;
@@ -139,11 +141,11 @@ public abstract class CancelStorm {
                     lock -> Mono.never()),
             locker),
         new Kind(
-            "a scope with a time-out",
+            "a scope with a timeout",
             i ->
                 locker[0]
                     .withLock("timed:" + i, OPTIONS, lock -> Mono.never())
-                    .timeout(Duration.ofNanos(nanos())),
+                    .timeout(Duration.ofNanos(randomCancelDelayNanos())),
             locker),
         new Kind(
             "a scope on a contended key",
@@ -177,55 +179,55 @@ public abstract class CancelStorm {
             locker));
   }
 
-  /** Whether the store has permits. */
+  /** Returns whether the store supports permits. */
   protected boolean hasPermits() {
     return true;
   }
 
   @ParameterizedTest
   @MethodSource("kinds")
-  @DisplayName(
-      "B23, B25, B27, B33, B130: cancelled after a random time, it leaves no key and no script")
-  void leavesNothingBehind(Kind kind) throws InterruptedException {
+  void randomCancellationLeavesNoKeysAndSendsNoFurtherScripts(Kind kind)
+      throws InterruptedException {
     assumeTrue(hasPermits() || !kind.name().equals(WITH_PERMITS));
     kind.locker()[0] = locker;
     AtomicInteger ended = new AtomicInteger();
     Semaphore free = new Semaphore(IN_FLIGHT);
     for (int i = 0; i < ROUNDS; i++) {
       free.acquire();
-      ToBeCancelled subscriber =
-          new ToBeCancelled(
+      CancellableSubscriber subscriber =
+          new CancellableSubscriber(
               () -> {
                 ended.incrementAndGet();
                 free.release();
               });
-      kind.of().apply(i).subscribe(subscriber);
-      Schedulers.single().schedule(subscriber::dispose, nanos(), TimeUnit.NANOSECONDS);
+      kind.call().apply(i).subscribe(subscriber);
+      Schedulers.single()
+          .schedule(subscriber::dispose, randomCancelDelayNanos(), TimeUnit.NANOSECONDS);
     }
     free.acquire(IN_FLIGHT);
     assertThat(ended).hasValue(ROUNDS);
 
     await()
         .pollInterval(Duration.ofMillis(20))
-        .atMost(Duration.ofSeconds(20)) // the ttl is three times as long
+        .atMost(Duration.ofSeconds(20)) // the TTL is three times as long
         .untilAsserted(() -> assertThat(lockKeys()).isEmpty());
-    long scripts = scripts();
+    long scriptCount = scriptCount();
     await()
         .during(Duration.ofMillis(500))
         .atMost(Duration.ofSeconds(20))
-        .until(() -> scripts() == scripts && lockKeys().isEmpty());
+        .until(() -> scriptCount() == scriptCount && lockKeys().isEmpty());
   }
 
-  private static long nanos() {
-    return ThreadLocalRandom.current().nextLong(LONGEST);
+  private static long randomCancelDelayNanos() {
+    return ThreadLocalRandom.current().nextLong(MAX_CANCEL_DELAY_NANOS);
   }
 
   private List<?> lockKeys() {
     return keys().stream().filter(key -> !key.toString().endsWith(":fence")).toList();
   }
 
-  /** How many scripts have run since the server was started. */
-  private long scripts() {
+  /** Returns the number of scripts run since the server started. */
+  private long scriptCount() {
     return commandStats()
         .lines()
         .filter(line -> line.startsWith("cmdstat_eval"))
@@ -233,13 +235,13 @@ public abstract class CancelStorm {
         .sum();
   }
 
-  /** Does not care which comes first, its cancel or the end; so only others can drop anything. */
-  private static final class ToBeCancelled implements CoreSubscriber<Object>, Disposable {
-    private final AtomicReference<Runnable> atEnd;
+  /** Tolerates cancellation and termination in either order, so it drops no signals itself. */
+  private static final class CancellableSubscriber implements CoreSubscriber<Object>, Disposable {
+    private final AtomicReference<Runnable> onEnd;
     private volatile Subscription subscription;
 
-    ToBeCancelled(Runnable atEnd) {
-      this.atEnd = new AtomicReference<>(atEnd);
+    CancellableSubscriber(Runnable onEnd) {
+      this.onEnd = new AtomicReference<>(onEnd);
     }
 
     @Override
@@ -268,7 +270,7 @@ public abstract class CancelStorm {
     }
 
     private void end() {
-      Runnable once = atEnd.getAndSet(null);
+      Runnable once = onEnd.getAndSet(null);
       if (once != null) {
         once.run();
       }

@@ -13,9 +13,9 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 
-/** The storm, on a cluster. */
+/** Runs {@link CancelStorm} on a cluster. */
 @Tag("thorough")
-class CancelStormOnClusterTest extends CancelStormOnSeveral {
+class CancelStormOnClusterTest extends MultiNodeCancelStorm {
 
   private static RedisClusterClient client;
 

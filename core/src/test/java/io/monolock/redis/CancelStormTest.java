@@ -7,7 +7,7 @@ import io.monolock.test.RedisServer;
 import java.util.List;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** The storm, on a real Redis. */
+/** Runs {@link CancelStorm} on a standalone Redis server. */
 @ExtendWith(RedisExtension.class)
 class CancelStormTest extends CancelStorm {
 

@@ -9,7 +9,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 
-/** The storm, with grants that wait for a replica. */
+/** Runs {@link CancelStorm} with grants that wait for a replica. */
 @Tag("thorough")
 class CancelStormWithReplicaTest extends CancelStormTest {
 

@@ -15,10 +15,10 @@ class CharsetTest {
   @RegisterExtension private final Lockers lockers = new Lockers();
 
   @Test
-  void slotsAreThoseOfUtf8() {
+  void hashSlotsUseUtf8WhenDefaultCharsetIsAscii() {
     ClientJvm jvm =
         lockers.closing(
-            ClientJvm.start(List.of("-Dfile.encoding=US-ASCII"), WithAsciiCharset.class));
+            ClientJvm.start(List.of("-Dfile.encoding=US-ASCII"), AsciiCharsetApplication.class));
     assumeThat(jvm.readLine()).isEqualTo("US-ASCII");
 
     assertThat(jvm.readLine()).as("keys of two slots").isEqualTo("refused");

@@ -34,12 +34,13 @@ class ClusterRefreshTest {
   @RegisterExtension final Lockers lockers = new Lockers();
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
-    return store.acquire(LockKeys.of(key), StoreOnRedis.ALICE, "", Duration.ofHours(1), false);
+    return store.acquire(
+        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
   }
 
   @Test
   @Tag("thorough")
-  void frozenSeedsAndReplicasDelayNoFirstLock() {
+  void frozenSeedsAndReplicasDoNotDelayFirstLock() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     cluster.masters().stream()
         .flatMap(primary -> cluster.replicasOf(primary).stream())
@@ -52,7 +53,7 @@ class ClusterRefreshTest {
 
   @Test
   @Tag("thorough")
-  void lockingResumesWhenAllKnownNodesHaveMovedAndOnlyTheSeedAnswers() {
+  void lockingResumesWhenAllNodesMovedAndOnlySeedReplies() {
     RedisCluster before = lockers.closing(RedisCluster.start());
     RedisCluster after = lockers.closing(RedisCluster.start());
     FaultProxy seed = lockers.closing(FaultProxy.before(before.nodes().get(0).server()));
@@ -70,10 +71,10 @@ class ClusterRefreshTest {
 
   @Test
   @Tag("thorough")
-  void listFindsTheLocksOfAPrimaryThatWasAddedMeanwhile() {
+  void listFindsLocksOnNewlyAddedPrimary() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
-    RedisLockStore operator = lockers.store(RedisLockStore.create(lockers.client(cluster)));
-    get(operator.list("job").collectList());
+    RedisLockStore adminStore = lockers.store(RedisLockStore.create(lockers.client(cluster)));
+    get(adminStore.list("job").collectList());
     RedisServer added = lockers.closing(clusterNode().start());
     String id = added.commandAsString("CLUSTER", "MYID");
     String slot = "" + cluster.slotOf("job");
@@ -96,11 +97,11 @@ class ClusterRefreshTest {
     }
     get(acquire(lockers.store(RedisLockStore.create(lockers.client(cluster))), "job"));
 
-    assertThat(get(operator.list("job").map(LockInfo::key).collectList())).containsExactly("job");
+    assertThat(get(adminStore.list("job").map(LockInfo::key).collectList())).containsExactly("job");
   }
 
   @Test
-  void locksAreInDatabaseZeroWhateverTheSettingsSay() {
+  void configuredDatabaseIsIgnoredWithWarning() {
     RedisServer node = singleNode();
     RedisURI uri = RedisURI.create(node.uri() + "/3");
     try (CapturedLog log = new CapturedLog()) {
@@ -131,7 +132,9 @@ class ClusterRefreshTest {
     RedisClusterClient client = lockers.client(RedisURI.create(singleNode().uri()));
     client.setOptions(ClusterClientOptions.builder().nodeFilter(node -> false).build());
 
-    assertThat(StoreOnRedis.failure(acquire(lockers.store(RedisLockStore.create(client)), "job")))
+    assertThat(
+            RedisStoreTestBase.failure(
+                acquire(lockers.store(RedisLockStore.create(client)), "job")))
         .hasMessageContaining("no node serves slot");
   }
 

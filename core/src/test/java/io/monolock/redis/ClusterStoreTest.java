@@ -8,9 +8,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 
-/** The contract of a store, on a cluster. */
+/** Runs the store contracts on a cluster. */
 @Tag("thorough")
-class ClusterStoreTest extends OnCluster implements AllStoreContracts {
+class ClusterStoreTest extends ClusterTestBase implements AllStoreContracts {
 
   private RedisLockStore store;
 

@@ -23,7 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -34,12 +33,12 @@ import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 import reactor.util.retry.Retry;
 
-/** Locks in a cluster whose slots move and whose masters change. */
+/** Locks in a cluster during slot migrations and failovers. */
 @ExtendWith(DroppedSignals.class)
-class ClusterTest extends OnCluster {
+class ClusterTest extends ClusterTestBase {
 
   private static final String KEY = "order:42";
-  private static final LockOptions WAITS_TO_BE_WOKEN =
+  private static final LockOptions WITHOUT_POLLING =
       LockOptions.of(Duration.ofHours(1))
           .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1)));
 
@@ -56,15 +55,16 @@ class ClusterTest extends OnCluster {
     other = locker();
   }
 
-  private static Mono<Lock> attemptedOnce(ReactiveLocker locker, String key) {
+  private static Mono<Lock> tryAcquire(ReactiveLocker locker, String key) {
     return locker.tryAcquire(key, OPTIONS);
   }
 
-  private CompletableFuture<Lock> waiting(ReactiveLocker locker, String key) {
-    return waiting(locker, key, OPTIONS);
+  private CompletableFuture<Lock> startWaiter(ReactiveLocker locker, String key) {
+    return startWaiter(locker, key, OPTIONS);
   }
 
-  private CompletableFuture<Lock> waiting(ReactiveLocker locker, String key, LockOptions options) {
+  private CompletableFuture<Lock> startWaiter(
+      ReactiveLocker locker, String key, LockOptions options) {
     CompletableFuture<Lock> waiter = locker.acquire(key, options).toFuture();
     await()
         .atMost(LIMIT)
@@ -77,13 +77,12 @@ class ClusterTest extends OnCluster {
     return waiter;
   }
 
-  private static Lock granted(CompletableFuture<Lock> waiter) throws Exception {
+  private static Lock awaitGrant(CompletableFuture<Lock> waiter) throws Exception {
     return waiter.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
   @Test
-  @DisplayName("B108: locks are taken and freed wherever their keys are, from the first call on")
-  void locksAreTakenAndFreedWhereverTheirKeysAre() {
+  void locksAreAcquiredAndReleasedOnAllPrimaries() {
     List<String> keys = IntStream.range(0, 100).mapToObj(i -> "key:" + i).toList();
 
     List<Lock> locks =
@@ -94,20 +93,20 @@ class ClusterTest extends OnCluster {
 
     assertThat(locks).hasSize(100).allMatch(Lock::isValid);
     assertThat(cluster.masters()).allMatch(node -> node.server().commandAsLong("DBSIZE") > 0);
-    assertThat(get(attemptedOnce(other, "key:7"))).isNull();
+    assertThat(get(tryAcquire(other, "key:7"))).isNull();
     Flux.fromIterable(locks).flatMap(Lock::release).collectList().block(LIMIT);
     assertThat(cluster.masters()).allMatch(node -> node.server().commandAsLong("DBSIZE") == 0);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"{}a", "{a", "x}{t}", "a{b}c", "{a}{b}", "ünïcödé", "{}{a}"})
-  void slotOfAnyNameIsThatOfRedis(String key) {
+  void hashSlotMatchesRedisForAnyKey(String key) {
     assertThat(HashSlots.of(key)).isEqualTo(cluster.slotOf(key));
     assertThat(get(lock(locker, key).release())).isTrue();
   }
 
   @Test
-  void fencingAcrossSlotsIsRefusedAtTheCall() {
+  void fencedLockAcrossSlotsIsRejectedAtAssembly() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> locker.acquire(List.of("foo", "bar"), OPTIONS.fenced(true)))
         .withMessageContaining("cannot be fenced")
@@ -115,8 +114,7 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G11: fencing numbers increase in a cluster, too")
-  void fencingNumbersIncrease() {
+  void fencingTokensIncrease() {
     LockOptions fenced = OPTIONS.fenced(true);
     Lock first = get(locker.acquire(KEY, fenced));
     get(first.release());
@@ -126,43 +124,42 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("B77: a slot that moved is followed")
-  void aSlotThatMovedIsFollowed() {
+  void lockFollowsMigratedSlot() {
     Lock lock = lock(locker, KEY);
 
-    cluster.migrate(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    cluster.migrate(cluster.slotOf(KEY), primaryNotOwning(KEY));
 
     assertThat(get(lock.ttl())).isPositive();
     assertThat(get(lock.extend(Duration.ofSeconds(30)).thenReturn(true))).isTrue();
-    assertThat(get(attemptedOnce(other, KEY))).isNull();
+    assertThat(get(tryAcquire(other, KEY))).isNull();
     assertThat(get(lock.release())).isTrue();
-    assertThat(get(attemptedOnce(other, KEY))).isNotNull();
+    assertThat(get(tryAcquire(other, KEY))).isNotNull();
   }
 
   @Test
-  void aLockIsHeldThroughEachStepOfAMigration() {
+  void lockIsHeldThroughEachStepOfMigration() {
     Lock lock = lock(locker, KEY);
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
 
     assertThat(get(lock.ttl())).isPositive();
-    assertThat(get(attemptedOnce(other, KEY))).isNull();
+    assertThat(get(tryAcquire(other, KEY))).isNull();
     migration.moveKey(KEY);
     assertThat(get(lock.ttl())).isPositive();
     get(lock.extend(Duration.ofSeconds(30)));
-    assertThat(get(attemptedOnce(other, KEY))).isNull();
+    assertThat(get(tryAcquire(other, KEY))).isNull();
     migration.finish();
     assertThat(get(lock.ttl())).isGreaterThan(Duration.ofSeconds(20));
-    assertThat(get(attemptedOnce(other, KEY))).isNull();
+    assertThat(get(tryAcquire(other, KEY))).isNull();
     assertThat(get(lock.release())).isTrue();
   }
 
   @Test
-  void aKeyIsTakenAndFreedWhileItsSlotMoves() {
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+  void keyIsAcquiredAndReleasedDuringMigration() {
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
 
     Lock lock = lock(locker, KEY);
 
-    assertThat(get(attemptedOnce(other, KEY))).isNull();
+    assertThat(get(tryAcquire(other, KEY))).isNull();
     assertThat(get(lock.release())).isTrue();
     lock = lock(other, KEY);
     migration.finish();
@@ -171,11 +168,11 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  void aSharedLockIsHeldAndReleasedWhileItsSlotMoves() {
+  void sharedLockIsExtendedAndReleasedDuringMigration() {
     LockOptions shared = OPTIONS.shared(true);
     Lock one = get(locker.acquire(KEY, shared));
     Lock two = get(other.acquire(KEY, shared.metadata("two")));
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
 
     get(one.extend(Duration.ofSeconds(30)));
     assertThat(get(one.release())).isTrue();
@@ -186,27 +183,25 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G10, B78: keys of which some have moved are waited for, not busy")
-  void keysOfWhichSomeHaveMovedAreWaitedFor() throws Exception {
+  void multiKeyAcquireDuringMigrationIsEventuallyGranted() throws Exception {
     Lock one = lock(locker, "{order}:1");
     SlotMigration migration =
-        cluster.beginMigration(cluster.slotOf("{order}:1"), otherThanOwnerOf("{order}:1"));
+        cluster.beginMigration(cluster.slotOf("{order}:1"), primaryNotOwning("{order}:1"));
     CompletableFuture<Lock> both =
         other.acquire(List.of("{order}:1", "{order}:2"), OPTIONS).toFuture();
 
     get(one.release());
     migration.finish();
 
-    assertThat(granted(both).isValid()).isTrue();
+    assertThat(awaitGrant(both).isValid()).isTrue();
   }
 
   @Test
-  @DisplayName("G9: a waiter is woken by a release, though the slot has moved meanwhile")
-  void aWaiterIsWokenThoughTheSlotHasMoved() throws Exception {
-    Lock lock = get(locker.acquire(KEY, WAITS_TO_BE_WOKEN));
-    CompletableFuture<Lock> waiter = waiting(other, KEY, WAITS_TO_BE_WOKEN);
+  void releaseWakesWaiterAfterSlotMigration() throws Exception {
+    Lock lock = get(locker.acquire(KEY, WITHOUT_POLLING));
+    CompletableFuture<Lock> waiter = startWaiter(other, KEY, WITHOUT_POLLING);
 
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
     migration.target().server().command("CONFIG", "RESETSTAT");
     migration.moveKey(KEY);
     await()
@@ -221,11 +216,11 @@ class ClusterTest extends OnCluster {
     migration.finish();
     get(lock.release());
 
-    assertThat(granted(waiter).isValid()).isTrue();
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
   }
 
   @Test
-  void aServerThatLostItsScriptsIsTaughtThem() {
+  void scriptsAreReloadedAfterScriptFlush() {
     lock(locker, KEY).release().block(LIMIT);
 
     cluster.masters().forEach(node -> node.server().command("SCRIPT", "FLUSH"));
@@ -234,20 +229,20 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  void aLockIsHeldThroughAFailOverInOrder() throws Exception {
+  void lockSurvivesManualFailover() throws Exception {
     Lock lock = lock(locker, KEY);
-    CompletableFuture<Lock> waiter = waiting(other, KEY);
+    CompletableFuture<Lock> waiter = startWaiter(other, KEY);
 
     cluster.failOver(replicaOfOwnerOf(KEY));
 
     get(lock.extend(Duration.ofSeconds(30)));
     assertThat(waiter).isNotDone();
     assertThat(get(lock.release())).isTrue();
-    assertThat(granted(waiter).isValid()).isTrue();
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
   }
 
   @Test
-  void promotedReplicaIsAnnouncedAsAChangeOfPrimary() {
+  void promotedReplicaIsReportedAsPrimaryChange() {
     RedisLockStore store = storeOn(client);
     get(store.warmUp());
     ServerNode replica = replicaOfOwnerOf(KEY);
@@ -255,24 +250,24 @@ class ClusterTest extends OnCluster {
     CompletableFuture<Boolean> announced = store.primaryChanges().hasElement(address).toFuture();
 
     cluster.failOver(replica);
-    OnPair.inTime(store.inspect(KEY));
+    ReplicaPairTestBase.withRetries(store.inspect(KEY));
 
     assertThat(announced).succeedsWithin(LIMIT).isEqualTo(true);
     get(store.close());
   }
 
   @Test
-  void aLockIsHeldThroughATakeOver() throws Exception {
+  void lockSurvivesTakeover() throws Exception {
     Lock lock = lock(locker, KEY);
     awaitReplicated(KEY);
-    CompletableFuture<Lock> waiter = waiting(other, KEY);
+    CompletableFuture<Lock> waiter = startWaiter(other, KEY);
 
     cluster.takeOver(replicaOfOwnerOf(KEY));
 
     get(lock.extend(Duration.ofSeconds(30)));
     assertThat(waiter).isNotDone();
     assertThat(get(lock.release())).isTrue();
-    assertThat(granted(waiter).isValid()).isTrue();
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
   }
 
   private void awaitReplicated(String key) {
@@ -281,7 +276,7 @@ class ClusterTest extends OnCluster {
     await().atMost(LIMIT).until(() -> offset(replica) >= written);
   }
 
-  /** How far the node is in the log of writes that its master has. */
+  /** Returns the node's offset in its primary's replication stream. */
   private static long offset(ServerNode node) {
     return node.server()
         .commandAsString("INFO", "replication")
@@ -293,12 +288,11 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G10, B97: a master that is killed is waited out until another takes its place")
   @Tag("thorough")
-  void aMasterThatIsKilledIsWaitedOut() throws Exception {
+  void locksAndWaiterSurviveFailoverOfKilledPrimary() throws Exception {
     Lock lock = lock(locker, KEY);
     awaitReplicated(KEY);
-    CompletableFuture<Lock> waiter = waiting(other, KEY);
+    CompletableFuture<Lock> waiter = startWaiter(other, KEY);
     CompletableFuture<String> body =
         locker
             .withLock(
@@ -316,15 +310,14 @@ class ClusterTest extends OnCluster {
     get(lock.extend(Duration.ofSeconds(30)));
     assertThat(body.get(LIMIT.toSeconds(), TimeUnit.SECONDS)).isEqualTo("done");
     assertThat(get(lock.release())).isTrue();
-    assertThat(granted(waiter).isValid()).isTrue();
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
     cluster.restart(killed);
   }
 
   @Test
-  @DisplayName("G9: a waiter is woken by a release, though its master was killed meanwhile")
-  void aWaiterIsWokenThoughItsMasterWasKilled() throws Exception {
-    Lock lock = get(locker.acquire(KEY, WAITS_TO_BE_WOKEN));
-    CompletableFuture<Lock> waiter = waiting(other, KEY, WAITS_TO_BE_WOKEN);
+  void releaseWakesWaiterAfterPrimaryWasKilled() throws Exception {
+    Lock lock = get(locker.acquire(KEY, WITHOUT_POLLING));
+    CompletableFuture<Lock> waiter = startWaiter(other, KEY, WITHOUT_POLLING);
     Lockers.awaitTrackingClient(cluster.ownerOf(KEY).server());
     awaitReplicated(KEY);
 
@@ -333,14 +326,13 @@ class ClusterTest extends OnCluster {
     cluster.awaitSettled();
     get(lock.release());
 
-    assertThat(granted(waiter).isValid()).isTrue();
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
     cluster.restart(killed);
   }
 
   @Test
-  @DisplayName("G10: a master that hangs is waited out until another takes its place")
   @Tag("thorough")
-  void aMasterThatHangsIsWaitedOut() {
+  void acquireIsRetriedUntilHungPrimaryIsReplaced() {
     lock(locker, KEY).release().block(LIMIT);
     ServerNode hung = cluster.ownerOf(KEY);
     hung.server().pause();
@@ -354,8 +346,7 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G10: a waiter that gives up fails with the trouble, not as refused")
-  void troubleIsNotCalledBusy() {
+  void unresponsiveClusterIsNotReportedAsBusyLock() {
     get(lock(locker, KEY).release());
     cluster.masters().forEach(node -> node.server().pause());
 
@@ -368,8 +359,7 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  @DisplayName("G4, B99: cancelled while its master was away, an acquisition leaves no key")
-  void anAcquisitionThatWasCancelledMeanwhileLeavesNoKey() {
+  void acquireCancelledWhilePrimaryHangsLeavesNoKey() {
     get(lock(locker, KEY).release());
     ServerNode hung = cluster.ownerOf(KEY);
     hung.server().pause();
@@ -386,7 +376,7 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  void healthIsThatOfAllMasters() {
+  void healthCheckRequiresAllPrimaries() {
     RedisLockStore store = RedisLockStore.create(client);
 
     assertThat(get(store.health())).isEqualTo(new StoreHealth("cluster", Optional.empty()));
@@ -399,7 +389,7 @@ class ClusterTest extends OnCluster {
   }
 
   @Test
-  void healthIsNotThatOfReplicas() {
+  void healthCheckIgnoresReplicas() {
     RedisLockStore store = RedisLockStore.create(client);
     get(store.health());
 

@@ -33,8 +33,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** Connections that are opened, shared, lost and opened again. */
-class ConnectionLossTest extends StoreOnRedis {
+/** Opening, sharing, losing and reopening connections. */
+class ConnectionLossTest extends RedisStoreTestBase {
 
   private final RedisServer server = RedisServer.start();
   private final RedisLockStore store = storeOn(server);
@@ -57,7 +57,7 @@ class ConnectionLossTest extends StoreOnRedis {
             });
   }
 
-  private List<CompletableFuture<Grant>> callsUnderWay(int count) {
+  private List<CompletableFuture<Grant>> startCallsInFlight(int count) {
     server.pause();
     List<CompletableFuture<Grant>> calls = new ArrayList<>();
     for (int i = 0; i < count; i++) {
@@ -76,7 +76,7 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void creatingAStoreSendsNothing() {
+  void unusedStoreOpensNoConnection() {
     long before = connectionsSoFar();
     RedisLockStore unused = storeOn(server);
     unused.acquire(A, ALICE, "", LONG, false);
@@ -85,7 +85,7 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void manyFirstCallsShareOneConnection() {
+  void concurrentFirstCallsShareOneConnection() {
     long before = connectionsSoFar();
     Flux.range(0, 200)
         .flatMap(
@@ -100,28 +100,32 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void aThreadThatMustNotBlockMayMakeTheFirstCall() {
+  void firstCallMayRunOnNonBlockingThread() {
     assertThat(result(store.acquire(AB, ALICE, "", LONG, true).subscribeOn(Schedulers.parallel())))
         .isInstanceOf(Granted.class);
   }
 
-  /** What is late is for the engine to say, not for the time-out of the connection. */
+  /** The engine decides when a call is overdue; the connection's timeout does not. */
   @Test
-  void aCallOutlivesTheTimeoutOfTheUri() {
+  void callOutlivesUriTimeout() {
     RedisURI uri = RedisURI.create(server.uri());
     uri.setTimeout(Duration.ofMillis(500));
-    RedisLockStore hurried = storeOn(uri);
-    result(hurried.warmUp().thenReturn(true).retry(20)); // a busy machine opens it in time once
-    acquire(hurried, A, ALICE);
+    RedisLockStore shortTimeoutStore = storeOn(uri);
+    result(
+        shortTimeoutStore
+            .warmUp()
+            .thenReturn(true)
+            .retry(20)); // retried because a busy machine may miss the timeout
+    acquire(shortTimeoutStore, A, ALICE);
     server.pause();
-    CompletableFuture<Boolean> call = hurried.extend(A, ALICE, LONG).toFuture();
+    CompletableFuture<Boolean> call = shortTimeoutStore.extend(A, ALICE, LONG).toFuture();
     await().during(Duration.ofMillis(700)).until(() -> !call.isDone());
     server.resume();
     assertThat(call).succeedsWithin(TIMEOUT).isEqualTo(true);
   }
 
   @Test
-  void aFirstCallThatIsCancelledDoesNotSpoilTheOthers() {
+  void cancellingFirstCallDoesNotAffectOtherCalls() {
     server.pause();
     Disposable first = store.acquire(A, ALICE, "", LONG, false).subscribe();
     CompletableFuture<Grant> second = store.acquire(B, ALICE, "", LONG, false).toFuture();
@@ -130,11 +134,10 @@ class ConnectionLossTest extends StoreOnRedis {
     assertThat(second).succeedsWithin(TIMEOUT).isInstanceOf(Granted.class);
   }
 
-  /** B98, B109: nothing is sent again behind the caller's back. */
   @RepeatedTest(5)
-  void callsUnderWayEndAtOnceWhenTheServerDiesAndAreNeverSentAgain() {
+  void inFlightCallsFailWhenServerDiesAndAreNotReplayed() {
     acquire(store, A, ALICE);
-    List<CompletableFuture<Grant>> lost = callsUnderWay(100);
+    List<CompletableFuture<Grant>> lost = startCallsInFlight(100);
     server.kill();
     lost.forEach(ConnectionLossTest::assertUnknownOutcome);
 
@@ -146,7 +149,7 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void aConnectionThatTheServerClosesIsReplaced() {
+  void connectionClosedByServerIsReplaced() {
     acquire(store, A, ALICE);
     for (int i = 0; i < 20; i++) {
       server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
@@ -160,14 +163,13 @@ class ConnectionLossTest extends StoreOnRedis {
                 assertThat(server.commandAsString("CLIENT", "LIST").lines().count()).isEqualTo(2));
   }
 
-  /** B46, B107 */
   @Test
-  void aServerThatIsDownIsUnavailableAtOnceAndUsedWhenItIsUp() {
+  void storeIsUnavailableWhileServerIsDownAndThenRecovers() {
     RedisServer down = RedisServer.start();
     down.kill();
     try (down) {
       RedisLockStore early = storeOn(down);
-      for (Mono<?> call : callsOfTheHolder(early, A)) {
+      for (Mono<?> call : exclusiveHolderCalls(early, A)) {
         StoreFailure failure = failure(call);
         assertThat(failure.reason()).isEqualTo(Reason.UNAVAILABLE);
         assertThat(failure.isTransient()).isTrue();
@@ -178,17 +180,16 @@ class ConnectionLossTest extends StoreOnRedis {
     }
   }
 
-  /** B110 */
   @Test
-  void callsUnderWayEndAtOnceWhenTheStoreIsClosed() {
+  void inFlightCallsFailWhenStoreIsClosed() {
     acquire(store, A, ALICE);
-    List<CompletableFuture<Grant>> lost = callsUnderWay(10);
+    List<CompletableFuture<Grant>> lost = startCallsInFlight(10);
     store.close().block(TIMEOUT);
     lost.forEach(ConnectionLossTest::assertUnknownOutcome);
   }
 
   @Test
-  void aStoreThatIsClosedWhileItConnectsLeavesNoConnection() {
+  void closeWhileConnectingLeavesNoConnection() {
     server.pause();
     CompletableFuture<Grant> early = store.acquire(A, ALICE, "", LONG, false).toFuture();
     CompletableFuture<Void> closed = store.close().toFuture();
@@ -206,7 +207,7 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void closingWaitsForNoConnectionThatNeverOpens() {
+  void closeDoesNotWaitForConnectionThatNeverOpens() {
     server.pause();
     CompletableFuture<Grant> early = store.acquire(A, ALICE, "", LONG, false).toFuture();
     store.close().block(TIMEOUT);
@@ -214,7 +215,7 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void theClientStaysTheCallers() {
+  void closeLeavesClientUsable() {
     acquire(store, A, ALICE);
     store.close().block(TIMEOUT);
     assertThat(acquire(storeOn(server), A, ALICE)).isInstanceOf(Granted.class);
@@ -225,10 +226,10 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void aClientWithAUriNeedsNoOther() {
+  void storeUsesDefaultUriOfClient() {
     RedisClient named = RedisClient.create(server.uri());
     try {
-      RedisLockStore onNamed = closedAtTheEnd(RedisLockStore.create(named));
+      RedisLockStore onNamed = closedAfterTest(RedisLockStore.create(named));
       assertThat(
               result(onNamed.acquire(A, ALICE, "", LONG, true).subscribeOn(Schedulers.parallel())))
           .isInstanceOf(Granted.class);
@@ -243,16 +244,15 @@ class ConnectionLossTest extends StoreOnRedis {
   }
 
   @Test
-  void aClientWithoutAUriSaysWhatToDo() {
+  void clientWithoutUriFailsWithHint() {
     StoreFailure failure = failure(RedisLockStore.create(client).remaining(A, ALICE));
     assertThat(failure.reason()).isEqualTo(Reason.MISUSE);
     assertThat(failure.isTransient()).isFalse();
     assertThat(failure).hasMessageContaining("RedisLockStore.create(client, uri)");
   }
 
-  /** B112 */
   @Test
-  void aClientThatWasShutDownIsUnavailableForGood() {
+  void shutDownClientIsPermanentlyUnavailable() {
     RedisClient gone = RedisClient.create();
     RedisLockStore onGone = RedisLockStore.create(gone, RedisURI.create(server.uri()));
     acquire(onGone, A, ALICE);
@@ -270,7 +270,7 @@ class ConnectionLossTest extends StoreOnRedis {
 
   /** Lettuce reports a close on the client's threads, which the application may have shut down. */
   @Test
-  void closeEndsEvenIfLettuceNeverReportsIt() {
+  void closeCompletesEvenIfLettuceNeverReportsIt() {
     AtomicBoolean silent = new AtomicBoolean(true);
     ClientResources resources =
         ClientResources.builder()

@@ -20,7 +20,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** How default locks use the queue in Redis, and how they do without it. */
+/** How default locks use the wait queue in Redis, and how they work without it. */
 class DefaultLockQueueTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(40);
@@ -58,17 +58,17 @@ class DefaultLockQueueTest {
   }
 
   @Test
-  void defaultWaiterGetsATurnBesideABacklogOfFairCallers() {
+  void defaultWaiterIsNotStarvedByBacklogOfFairCallers() {
     ReactiveLocker locker = lockers.on(server.uri());
     CompletableFuture<Lock> earlier = queuedWaiter(locker);
     server.command("DEL", KEY);
     assertThat(earlier.join().release().block(LIMIT)).isTrue();
     ReactiveLocker fair = lockers.on(server.uri());
-    LockOptions patient = OPTIONS.fair(true).waitAtMost(Duration.ofMinutes(10));
+    LockOptions longWait = OPTIONS.fair(true).waitAtMost(Duration.ofMinutes(10));
     AtomicInteger served = new AtomicInteger();
     Disposable backlog =
         Flux.range(0, 5_000)
-            .flatMap(i -> fair.withLock(KEY, patient, Mono.delay(Duration.ofMillis(20))), 5_000)
+            .flatMap(i -> fair.withLock(KEY, longWait, Mono.delay(Duration.ofMillis(20))), 5_000)
             .subscribe(done -> served.incrementAndGet());
     await().atMost(LIMIT).until(() -> served.get() > 0);
 
@@ -81,7 +81,7 @@ class DefaultLockQueueTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"plain", "woken"})
-  void userWithoutPermissionsForTheQueueKeepsWorking(String name) {
+  void aclUserWithoutQueuePermissionsKeepsWorking(String name) {
     DocumentedUser user = PreviousVersion.user(name);
     user.createOn(server);
     RedisURI uri = user.at(server.uri());

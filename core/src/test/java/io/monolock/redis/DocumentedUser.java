@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A user of Redis as {@code docs/operations.md} shows it.
+ * A Redis ACL user as shown in {@code docs/operations.md}.
  *
  * @param line the command that creates the user
  */
@@ -43,20 +43,20 @@ record DocumentedUser(String line) {
     return words().get(2);
   }
 
-  /** The commands that the user may run, such as {@code +set}. */
+  /** Returns the commands that the user may run, such as {@code +set}. */
   List<String> commands() {
     return words().stream().filter(word -> word.startsWith("+")).toList();
   }
 
-  DocumentedUser without(String right) {
-    List<String> fewer = new ArrayList<>(words());
-    if (!fewer.remove(right)) {
-      throw new AssertionError(line + " has no " + right);
+  DocumentedUser without(String permission) {
+    List<String> remaining = new ArrayList<>(words());
+    if (!remaining.remove(permission)) {
+      throw new AssertionError(line + " has no " + permission);
     }
-    return new DocumentedUser(String.join(" ", fewer));
+    return new DocumentedUser(String.join(" ", remaining));
   }
 
-  /** Creates the user, instead of one of that name. */
+  /** Creates the user, replacing any user of the same name. */
   void createOn(RedisServer server) {
     deleteFrom(server);
     server.command(words().toArray(String[]::new));
@@ -66,7 +66,7 @@ record DocumentedUser(String line) {
     server.command("ACL", "DELUSER", name());
   }
 
-  /** The same server, for this user. */
+  /** Returns the URI with this user's credentials. */
   RedisURI at(String uri) {
     RedisURI server = RedisURI.create(uri);
     return RedisURI.builder(server)

@@ -28,51 +28,49 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** B75: the texts of servers of all versions, plain and from inside a script. */
+/** Maps the error replies of all server versions, both plain and raised inside a script. */
 class ErrorMappingTest {
 
   private static final boolean TRANSIENT = true;
-  private static final boolean FINAL = false;
+  private static final boolean PERMANENT = false;
 
-  /** What Redis 6 puts before the error of a command that a script called. */
-  private static final String IN_6 =
+  /** The prefix that Redis 6 adds to the error of a command called by a script. */
+  private static final String REDIS_6_SCRIPT_PREFIX =
       "ERR Error running script (call to f_6b1bf486c81ceb7edf3c093f4c48582e38c0e791):"
           + " @user_script:9: @user_script: 9: -";
 
-  /** What Redis 7, 8 and Valkey put behind it. */
-  private static final String IN_7 =
+  /** The suffix that Redis 7, Redis 8 and Valkey add instead. */
+  private static final String REDIS_7_SCRIPT_SUFFIX =
       " script: 6b1bf486c81ceb7edf3c093f4c48582e38c0e791, on @user_script:9.";
 
-  static Stream<Arguments> answers() {
+  static Stream<Arguments> errorReplies() {
     return Stream.of(
-            answer(
+            reply(
                 "READONLY You can't write against a read only replica.",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
-                "LOADING Redis is loading the dataset in memory", SERVER_STATE, TRANSIENT, false),
-            answer(
+            reply("LOADING Redis is loading the dataset in memory", SERVER_STATE, TRANSIENT, false),
+            reply(
                 "LOADING Valkey is loading the dataset in memory", SERVER_STATE, TRANSIENT, false),
-            answer(
+            reply(
                 "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN"
                     + " NOSAVE.",
                 SERVER_STATE,
                 TRANSIENT,
                 false),
-            answer(
+            reply(
                 "OOM command not allowed when used memory > 'maxmemory'.",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to"
                     + " persist to disk. Commands that may modify the data set are disabled,"
                     + " because this instance is configured to report errors during writes if RDB"
@@ -81,215 +79,214 @@ class ErrorMappingTest {
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "MISCONF Errors writing to the AOF file: No space left on device",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer("CLUSTERDOWN The cluster is down", SERVER_STATE, TRANSIENT, true),
-            answer("CLUSTERDOWN Hash slot not served", SERVER_STATE, TRANSIENT, false),
-            answer(
+            reply("CLUSTERDOWN The cluster is down", SERVER_STATE, TRANSIENT, true),
+            reply("CLUSTERDOWN Hash slot not served", SERVER_STATE, TRANSIENT, false),
+            reply(
                 "TRYAGAIN Multiple keys request during rehashing of slot",
                 SERVER_STATE,
                 TRANSIENT,
                 false),
-            answer(
+            reply(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
-                "NOREPLICAS Not enough good replicas to write.", NOT_REPLICATED, TRANSIENT, true),
-            answer(
+            reply("NOREPLICAS Not enough good replicas to write.", NOT_REPLICATED, TRANSIENT, true),
+            reply(
                 "NOPERM this user has no permissions to run the 'evalsha' command or its"
                     + " subcommand",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "NOPERM User app has no permissions to run the 'evalsha' command",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "NOPERM this user has no permissions to access one of the keys used as arguments",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer("NOPERM No permissions to access a key", PERMISSION, FINAL, true),
-            answer("NOAUTH Authentication required.", PERMISSION, FINAL, false),
-            answer(
+            reply("NOPERM No permissions to access a key", PERMISSION, PERMANENT, true),
+            reply("NOAUTH Authentication required.", PERMISSION, PERMANENT, false),
+            reply(
                 "WRONGPASS invalid username-password pair or user is disabled.",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer("ERR invalid password", PERMISSION, FINAL, false),
-            answer(
+            reply("ERR invalid password", PERMISSION, PERMANENT, false),
+            reply(
                 "ERR AUTH <password> called without any password configured for the default user."
                     + " Are you sure your configuration is correct?",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "DENIED Redis is running in protected mode because protected mode is enabled",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "ERR The user executing the script can't run this command or subcommand",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR Error running script (call to f_6b1b): @user_script:1: The user executing the"
                     + " script can't run this command or subcommand",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "ERR The user executing the script can't access at least one of the keys mentioned"
                     + " in the command arguments",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR ACL failure in script: User app has no permissions to run the 'set' command",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR ACL failure in script: No permissions to access a key",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR unknown command 'EVALSHA', with args beginning with: 'secret' '1' 'BUSY '",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer(
+            reply(
                 "ERR unknown command `EVAL`, with args beginning with: `secret`, `1`, ",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 false),
-            answer("ERR Unknown Redis command called from script", PERMISSION, FINAL, true),
-            answer("ERR Unknown Valkey command called from script", PERMISSION, FINAL, true),
-            answer(
+            reply("ERR Unknown Redis command called from script", PERMISSION, PERMANENT, true),
+            reply("ERR Unknown Valkey command called from script", PERMISSION, PERMANENT, true),
+            reply(
                 "WRONGTYPE Operation against a key holding the wrong kind of value",
                 MISUSE,
-                FINAL,
+                PERMANENT,
                 true),
-            answer("CROSSSLOT Keys in request don't hash to the same slot", MISUSE, FINAL, false),
-            answer(
+            reply(
+                "CROSSSLOT Keys in request don't hash to the same slot", MISUSE, PERMANENT, false),
+            reply(
                 "ERR Script attempted to access keys that do not hash to the same slot",
                 MISUSE,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR Script attempted to access a non local key in a cluster node",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "ERR Lua script attempted to access a non local key in a cluster node",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "ERR Script attempted to execute a command while the cluster is down",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "ERR Script attempted to execute a write command while the cluster is down and readonly",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "ERR Script attempted to access a slot not served", SERVER_STATE, TRANSIENT, true),
-            answer(
+            reply(
                 "ERR Unable to execute command 'del' in script because undeclared keys were accessed during rehashing of the slot",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer(
+            reply(
                 "ERR Can not execute the command on a stale replica",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer("ERR Script killed by user with SCRIPT KILL...", SERVER_STATE, TRANSIENT, true),
-            answer(
+            reply("ERR Script killed by user with SCRIPT KILL...", SERVER_STATE, TRANSIENT, true),
+            reply(
                 "ERR max number of clients + cluster connections reached",
                 SERVER_STATE,
                 TRANSIENT,
                 true),
-            answer("REDIRECT 127.0.0.1:6380", SERVER_STATE, TRANSIENT, true),
-            answer("NOSCRIPT No matching script.", SERVER_STATE, TRANSIENT, true),
-            answer("ERR not enough memory", UNKNOWN_OUTCOME, TRANSIENT, true),
-            answer(
+            reply("REDIRECT 127.0.0.1:6380", SERVER_STATE, TRANSIENT, true),
+            reply("NOSCRIPT No matching script.", SERVER_STATE, TRANSIENT, true),
+            reply("ERR not enough memory", UNKNOWN_OUTCOME, TRANSIENT, true),
+            reply(
                 "ERR Command 'del' in script attempted to access keys that don't hash to the same slot",
                 MISUSE,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR The user executing the script is lacking the permissions for the command",
                 PERMISSION,
-                FINAL,
+                PERMANENT,
                 true),
-            answer("ERR Unknown command called from script", PERMISSION, FINAL, true),
-            answer(
+            reply("ERR Unknown command called from script", PERMISSION, PERMANENT, true),
+            reply(
                 "ERR Write commands are not allowed from read-only scripts.",
                 SERVER_STATE,
-                FINAL,
+                PERMANENT,
                 true),
-            answer(
+            reply(
                 "ERR Wrong number of args calling Redis command from script",
                 SERVER_STATE,
-                FINAL,
+                PERMANENT,
                 true),
-            answer("MOVED 3999 127.0.0.1:6381", MISUSE, FINAL, false),
-            answer("FENCE no fencing numbers left", MISUSE, FINAL, false),
-            answer(
+            reply("MOVED 3999 127.0.0.1:6381", MISUSE, PERMANENT, false),
+            reply("FENCE no fencing numbers left", MISUSE, PERMANENT, false),
+            reply(
                 "FENCE another value where fencing numbers are kept: a BUSY -BUSY key:fence",
                 MISUSE,
-                FINAL,
+                PERMANENT,
                 false),
-            answer("WRONGTYPE a key of others: a-BUSY:shared", MISUSE, FINAL, false),
-            answer("no upstream host", SERVER_STATE, TRANSIENT, false),
-            answer("upstream failure", UNKNOWN_OUTCOME, TRANSIENT, false),
-            answer("ERR Connection timed out", UNKNOWN_OUTCOME, TRANSIENT, false),
-            answer("ERR server connection close", UNKNOWN_OUTCOME, TRANSIENT, false),
-            answer("ERR handle response, backend conn reset", UNKNOWN_OUTCOME, TRANSIENT, false),
-            answer("ERR proxy upstream not available", UNKNOWN_OUTCOME, TRANSIENT, false),
-            answer(
+            reply("WRONGTYPE a key of others: a-BUSY:shared", MISUSE, PERMANENT, false),
+            reply("no upstream host", SERVER_STATE, TRANSIENT, false),
+            reply("upstream failure", UNKNOWN_OUTCOME, TRANSIENT, false),
+            reply("ERR Connection timed out", UNKNOWN_OUTCOME, TRANSIENT, false),
+            reply("ERR server connection close", UNKNOWN_OUTCOME, TRANSIENT, false),
+            reply("ERR handle response, backend conn reset", UNKNOWN_OUTCOME, TRANSIENT, false),
+            reply("ERR proxy upstream not available", UNKNOWN_OUTCOME, TRANSIENT, false),
+            reply(
                 "ERR ttl must be a whole number of milliseconds above 0",
                 SERVER_STATE,
-                FINAL,
+                PERMANENT,
                 false),
-            answer("BUSYKEY Target key name already exists.", SERVER_STATE, FINAL, true),
-            answer("BUSYGROUP Consumer Group name already exists", SERVER_STATE, FINAL, false),
-            answer("ERR syntax error", SERVER_STATE, FINAL, true))
-        .flatMap(answers -> answers);
+            reply("BUSYKEY Target key name already exists.", SERVER_STATE, PERMANENT, true),
+            reply("BUSYGROUP Consumer Group name already exists", SERVER_STATE, PERMANENT, false),
+            reply("ERR syntax error", SERVER_STATE, PERMANENT, true))
+        .flatMap(errorReplies -> errorReplies);
   }
 
-  /** The answer as it is and, if a script can meet it, as it comes out of one. */
-  private static Stream<Arguments> answer(
+  /** Returns the plain reply and, if it can occur in a script, its wrapped forms. */
+  private static Stream<Arguments> reply(
       String text, Reason reason, boolean isTransient, boolean inScript) {
     Arguments plain = arguments(text, reason, isTransient);
     return inScript
         ? Stream.of(
             plain,
-            arguments(IN_6 + text, reason, isTransient),
-            arguments(text + IN_7, reason, isTransient))
+            arguments(REDIS_6_SCRIPT_PREFIX + text, reason, isTransient),
+            arguments(text + REDIS_7_SCRIPT_SUFFIX, reason, isTransient))
         : Stream.of(plain);
   }
 
   @ParameterizedTest
-  @MethodSource("answers")
-  @DisplayName("B75, B83, B85, B88: an error answer has a reason, in the words of every server")
-  void anErrorAnswerHasAReason(String text, Reason reason, boolean isTransient) {
-    RedisCommandExecutionException answer = new RedisCommandExecutionException(text);
-    StoreFailure failure = ErrorMapping.ofCall(answer);
+  @MethodSource("errorReplies")
+  void errorReplyIsMappedToReason(String text, Reason reason, boolean isTransient) {
+    RedisCommandExecutionException reply = new RedisCommandExecutionException(text);
+    StoreFailure failure = ErrorMapping.ofCall(reply);
     assertThat(failure.reason()).isEqualTo(reason);
     assertThat(failure.isTransient()).isEqualTo(isTransient);
     assertThat(failure.getCause()).isInstanceOf(RedisCommandExecutionException.class);
@@ -301,7 +298,7 @@ class ErrorMappingTest {
   void scriptAbortedByTheClusterMayHaveWritten() {
     Throwable error =
         new RedisCommandExecutionException(
-            "ERR Script attempted to access a slot not served" + IN_7);
+            "ERR Script attempted to access a slot not served" + REDIS_7_SCRIPT_SUFFIX);
 
     assertThat(ErrorMapping.ofScript(error, new String[] {"a"}, new String[0]).isInDoubt())
         .isTrue();
@@ -327,35 +324,33 @@ class ErrorMappingTest {
         new IOException("Broken pipe"));
   }
 
-  /** B109, B110 */
   @ParameterizedTest
   @MethodSource("lostCalls")
-  void aCallWithoutAnAnswerHasAnUnknownOutcome(Throwable error) {
+  void callWithoutReplyHasUnknownOutcome(Throwable error) {
     StoreFailure failure = ErrorMapping.ofCall(error);
     assertThat(failure.reason()).isEqualTo(UNKNOWN_OUTCOME);
     assertThat(failure.isTransient()).isTrue();
     assertThat(failure).hasCause(error);
   }
 
-  /** The options of the client may set one, however slow the server is. */
+  /** The client options may set a command timeout, regardless of how slow the server is. */
   @Test
-  void aTimeoutOfTheClientIsNotCalledALostConnection() {
+  void clientTimeoutIsNotReportedAsLostConnection() {
     assertThat(ErrorMapping.ofCall(new RedisCommandTimeoutException("Command timed out")))
         .hasMessageContaining("timed out")
         .hasMessageNotContaining("lost");
   }
 
   @Test
-  @DisplayName("B87: a script that answers nothing is an error, never a yes or a no")
-  void anEmptyAnswerIsAnError() {
+  void emptyScriptReplyIsPermanentError() {
     StoreFailure failure = ErrorMapping.ofCall(new NoSuchElementException("Source was empty"));
     assertThat(failure.reason()).isEqualTo(SERVER_STATE);
     assertThat(failure.isTransient()).isFalse();
   }
 
-  /** As from a proxy that answers {@code +OK} to a script. */
+  /** For example, from a proxy that replies {@code +OK} to a script. */
   @Test
-  void anAnswerOfAnotherShapeIsNoLostConnection() {
+  void replyOfUnexpectedTypeIsPermanentErrorInDoubt() {
     StoreFailure failure =
         ErrorMapping.ofCall(
             new UnsupportedOperationException("IntegerOutput does not support set(ByteBuffer)"));
@@ -365,7 +360,7 @@ class ErrorMappingTest {
   }
 
   @Test
-  void aRefusedConnectionIsUnavailable() {
+  void refusedConnectionIsUnavailable() {
     StoreFailure failure =
         ErrorMapping.ofConnecting(
             new RedisConnectionException(
@@ -378,9 +373,9 @@ class ErrorMappingTest {
         .hasMessageContaining("Connection refused");
   }
 
-  /** As when the Sentinels do not know the name of the master. */
+  /** Occurs when the Sentinels do not know the name of the primary. */
   @Test
-  void anErrorWithoutAMessageIsToldByItsCause() {
+  void errorWithoutMessageUsesMessageOfCause() {
     RedisConnectionException unnamed =
         new RedisConnectionException(null, new RedisConnectionException("no such master"));
 
@@ -389,9 +384,9 @@ class ErrorMappingTest {
         .hasMessageNotContaining("null");
   }
 
-  /** As when no Sentinel can be reached. */
+  /** Occurs when no Sentinel is reachable. */
   @Test
-  void anErrorWithoutAMessageIsToldWithItsAddressAndItsRoot() {
+  void errorWithoutMessageReportsAddressAndRootCause() {
     RedisConnectionException unnamed =
         new RedisConnectionException(
             null,
@@ -405,7 +400,7 @@ class ErrorMappingTest {
   }
 
   @Test
-  void aCancelledConnectIsUnavailable() {
+  void cancelledConnectIsUnavailable() {
     StoreFailure failure = ErrorMapping.ofConnecting(new CancellationException());
     assertThat(failure.reason()).isEqualTo(UNAVAILABLE);
     assertThat(failure.isTransient()).isTrue();
@@ -418,7 +413,7 @@ class ErrorMappingTest {
         "NOAUTH HELLO must be called with the client already authenticated",
         "ERR invalid password"
       })
-  void aRefusedUserIsAMatterOfPermissionAlreadyWhenConnecting(String text) {
+  void authenticationFailureOnConnectIsPermissionError(String text) {
     StoreFailure failure =
         ErrorMapping.ofConnecting(
             new RedisConnectionException(
@@ -435,7 +430,7 @@ class ErrorMappingTest {
         "ERR SELECT is not allowed in cluster mode",
         "ERR This instance has cluster support disabled"
       })
-  void aClientThatDoesNotFitTheServerIsMisuse(String text) {
+  void clientConfigurationUnsupportedByServerIsMisuse(String text) {
     StoreFailure failure =
         ErrorMapping.ofConnecting(
             new RedisConnectionException(
@@ -450,7 +445,7 @@ class ErrorMappingTest {
         "LOADING Redis is loading the dataset in memory",
         "ERR max number of clients reached"
       })
-  void aServerThatIsNotReadyIsUnavailable(String text) {
+  void serverThatIsNotReadyIsUnavailable(String text) {
     StoreFailure failure =
         ErrorMapping.ofConnecting(
             new RedisConnectionException(
@@ -459,8 +454,8 @@ class ErrorMappingTest {
     assertThat(failure.isTransient()).isTrue();
   }
 
-  /** A server that does not know a command may repeat what it was sent, a password among it. */
-  static Stream<Throwable> answersWithASecret() {
+  /** A server that does not know a command may echo its arguments, including a password. */
+  static Stream<Throwable> errorsWithSecret() {
     String unknown =
         "ERR unknown command 'HELLO', with args beginning with: '3' 'AUTH' 'a' 'secret'";
     RedisException view =
@@ -476,8 +471,8 @@ class ErrorMappingTest {
   }
 
   @ParameterizedTest
-  @MethodSource("answersWithASecret")
-  void noSecretIsToldThatAServerRepeats(Throwable error) {
+  @MethodSource("errorsWithSecret")
+  void secretEchoedByServerIsRedacted(Throwable error) {
     for (StoreFailure failure :
         List.of(ErrorMapping.ofConnecting(error), ErrorMapping.ofCall(error))) {
       StringWriter trace = new StringWriter();
@@ -488,7 +483,7 @@ class ErrorMappingTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"ERR busy\nERROR forged", "NOAUTH a\r\nERROR forged"})
-  void noAnswerForgesALineOfALog(String text) {
+  void lineBreakInReplyCannotForgeLogLine(String text) {
     RedisConnectionException refused =
         new RedisConnectionException("Unable to connect", new RedisCommandExecutionException(text));
     for (StoreFailure failure :
@@ -503,7 +498,7 @@ class ErrorMappingTest {
   }
 
   @Test
-  void aClientThatWasShutDownIsUnavailableForGood() {
+  void shutDownClientIsPermanentError() {
     assertThat(
             List.of(
                 new RejectedExecutionException("event executor terminated"),
@@ -513,9 +508,9 @@ class ErrorMappingTest {
         .noneMatch(error -> ErrorMapping.ofConnecting(error).isTransient());
   }
 
-  /** As Reactor says when a token did not come in time. */
+  /** Reactor raises these errors when a credentials token does not arrive in time. */
   @Test
-  void aProviderOfCredentialsThatFailsIsUnavailableForAWhile() {
+  void credentialsProviderFailureIsTransient() {
     assertThat(
             List.of(
                 new RejectedExecutionException(),
@@ -524,7 +519,7 @@ class ErrorMappingTest {
   }
 
   @Test
-  void aFailureStaysTheSame() {
+  void storeFailureIsNotWrappedAgain() {
     StoreFailure closed = ErrorMapping.closed();
     assertThat(ErrorMapping.ofCall(closed)).isSameAs(closed);
     assertThat(ErrorMapping.ofConnecting(closed)).isSameAs(closed);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class EvictionPolicyTest extends StoreOnRedis {
+class EvictionPolicyTest extends RedisStoreTestBase {
 
   private final RedisServer server = RedisServer.start();
   private final RedisLockStore store = storeOn(server);

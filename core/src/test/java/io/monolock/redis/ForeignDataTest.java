@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Other libraries' locks and application data at the keys of a lock. */
 @ExtendWith(RedisExtension.class)
-class ForeignDataTest extends StoreOnRedis {
+class ForeignDataTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -68,7 +68,7 @@ class ForeignDataTest extends StoreOnRedis {
   }
 
   @Test
-  void userWithoutTheTypeCommandWaitsForAHash() {
+  void aclUserWithoutTypeCommandSeesHashAsBusy() {
     writeHash("lock:a");
     DocumentedUser user = DocumentedUser.named("plain");
     user.createOn(server);

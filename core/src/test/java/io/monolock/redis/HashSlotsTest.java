@@ -9,7 +9,6 @@ import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.support.HashSlots;
 import io.monolock.store.LockKeys;
 import java.util.List;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -18,8 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class HashSlotsTest {
 
   @Test
-  @DisplayName("G14: keys of different slots are refused, with their slots and what helps")
-  void keysOfDifferentSlotsAreRefused() {
+  void keysInDifferentSlotsAreRejectedWithSlotsAndHint() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(List.of("foo", "bar")), key -> key, false))
         .withMessage(
@@ -28,7 +26,7 @@ class HashSlotsTest {
   }
 
   @Test
-  void keysOfOneTagAreOneLock() {
+  void keysWithSameHashTagAreAccepted() {
     assertThatNoException()
         .isThrownBy(
             () ->
@@ -51,7 +49,6 @@ class HashSlotsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"{}a", "{a", "a}b", "{}{a}"})
-  @DisplayName("G14: a key with a brace but without a tag cannot be fenced in a cluster")
   void keyWithABraceButWithoutATagCannotBeFenced(String key) {
     assertThatNoException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(key), same -> same, false));
@@ -61,7 +58,7 @@ class HashSlotsTest {
   }
 
   @Test
-  void keyThatIsOnlyATagHasAuxiliaryKeysOfItsOwn() {
+  void keyThatIsOnlyATagHasDistinctAuxiliaryKeys() {
     List<String> keys = List.of("order:42", "{order:42}", "{order:42}{}");
     assertThatNoException()
         .isThrownBy(() -> HashSlots.check(LockKeys.of(keys), same -> same, true));

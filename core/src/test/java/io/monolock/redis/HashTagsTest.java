@@ -5,8 +5,8 @@ import static io.monolock.redis.LockType.FAIR;
 import static io.monolock.redis.LockType.PERMIT;
 import static io.monolock.redis.LockType.token;
 import static io.monolock.redis.Lockers.get;
-import static io.monolock.redis.StoreOnRedis.ALICE;
-import static io.monolock.redis.StoreOnRedis.LONG;
+import static io.monolock.redis.RedisStoreTestBase.ALICE;
+import static io.monolock.redis.RedisStoreTestBase.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.RedisURI;

@@ -17,21 +17,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.Disposable;
 
-/** What a store in Redis reports of itself. */
+/** The health that a Redis store reports. */
 @ExtendWith(RedisExtension.class)
-class HealthTest extends StoreOnRedis {
+class HealthTest extends RedisStoreTestBase {
 
   private static StoreHealth health(RedisLockStore store) {
     return result(store.health());
   }
 
   @Test
-  void withoutAWaiterNothingIsKnownOfWakeUps(RedisServer server) {
+  void wakeUpSupportIsUnknownWithoutWaiter(RedisServer server) {
     assertThat(health(storeOn(server))).isEqualTo(new StoreHealth("standalone", Optional.empty()));
   }
 
   @Test
-  void withAWaiterItReportsThatWakeUpsWork(RedisServer server) {
+  void wakeUpSupportIsReportedOnceWaiterSubscribes(RedisServer server) {
     RedisLockStore store = storeOn(server);
     Disposable waiter = store.wakeUps(A).subscribe();
     await().until(() -> health(store).wakeUps().equals(Optional.of(true)));
@@ -39,7 +39,7 @@ class HealthTest extends StoreOnRedis {
   }
 
   @Test
-  void whereTheServerDoesNotTrackItReportsThatWakeUpsDoNotWork(RedisServer server) {
+  void wakeUpsAreReportedAsUnsupportedWithoutTracking(RedisServer server) {
     server.command("ACL", "SETUSER", "deaf", "on", ">secret", "~*", "+@all", "-client|tracking");
     RedisLockStore store =
         storeOn(
@@ -54,7 +54,7 @@ class HealthTest extends StoreOnRedis {
   }
 
   @Test
-  void whatIsKnownOfWakeUpsIsForgottenWithTheirConnection(RedisServer server) {
+  void wakeUpSupportIsUnknownAgainAfterConnectionLoss(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
       Disposable waiter = store.wakeUps(A).subscribe();
@@ -66,7 +66,7 @@ class HealthTest extends StoreOnRedis {
   }
 
   @Test
-  void aServerThatIsGoneIsAFailure() {
+  void healthCheckFailsWhenServerIsDown() {
     RedisServer server = RedisServer.start();
     RedisLockStore store = storeOn(server);
     health(store);
@@ -77,7 +77,7 @@ class HealthTest extends StoreOnRedis {
   }
 
   @Test
-  void aConnectionThatDiedUnnoticedIsAFailureAndIsReplaced(RedisServer server) {
+  void deadConnectionFailsHealthCheckAndIsReplaced(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
       health(store);
@@ -88,16 +88,16 @@ class HealthTest extends StoreOnRedis {
     }
   }
 
-  /** As a firewall does with those that were idle, which the one of waiters mostly is. */
+  /** Firewalls drop idle connections, and the waiters' connection is mostly idle. */
   @Test
   @Tag("thorough")
-  void everyConnectionThatDiedUnnoticedIsReplaced(RedisServer server) {
+  void healthCheckReplacesEveryDeadConnection(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
       Disposable waiter = store.wakeUps(A).subscribe();
       await().until(() -> health(store).wakeUps().isPresent());
       waiter.dispose();
-      // of each connection its first reply
+      // Hold the first reply on each connection.
       proxy.holdReply(1);
       proxy.holdReply(2);
       assertThat(failure(store.health()).reason()).isEqualTo(Reason.TIMEOUT);
@@ -105,10 +105,10 @@ class HealthTest extends StoreOnRedis {
     }
   }
 
-  /** As readiness probes do that are less patient. */
+  /** Readiness probes may time out before the health check does. */
   @Test
   @Tag("thorough")
-  void itIsReplacedAlsoWhenAllWhoAskGiveUpEarlier(RedisServer server) {
+  void deadConnectionIsReplacedEvenIfAllCallersCancelEarly(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
       health(store);
@@ -118,7 +118,7 @@ class HealthTest extends StoreOnRedis {
   }
 
   @Test
-  void aCancelledCallDisturbsNoOther(RedisServer server) {
+  void cancelledHealthCheckDoesNotAffectOtherCalls(RedisServer server) {
     RedisLockStore store = storeOn(server);
     health(store);
     server.pause();

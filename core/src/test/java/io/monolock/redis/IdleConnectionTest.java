@@ -84,7 +84,7 @@ class IdleConnectionTest {
     firewall.forgetConnections(reset);
 
     Mono<Grant> attempt =
-        Mono.defer(() -> store.acquire(KEY, StoreOnRedis.ALICE, "", OPTIONS.ttl(), false));
+        Mono.defer(() -> store.acquire(KEY, RedisStoreTestBase.ALICE, "", OPTIONS.ttl(), false));
     CompletableFuture<Grant> grant = attempt.retry(1).toFuture();
     if (!reset) {
       ((ReconnectingConnection) store.topology.route("job", Topology.Purpose.ATTEMPT))
@@ -136,7 +136,7 @@ class IdleConnectionTest {
   }
 
   @Test
-  void unansweredKeepAliveClosesTheConnection() {
+  void keepAliveWithoutReplyClosesConnection() {
     PipelinedConnection connection = connection();
     KeepAlive keepAlive = new KeepAlive(connection);
     firewall.forgetConnections(false);

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.util.retry.Retry;
 
-/** A text in front of each key in Redis, of which callers see nothing. */
+/** The key prefix is added to every key in Redis and is invisible to callers. */
 class KeyPrefixTest {
 
   private static final Duration TTL = Duration.ofSeconds(60);
@@ -45,7 +45,7 @@ class KeyPrefixTest {
   }
 
   @Test
-  void everyKeyInRedisHasItAndNoneThatACallerSees() {
+  void prefixIsOnEveryRedisKeyButHiddenFromCallers() {
     RedisServer server = lockers.closing(RedisServer.start());
     RedisLockStore store = builder(server).keyPrefix("lock:").build();
     ReactiveLocker locker = lockers.over(store);
@@ -76,15 +76,15 @@ class KeyPrefixTest {
   }
 
   @Test
-  void aWaiterIsWokenByAnyClientThatFreesTheKey() {
+  void waiterIsWokenWhenOtherClientDeletesPrefixedKey() {
     RedisServer server = lockers.closing(RedisServer.start());
     ReactiveLocker locker = lockers.over(builder(server).keyPrefix("lock:").build());
     server.command("SET", "lock:order:1", "held by a client in another language", "PX", "60000");
-    LockOptions patient =
+    LockOptions withoutPolling =
         OPTIONS
             .waitAtMost(Duration.ofSeconds(50))
             .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofSeconds(50)));
-    CompletableFuture<Lock> waiter = locker.acquire("order:1", patient).toFuture();
+    CompletableFuture<Lock> waiter = locker.acquire("order:1", withoutPolling).toFuture();
     await()
         .atMost(LIMIT)
         .until(() -> server.commandAsString("INFO", "clients").contains("tracking_clients:1"));
@@ -102,7 +102,7 @@ class KeyPrefixTest {
   }
 
   @Test
-  void inAClusterItDecidesOnNoSlotOfItsOwn() {
+  void prefixKeepsHashTagsWorkingInCluster() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     RedisLockStore store =
         RedisLockStore.builder(lockers.client(cluster)).keyPrefix("lock:").build();
@@ -120,7 +120,7 @@ class KeyPrefixTest {
   }
 
   @Test
-  void aPrefixWithABraceIsRefusedAndItCountsTowardsTheLengthOfAKey() {
+  void prefixMustHaveNoBraceAndCountsTowardKeyLength() {
     RedisServer server = lockers.closing(RedisServer.start());
     assertThatIllegalArgumentException()
         .isThrownBy(() -> builder(server).keyPrefix("{lock}:"))
@@ -132,7 +132,7 @@ class KeyPrefixTest {
   }
 
   @Test
-  void withAnyPrefixNoLockIsWhereMembersOfAQuorumKeepTheirBeginning() {
+  void quorumMarkerKeyIsReservedWithAnyPrefix() {
     RedisServer server = lockers.closing(RedisServer.start());
     RedisLockStore store = lockers.store(builder(server).keyPrefix("monolock:").build());
     RedisLockStore other = lockers.store(builder(server).build());
@@ -143,7 +143,7 @@ class KeyPrefixTest {
           .withMessageContaining("is reserved");
     }
     assertThatIllegalArgumentException()
-        .as("that of a member with a prefix")
+        .as("marker key of a member with a prefix")
         .isThrownBy(() -> other.check(LockKeys.of("lock:monolock:beginning"), TTL, false));
   }
 }

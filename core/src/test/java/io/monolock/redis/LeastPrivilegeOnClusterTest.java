@@ -17,16 +17,15 @@ import io.monolock.test.SlotMigration;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
-/** The documented user of a cluster passes the contract, and follows keys that move. */
+/** The documented ACL user for clusters passes the store contracts and follows migrating keys. */
 @Tag("thorough")
-class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts {
+class LeastPrivilegeOnClusterTest extends ClusterTestBase implements AllStoreContracts {
 
   private static final String KEY = "lock:a";
 
@@ -63,8 +62,7 @@ class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts
   }
 
   @Test
-  @DisplayName("B83: the documented user fences a key without a hash tag")
-  void aKeyWithoutAHashTagIsFenced() {
+  void keyWithoutHashTagCanBeFenced() {
     Lock lock = get(locker().acquire(KEY, OPTIONS.fenced(true)));
 
     assertThat(lock.fencingToken()).isPresent();
@@ -72,10 +70,9 @@ class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts
   }
 
   @Test
-  @DisplayName("B83: the documented user follows a lock through a migration and a fail-over")
-  void aLockIsFollowed() {
+  void lockIsFollowedThroughMigrationAndFailover() {
     Lock lock = lock(locker(), KEY);
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
     migration.moveKey(KEY);
     get(lock.extend(Duration.ofSeconds(30)));
     migration.finish();
@@ -87,13 +84,13 @@ class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts
     assertThat(get(lock.release())).isTrue();
   }
 
-  private static void assertRefusedAtOnce(Mono<Lock> acquisition) {
-    LockStoreException refused = trouble(acquisition);
+  private static void assertFailsWithPermissionError(Mono<Lock> acquisition) {
+    LockStoreException refused = acquireFailure(acquisition);
     assertThat(refused.reason()).as(refused.toString()).isEqualTo(Reason.PERMISSION);
     assertThat(refused.isTransient()).isFalse();
   }
 
-  private static LockStoreException trouble(Mono<Lock> acquisition) {
+  private static LockStoreException acquireFailure(Mono<Lock> acquisition) {
     return assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> acquisition.block(LIMIT))
         .actual();
@@ -101,28 +98,27 @@ class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts
 
   @ParameterizedTest
   @ValueSource(strings = {"+cluster|nodes", "~{lock:*"})
-  @DisplayName("B83: a right that the user of a cluster lacks is reported at once")
-  void aMissingRightIsReportedAtOnce(String right) {
-    create(user.without(right));
+  void missingPermissionIsPermanentError(String permission) {
+    create(user.without(permission));
 
-    assertRefusedAtOnce(locker().acquire(KEY, OPTIONS.fenced(true)));
+    assertFailsWithPermissionError(locker().acquire(KEY, OPTIONS.fenced(true)));
   }
 
   @Test
-  @DisplayName("B83: without ASKING, keys are out of reach while they move")
-  void withoutAskingKeysAreOutOfReachWhileTheyMove() {
+  void migratingKeysAreUnreachableWithoutAskingPermission() {
     create(user.without("+asking"));
     ReactiveLocker locker = locker();
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), otherThanOwnerOf(KEY));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf(KEY), primaryNotOwning(KEY));
 
-    assertThat(trouble(locker.tryAcquire(KEY, OPTIONS)).reason()).isEqualTo(Reason.SERVER_STATE);
+    assertThat(acquireFailure(locker.tryAcquire(KEY, OPTIONS)).reason())
+        .isEqualTo(Reason.SERVER_STATE);
     migration.finish();
     assertThat(get(lock(locker, KEY).release())).isTrue();
   }
 
-  /** The view of a client with one seed may be that of another server, without credentials. */
+  /** A client with one seed may take its topology from another server, without credentials. */
   @Test
-  void aClusterClientAloneIsEnoughOrTheMessageNamesWhatIsNot() {
+  void clusterClientWithoutUriWorksOrFailsWithHint() {
     RedisClusterClient other = RedisClusterClient.create(seed(cluster.uris().get(0)));
     ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(other));
     try {
@@ -137,12 +133,12 @@ class LeastPrivilegeOnClusterTest extends OnCluster implements AllStoreContracts
   }
 
   @Test
-  void aWrongPasswordIsReportedAtOnce() {
+  void wrongPasswordIsPermanentError() {
     cluster
         .nodes()
         .forEach(
             node -> node.server().command("ACL", "SETUSER", user.name(), "resetpass", ">another"));
 
-    assertRefusedAtOnce(locker().acquire(KEY, OPTIONS));
+    assertFailsWithPermissionError(locker().acquire(KEY, OPTIONS));
   }
 }

@@ -9,10 +9,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** The contract of a store, for the documented user with all rights. */
+/** Runs the store contracts as the documented ACL user that may use all features. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class LeastPrivilegeStoreTest extends StoreOnRedis implements AllStoreContracts {
+class LeastPrivilegeStoreTest extends RedisStoreTestBase implements AllStoreContracts {
 
   private RedisLockStore store;
 

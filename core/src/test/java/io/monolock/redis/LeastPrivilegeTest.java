@@ -25,7 +25,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,13 +34,13 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What the documented users of Redis may do, and what becomes of the rest. */
+/** What the documented ACL users may do, and how other calls fail. */
 @ExtendWith(RedisExtension.class)
-class LeastPrivilegeTest extends StoreOnRedis {
+class LeastPrivilegeTest extends RedisStoreTestBase {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final LockOptions OPTIONS = LockOptions.of(LONG).waitAtMost(LIMIT);
-  private static final String ALICE_TOO = "Alice-Alice-Alice-Alix";
+  private static final String CAROL = "Alice-Alice-Alice-Alix";
   private static final String TRACKING = "+client|tracking";
 
   private final RedisServer server;
@@ -73,25 +72,31 @@ class LeastPrivilegeTest extends StoreOnRedis {
     return refused;
   }
 
-  /** All that a user is documented to be enough for, except to be woken. */
-  private Mono<Void> allTasks(RedisLockStore store, String user) {
-    List<Mono<?>> tasks =
+  /** Runs every operation that the user is documented to support, except wake-ups. */
+  private Mono<Void> documentedOperations(RedisLockStore store, String user) {
+    List<Mono<?>> operations =
         switch (user) {
-          case "plain", "woken" -> locking(store);
-          case "fenced" -> Stream.concat(locking(store).stream(), fenced(store).stream()).toList();
-          case "shared" -> sharing(store);
-          case "fair" -> Stream.concat(locking(store).stream(), fair(store).stream()).toList();
-          case "operator" -> operating(store);
+          case "plain", "woken" -> lockCalls(store);
+          case "fenced" ->
+              Stream.concat(lockCalls(store).stream(), fencingCalls(store).stream()).toList();
+          case "shared" -> sharedLockCalls(store);
+          case "fair" ->
+              Stream.concat(lockCalls(store).stream(), fairLockCalls(store).stream()).toList();
+          case "operator" -> adminCalls(store);
           case "app" ->
-              Stream.of(locking(store), fenced(store), sharing(store), operating(store))
+              Stream.of(
+                      lockCalls(store),
+                      fencingCalls(store),
+                      sharedLockCalls(store),
+                      adminCalls(store))
                   .flatMap(List::stream)
                   .toList();
           default -> throw new AssertionError(user);
         };
-    return Flux.fromIterable(tasks).concatMap(task -> task).then();
+    return Flux.fromIterable(operations).concatMap(operation -> operation).then();
   }
 
-  private static List<Mono<?>> locking(RedisLockStore store) {
+  private static List<Mono<?>> lockCalls(RedisLockStore store) {
     return List.of(
         store.acquire(AB, ALICE, "", LONG, false),
         store.acquire(A, ALICE, "", LONG, false),
@@ -103,7 +108,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
         store.release(AB, BOB, Duration.ZERO));
   }
 
-  private static List<Mono<?>> fenced(RedisLockStore store) {
+  private static List<Mono<?>> fencingCalls(RedisLockStore store) {
     return List.of(
         store.acquire(AB, ALICE, "", LONG, true),
         store.transfer(AB, ALICE, BOB, "", LONG, true),
@@ -111,24 +116,24 @@ class LeastPrivilegeTest extends StoreOnRedis {
         store.release(AB, BOB, Duration.ZERO));
   }
 
-  private static List<Mono<?>> sharing(RedisLockStore store) {
+  private static List<Mono<?>> sharedLockCalls(RedisLockStore store) {
     LockStore shared = store.in(new Mode(Mode.UNLIMITED, false));
     LockStore permits = store.in(new Mode(2, false));
     return List.of(
         shared.acquire(AB, ALICE, "Alice", LONG, false),
         shared.acquire(A, ALICE, "", LONG.multipliedBy(2), false),
-        permits.acquire(A, ALICE_TOO, "Alice", LONG, false),
+        permits.acquire(A, CAROL, "Alice", LONG, false),
         permits.acquire(A, BOB, "", LONG, false),
         shared.acquire(A, ALICE, "", LONG, true),
         shared.extend(AB, ALICE, LONG.multipliedBy(3)),
         shared.remaining(AB, ALICE),
-        permits.transfer(A, ALICE_TOO, BOB, "Bob", LONG, false),
+        permits.transfer(A, CAROL, BOB, "Bob", LONG, false),
         permits.release(A, BOB, LONG),
         permits.release(A, BOB, Duration.ZERO),
         shared.release(AB, ALICE, Duration.ZERO));
   }
 
-  private List<Mono<?>> fair(RedisLockStore store) {
+  private List<Mono<?>> fairLockCalls(RedisLockStore store) {
     server.command("SET", "lock:shared", "monolock:shared:1", "PX", "1000");
     LockStore fair = store.in(new Mode(1, true));
     Turn turn = new Turn(LONG, false);
@@ -141,7 +146,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
         fair.release(A, BOB, Duration.ZERO));
   }
 
-  private List<Mono<?>> operating(RedisLockStore store) {
+  private List<Mono<?>> adminCalls(RedisLockStore store) {
     server.command("SET", "lock:held", ALICE);
     String until = "" + (System.currentTimeMillis() + LONG.toMillis());
     server.command("SET", "lock:shared", "monolock:shared:1", "PX", "" + LONG.toMillis());
@@ -157,29 +162,28 @@ class LeastPrivilegeTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(strings = {"plain", "fenced", "shared", "fair", "woken", "operator", "app"})
-  @DisplayName("B83: a documented user is enough for what it is documented for")
-  void documentedUserIsEnough(String name) {
+  void documentedUserCanRunItsOperations(String name) {
     RedisLockStore store = storeOf(name);
 
-    result(allTasks(store, name));
+    result(documentedOperations(store, name));
 
     assertThat(server.command("KEYS", "lock:?")).isEqualTo(List.of());
   }
 
-  static Stream<Object[]> rights() {
+  static Stream<Object[]> permissions() {
     return Stream.of("plain", "fenced", "shared", "fair", "woken", "operator", "app")
         .flatMap(
             name ->
                 DocumentedUser.named(name).commands().stream()
-                    .filter(right -> !right.equals(TRACKING))
-                    .map(right -> new Object[] {name, right}));
+                    .filter(permission -> !permission.equals(TRACKING))
+                    .map(permission -> new Object[] {name, permission}));
   }
 
   @ParameterizedTest
-  @MethodSource("rights")
-  @DisplayName("B83: a documented user has no right that it does not need")
-  void noRightIsInVain(String name, String right) {
-    assertRefused(allTasks(storeOf(DocumentedUser.named(name).without(right)), name));
+  @MethodSource("permissions")
+  void everyDocumentedPermissionIsNeeded(String name, String permission) {
+    assertRefused(
+        documentedOperations(storeOf(DocumentedUser.named(name).without(permission)), name));
   }
 
   @ParameterizedTest
@@ -192,7 +196,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
   }
 
   @Test
-  void aUserWhoMayNotFenceTakesNothing() {
+  void fencedAcquireWithoutPermissionWritesNothing() {
     RedisLockStore store = storeOf("plain");
 
     StoreFailure refused = assertRefused(store.acquire(AB, ALICE, "", LONG, true));
@@ -202,12 +206,11 @@ class LeastPrivilegeTest extends StoreOnRedis {
     assertThat(acquire(store, AB, ALICE)).isInstanceOf(Granted.class);
   }
 
-  /** Redis takes nothing back that a script did before it was refused. */
+  /** Redis does not roll back what a script wrote before it was rejected. */
   @ParameterizedTest
   @ValueSource(strings = {"+hset", "+pexpireat", "+set", "+zadd"})
-  @DisplayName("G2: a user who lacks a right leaves nothing behind")
-  void aScriptThatIsRefusedHalfWayLeavesNothing(String right) {
-    RedisLockStore store = storeOf(DocumentedUser.named("shared").without(right));
+  void scriptRejectedHalfwayLeavesNoKeys(String permission) {
+    RedisLockStore store = storeOf(DocumentedUser.named("shared").without(permission));
     ReactiveLocker locker = ReactiveLocker.create(store);
 
     assertThatThrownBy(() -> result(locker.tryAcquire("lock:a", OPTIONS.shared(true))))
@@ -217,9 +220,9 @@ class LeastPrivilegeTest extends StoreOnRedis {
     await().until(() -> server.commandAsLong("EXISTS", "lock:a", "lock:a:shared") == 0);
   }
 
-  /** It cannot share a key itself, so the holders are others. */
+  /** The user cannot take a shared lock itself, so another user holds it. */
   @Test
-  void aUserWhoMayNotShareWaitsForThoseWhoDo() {
+  void userWithoutSharedLockPermissionsWaitsForReaders() {
     LockStore shared = storeOn(server).in(new Mode(Mode.UNLIMITED, false));
     result(shared.acquire(A, ALICE, "", LONG, false));
 
@@ -231,7 +234,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
   }
 
   @Test
-  void aUserWhoMayNotAskForHealthStillLocksAndLooks() {
+  void userWithoutHealthPermissionCanAcquireAndInspect() {
     RedisLockStore store = storeOf("plain");
 
     assertRefused(store.health());
@@ -240,7 +243,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
   }
 
   @Test
-  void operatorTakesNothing() {
+  void adminUserCannotAcquire() {
     RedisLockStore store = storeOf("operator");
 
     assertRefused(store.acquire(A, BOB, "", LONG, false));
@@ -257,8 +260,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("G9: the documented user is woken by Redis")
-  void documentedUserIsWoken() {
+  void documentedUserCanEnableTracking() {
     RedisLockStore store = storeOf("woken");
     acquire(store, A, ALICE);
     Disposable waiter = store.wakeUps(A).subscribe();
@@ -269,8 +271,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B83: a waiter that may not be woken tries again by itself, and gets the lock")
-  void aWaiterThatMayNotBeWokenGetsTheLock() {
+  void waiterWithoutTrackingPermissionAcquiresByPolling() {
     ReactiveLocker holder = ReactiveLocker.create(storeOf("plain"));
     Lock held = holder.acquire("lock:a", OPTIONS).block(LIMIT);
     ReactiveLocker other = ReactiveLocker.create(storeOn(user.at(server.uri())));
@@ -279,7 +280,7 @@ class LeastPrivilegeTest extends StoreOnRedis {
         .until(
             () ->
                 other.activity().stream()
-                    .anyMatch(one -> one.state() == LockActivity.State.WAITING));
+                    .anyMatch(activity -> activity.state() == LockActivity.State.WAITING));
 
     held.release().block(LIMIT);
 

@@ -13,9 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.test.StepVerifier;
 
-/** What a listing reads from Redis, beyond the contract. */
+/** Redis-specific behavior of listing locks, beyond the store contract. */
 @ExtendWith(RedisExtension.class)
-class ListingTest extends StoreOnRedis {
+class ListingTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -28,7 +28,7 @@ class ListingTest extends StoreOnRedis {
   @Test
   void emptyPrefixListsOnlyLocksBelowTheKeyPrefix() {
     RedisLockStore prefixed =
-        closedAtTheEnd(
+        closedAfterTest(
             RedisLockStore.builder(client, RedisURI.create(server.uri())).keyPrefix("l*:").build());
     acquire(prefixed, A, ALICE);
     acquire(store, B, ALICE);

@@ -35,10 +35,11 @@ class LoadBalancerTest {
   private final DocumentedUser user = DocumentedUser.named("app");
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
-    return store.acquire(LockKeys.of(key), StoreOnRedis.ALICE, "", Duration.ofHours(1), false);
+    return store.acquire(
+        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
   }
 
-  private RedisLockStore started(boolean isList) {
+  private RedisLockStore startedStore(boolean isList) {
     user.createOn(first);
     user.createOn(second);
     RedisURI uri = user.at(address.uri());
@@ -47,32 +48,32 @@ class LoadBalancerTest {
             ? RedisLockStore.builder(lockers.client(), List.of(uri))
             : RedisLockStore.builder(lockers.client(), uri);
     RedisLockStore store = lockers.store(builder.keyPrefix("lock:").build());
-    OnPair.inTime(acquire(store, "first"));
+    ReplicaPairTestBase.withRetries(acquire(store, "first"));
     return store;
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void addressMovesOnlyAfterTheStoreHasFoundTheDemotion(boolean isList) {
-    RedisLockStore store = started(isList);
+  void storeFollowsAddressThatMovesAfterDemotionWasDetected(boolean isList) {
+    RedisLockStore store = startedStore(isList);
     first.command("REPLICAOF", second.host(), "" + second.port());
     await()
         .atMost(LIMIT)
         .until(
             () ->
-                StoreOnRedis.failure(acquire(store, "refused"))
+                RedisStoreTestBase.failure(acquire(store, "refused"))
                     .getMessage()
                     .contains("No reachable server is the primary"));
 
     address.leadTo(second);
 
-    OnPair.inTime(acquire(store, "next"));
+    ReplicaPairTestBase.withRetries(acquire(store, "next"));
     assertThat(second.commandAsLong("EXISTS", "lock:next")).isOne();
   }
 
   @Test
-  void secondConnectionOfAUserWithoutInfoMovesTheFirst() {
-    RedisLockStore store = started(false);
+  void newConnectionDetectsMovedAddressWithoutInfoPermission() {
+    RedisLockStore store = startedStore(false);
     List<String> changes = new CopyOnWriteArrayList<>();
     store.primaryChanges().subscribe(changes::add);
 
@@ -81,12 +82,12 @@ class LoadBalancerTest {
 
     await().atMost(LIMIT).until(() -> !changes.isEmpty());
     waiter.dispose();
-    OnPair.inTime(acquire(store, "next"));
+    ReplicaPairTestBase.withRetries(acquire(store, "next"));
     assertThat(second.commandAsLong("EXISTS", "lock:next")).isOne();
   }
 
   @Test
-  void listedReplicaWhoseRoleIsHiddenIsNoSecondPrimary() {
+  void replicaWithHiddenRoleIsNotMistakenForSecondPrimary() {
     second.command("REPLICAOF", first.host(), "" + first.port());
     CommandProxy hiding =
         lockers.closing(

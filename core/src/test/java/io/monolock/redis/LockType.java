@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.StoreOnRedis.LONG;
-import static io.monolock.redis.StoreOnRedis.result;
+import static io.monolock.redis.RedisStoreTestBase.LONG;
+import static io.monolock.redis.RedisStoreTestBase.result;
 
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;

@@ -18,17 +18,17 @@ import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import reactor.core.publisher.Mono;
 
-/** Gives a test lockers that are closed after it, with their stores and clients. */
+/** Creates lockers, stores and clients, and closes them after each test. */
 public final class Lockers implements AfterEachCallback {
 
   public static final Duration LIMIT = Duration.ofSeconds(40);
 
-  /** Opening a connection counts as well, and takes long where all processors are busy. */
-  private static final Duration COMMAND = Duration.ofSeconds(10);
+  /** Includes opening a connection, which is slow when all processors are busy. */
+  private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(10);
 
   private final Deque<Runnable> toClose = new ArrayDeque<>();
 
-  /** A locker on one server. */
+  /** Creates a locker on a single server. */
   public ReactiveLocker on(String uri) {
     return on(RedisURI.create(uri));
   }
@@ -42,7 +42,7 @@ public final class Lockers implements AfterEachCallback {
   }
 
   public ReactiveLocker over(LockStore store) {
-    return over(store, COMMAND);
+    return over(store, COMMAND_TIMEOUT);
   }
 
   public ReactiveLocker over(LockStore store, Duration commandTimeout) {
@@ -51,13 +51,13 @@ public final class Lockers implements AfterEachCallback {
     return locker;
   }
 
-  /** A store for which there is no locker that closes it. */
+  /** Registers a store that no locker will close. */
   public <S extends LockStore> S store(S store) {
     toClose.push(() -> store.close().block(LIMIT));
     return store;
   }
 
-  /** Closes a server, or what stands before it, when all is closed that was opened after it. */
+  /** Registers a server or proxy. Resources are closed in reverse order of registration. */
   public <C extends AutoCloseable> C closing(C resource) {
     toClose.push(
         () -> {

@@ -57,7 +57,7 @@ import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** The order and the cost of long queues, measured in commands and wake-ups. */
 @ExtendWith(RedisExtension.class)
-class LongQueueTest extends StoreOnRedis {
+class LongQueueTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -74,7 +74,7 @@ class LongQueueTest extends StoreOnRedis {
   /** Delayed wake-ups of this store happen only when a test advances the time. */
   private RedisLockStore storeInVirtualTime() {
     RedisURI uri = RedisURI.create(server.uri());
-    return closedAtTheEnd(new RedisLockStore(RedisLockStore.builder(client, uri), time));
+    return closedAfterTest(new RedisLockStore(RedisLockStore.builder(client, uri), time));
   }
 
   private List<RedisLockStore> storesInVirtualTime(int count) {
@@ -209,7 +209,7 @@ class LongQueueTest extends StoreOnRedis {
 
   @ParameterizedTest
   @EnumSource(names = {"FAIR", "PERMIT"})
-  void releaseWakesOnlyWaitersThatFitAndADepartureOnlyThoseThatItBlocked(LockType type) {
+  void releaseWakesOnlyWaitersThatFitAndLeaveOnlyItsSuccessors(LockType type) {
     withinEntryTtl(
         () -> {
           // One store queues only two waiters for a full semaphore.
@@ -243,12 +243,13 @@ class LongQueueTest extends StoreOnRedis {
         () -> {
           RedisLockStore waiting = storeInVirtualTime();
           LockStore semaphore = store.in(new Mode(permits, true));
-          LockStore ofLast = waiting.in(new Mode(permits, true));
+          LockStore lastWaiterSemaphore = waiting.in(new Mode(permits, true));
           int last = permits + stuck - 1;
           AtomicInteger wakeUps = new AtomicInteger();
           Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt = i -> attemptsOn(i == last ? ofLast : semaphore).apply(i);
+          IntFunction<Grant> attempt =
+              i -> attemptsOn(i == last ? lastWaiterSemaphore : semaphore).apply(i);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .hasOnlyElementsOfType(Busy.class);
           // The first call of the script that tracks a ticket takes two round trips.
@@ -269,7 +270,10 @@ class LongQueueTest extends StoreOnRedis {
         });
   }
 
-  /** All earlier waiters are stuck, except the holders and those from one number to another. */
+  /**
+   * All earlier waiters are stuck, except the holders and the waiters from {@code from} to {@code
+   * to}.
+   */
   @ParameterizedTest
   @CsvSource({
     "3,  3,  0, 1,  1,  true",
@@ -285,11 +289,12 @@ class LongQueueTest extends StoreOnRedis {
         () -> {
           RedisLockStore waiting = storeInVirtualTime();
           LockStore semaphore = store.in(new Mode(permits, true));
-          LockStore ofLast = waiting.in(new Mode(permits, true));
+          LockStore lastWaiterSemaphore = waiting.in(new Mode(permits, true));
           AtomicInteger wakeUps = new AtomicInteger();
           Disposable waiter = subscribe(waiting, last, wakeUps);
           acquire(store, A, ALICE);
-          IntFunction<Grant> attempt = i -> attemptsOn(i == last ? ofLast : semaphore).apply(i);
+          IntFunction<Grant> attempt =
+              i -> attemptsOn(i == last ? lastWaiterSemaphore : semaphore).apply(i);
           assertThat(IntStream.rangeClosed(0, last).mapToObj(attempt))
               .allMatch(Busy.class::isInstance);
           PLAIN.release(store, A, ALICE);
@@ -348,7 +353,7 @@ class LongQueueTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(strings = {"holder", "entry", "overflow entry"})
-  void permitWaiterIsToldOfTheFirstExpiryThatCouldAdmitIt(String expiring) {
+  void permitWaiterReceivesFirstExpiryThatCouldAdmitIt(String expiring) {
     withinEntryTtl(
         () -> {
           LockStore semaphore = store.in(new Mode(20, true));
@@ -378,7 +383,6 @@ class LongQueueTest extends StoreOnRedis {
         });
   }
 
-  /** Subscribes the first waiters, and returns once each has had its initial wake-up. */
   private static IntFunction<Grant> attemptsOn(LockStore semaphore) {
     return i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
   }
@@ -393,6 +397,7 @@ class LongQueueTest extends StoreOnRedis {
     return subscription;
   }
 
+  /** Subscribes the first waiters, and returns once each has had its initial wake-up. */
   private static Disposable subscribe(
       List<RedisLockStore> stores, int waiters, Set<Integer> woken) {
     Disposable subscriptions =
@@ -412,12 +417,12 @@ class LongQueueTest extends StoreOnRedis {
   @ParameterizedTest
   @ValueSource(ints = {1, 20})
   void waiterIsWokenIfItsPredecessorMovesBackBeforeItsTicketIsTracked(int waiters) {
-    CompletableFuture<Void> passage = new CompletableFuture<>();
+    CompletableFuture<Void> unblocked = new CompletableFuture<>();
     String ticket = "lock:a" + KeyNames.ticket(token(waiters - 1));
     CommandProxy.Rule stallsTracking =
         command -> {
           if (command.contains(ticket)) {
-            passage.join();
+            unblocked.join();
           }
           return Optional.empty();
         };
@@ -432,7 +437,7 @@ class LongQueueTest extends StoreOnRedis {
 
       Turn later = new Turn(Duration.ZERO, false);
       result(FAIR.of(store).acquire(A, token(waiters - 1), "", LONG, false, later));
-      passage.complete(null);
+      unblocked.complete(null);
       // The first call of the script that tracks a ticket takes two round trips.
       receivePushes(waiting);
       receivePushes(waiting);
@@ -440,7 +445,7 @@ class LongQueueTest extends StoreOnRedis {
       assertThat(wakeUps).hasPositiveValue();
       result(waiting.close());
     } finally {
-      passage.complete(null);
+      unblocked.complete(null);
     }
   }
 
@@ -498,7 +503,7 @@ class LongQueueTest extends StoreOnRedis {
     PLAIN.release(store, A, ALICE);
 
     assertThat(late).succeedsWithin(LONG).isEqualTo(40);
-    assertThat(first).allSatisfy(one -> assertThat(one).succeedsWithin(LONG));
+    assertThat(first).allSatisfy(future -> assertThat(future).succeedsWithin(LONG));
     result(locker.close());
   }
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Eviction of single keys, and holders that expire without a release. */
 @ExtendWith(RedisExtension.class)
-class LostKeysTest extends StoreOnRedis {
+class LostKeysTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -80,7 +80,7 @@ class LostKeysTest extends StoreOnRedis {
   }
 
   @Test
-  void unknownHoldersBlockPermitsOnlyUntilTheirTtlEnds() {
+  void unknownHoldersBlockPermitsOnlyUntilTheyExpire() {
     PERMIT.acquire(store, A, ALICE);
     server.command("DEL", "lock:a:shared");
     assertThat(PERMIT.acquire(store, A, token(0))).isInstanceOf(Busy.class);

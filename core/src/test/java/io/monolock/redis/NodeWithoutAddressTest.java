@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A node that came back without its files: the others go on to name it, without an address. */
+/** A node restarted without its files, which the other nodes still list, flagged {@code noaddr}. */
 class NodeWithoutAddressTest {
 
   private static final LockOptions OPTIONS =
@@ -29,7 +29,7 @@ class NodeWithoutAddressTest {
 
   @RegisterExtension private final Lockers lockers = new Lockers();
 
-  private static void loseItsFiles(ServerNode node, ServerNode other) {
+  private static void restartWithoutFiles(ServerNode node, ServerNode other) {
     node.server().restartEmpty();
     await()
         .atMost(LIMIT)
@@ -45,13 +45,13 @@ class NodeWithoutAddressTest {
   }
 
   @Test
-  void aReplicaWithoutAnAddressIsNoTrouble() {
+  void replicaWithoutAddressDoesNotAffectLocks() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
-    loseItsFiles(cluster.nodes().get(5), cluster.nodes().get(0));
+    restartWithoutFiles(cluster.nodes().get(5), cluster.nodes().get(0));
     RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
     ReactiveLocker locker = lockers.over(store);
-    for (ServerNode master : cluster.masters()) {
-      get(locker.acquire(keyOn(cluster, master), OPTIONS).flatMap(Lock::release));
+    for (ServerNode primary : cluster.masters()) {
+      get(locker.acquire(keyOn(cluster, primary), OPTIONS).flatMap(Lock::release));
     }
 
     assertThat(get(store.health()).topology()).isEqualTo("cluster");
@@ -59,21 +59,21 @@ class NodeWithoutAddressTest {
 
   @Test
   @Tag("thorough")
-  void aMasterWithoutAnAddressIsTroubleThatPasses() {
+  void primaryWithoutAddressIsTransientErrorForItsSlotsOnly() {
     RedisCluster cluster =
         lockers.closing(
             RedisCluster.start(
                 RedisServer.builder().config("cluster-require-full-coverage", "no")));
     ServerNode lost = cluster.nodes().get(0);
-    ServerNode left = cluster.nodes().get(1);
+    ServerNode healthy = cluster.nodes().get(1);
     String lostKey = keyOn(cluster, lost);
-    String leftKey = keyOn(cluster, left);
-    // its replica, which would take over
+    String healthyKey = keyOn(cluster, healthy);
+    // Kill its replica, which would otherwise take over.
     cluster.nodes().get(3).server().kill();
-    loseItsFiles(lost, left);
+    restartWithoutFiles(lost, healthy);
     ReactiveLocker locker = lockers.on(cluster);
 
-    assertThat(get(locker.acquire(leftKey, OPTIONS).flatMap(Lock::release))).isTrue();
+    assertThat(get(locker.acquire(healthyKey, OPTIONS).flatMap(Lock::release))).isTrue();
     assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> get(locker.tryAcquire(lostKey, OPTIONS)))
         .satisfies(

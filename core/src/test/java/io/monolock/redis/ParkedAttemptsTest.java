@@ -91,7 +91,7 @@ class ParkedAttemptsTest {
             .delayElement(Duration.ofMillis(5))
             .doOnNext(count -> holders.decrementAndGet())
             .doOnNext(count -> served.incrementAndGet());
-    Integer most =
+    Integer maxHolders =
         get(
             Flux.fromIterable(all)
                 .flatMap(
@@ -99,7 +99,7 @@ class ParkedAttemptsTest {
                         locker.withLock(KEY, options, body).repeat(() -> !until.getAsBoolean()))
                 .reduce(Math::max));
 
-    assertThat(most).isBetween(1, options.permits());
+    assertThat(maxHolders).isBetween(1, options.permits());
   }
 
   private String commandStatistics() {
@@ -175,7 +175,7 @@ class ParkedAttemptsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", " +blpop", " +lpush", " +blpop +lpush"})
-  void userThatLacksAPermissionKeepsWorking(String added) {
+  void aclUserWithoutParkingPermissionsKeepsWorking(String added) {
     DocumentedUser user = new DocumentedUser(PreviousVersion.user("fair").line() + added);
     user.createOn(server);
 
@@ -241,7 +241,7 @@ class ParkedAttemptsTest {
   }
 
   @Test
-  void releaseSignalsThePermitWaiterThatIsNextRatherThanTheFirstToPark() {
+  void releaseSignalsNextPermitWaiterNotFirstToPark() {
     LockStore store = notifiedStore(server.uri());
     LockStore permits = LockType.PERMIT.of(store);
     List<String> waiters = List.of("b".repeat(22), "a".repeat(22));
@@ -334,7 +334,7 @@ class ParkedAttemptsTest {
   void parkingResumesAfterAFailover() {
     ReplicaPair pair = lockers.closing(ReplicaPair.start());
     List<RedisURI> uris =
-        Stream.of(pair.primary(), pair.replica()).map(one -> RedisURI.create(one.uri())).toList();
+        Stream.of(pair.primary(), pair.replica()).map(node -> RedisURI.create(node.uri())).toList();
     CompletableFuture<Integer> grantsBefore =
         CompletableFuture.supplyAsync(
             () -> {
@@ -377,7 +377,7 @@ class ParkedAttemptsTest {
   /** A waiter whose parked attempt is stuck in the network until the test lets it through. */
   private final class StuckWaiter implements AutoCloseable {
 
-    private final CompletableFuture<Void> passage = new CompletableFuture<>();
+    private final CompletableFuture<Void> unblocked = new CompletableFuture<>();
     private final AtomicBoolean isStuck = new AtomicBoolean();
     final ReactiveLocker locker;
     CompletableFuture<Lock> result = new CompletableFuture<>();
@@ -402,14 +402,14 @@ class ParkedAttemptsTest {
     private Optional<String> stall(List<String> command) {
       if (command.get(0).equals("BLPOP")) {
         isStuck.set(true);
-        passage.join();
+        unblocked.join();
       }
       return Optional.empty();
     }
 
     @Override
     public void close() {
-      passage.complete(null);
+      unblocked.complete(null);
     }
 
     void letThrough() {

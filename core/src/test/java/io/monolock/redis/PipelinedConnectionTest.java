@@ -29,8 +29,8 @@ import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** When calls are sent, and what is known of their answers, without a server. */
-class PipelinedConnectionTest extends StoreOnRedis {
+/** Tests, without a server, when calls are flushed and how their replies are tracked. */
+class PipelinedConnectionTest extends RedisStoreTestBase {
 
   private static final Duration LIMIT = Duration.ofMillis(50);
 
@@ -52,7 +52,7 @@ class PipelinedConnectionTest extends StoreOnRedis {
   }
 
   @AfterEach
-  void endLoop() throws InterruptedException {
+  void shutDownLoop() throws InterruptedException {
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).await();
   }
 
@@ -73,7 +73,7 @@ class PipelinedConnectionTest extends StoreOnRedis {
                 });
   }
 
-  /** Whose scripts never answer, and are lost with the connection. */
+  /** Returns commands whose scripts never reply and are lost with the connection. */
   private Object commands() {
     return Proxy.newProxyInstance(
         getClass().getClassLoader(),
@@ -89,20 +89,20 @@ class PipelinedConnectionTest extends StoreOnRedis {
     return null;
   }
 
-  private void ask() {
+  private void send() {
     link.ask(Mono.never(), new BaseSubscriber<>() {});
   }
 
-  private void heard() throws InterruptedException {
+  private void receiveReply() throws InterruptedException {
     loop.submit(link::answered).await();
   }
 
-  /** Asks as those do who continue when they are answered, and waits for what comes of it. */
-  private void askInTheLoop(int questions) throws InterruptedException {
+  /** Sends calls from the event loop, as reply handlers do, and waits for the flush. */
+  private void sendFromLoop(int calls) throws InterruptedException {
     loop.submit(
             () -> {
-              for (int i = 0; i < questions; i++) {
-                ask();
+              for (int i = 0; i < calls; i++) {
+                send();
               }
             })
         .await();
@@ -115,70 +115,70 @@ class PipelinedConnectionTest extends StoreOnRedis {
   }
 
   @Test
-  void everyCallIsSentByTheLoopSoThatTheirOrderIsKept() throws InterruptedException {
+  void everyCallIsFlushedByEventLoopToKeepOrder() throws InterruptedException {
     for (int i = 0; i < 3; i++) {
-      ask();
-      heard();
+      send();
+      receiveReply();
     }
     assertThat(flushes).hasSize(3).doesNotContain(Thread.currentThread());
   }
 
   @Test
-  void callsThatFindOthersUnansweredAreSentTogetherByTheLoop() throws InterruptedException {
-    ask();
-    heard();
-    ask();
+  void callsSentWhileOthersAreInFlightShareOneFlush() throws InterruptedException {
+    send();
+    receiveReply();
+    send();
     loop.submit(() -> {}).await();
     flushes.clear();
 
-    askInTheLoop(10);
+    sendFromLoop(10);
     assertThat(flushes).hasSize(1).doesNotContain(Thread.currentThread());
-    askInTheLoop(10);
+    sendFromLoop(10);
     assertThat(flushes).hasSize(2);
   }
 
   @Test
-  void aCallThatComesWhileOthersAreSentIsSentAfterThem() throws InterruptedException {
-    ask();
-    heard();
-    ask();
+  void callMadeDuringFlushTriggersAnotherFlush() throws InterruptedException {
+    send();
+    receiveReply();
+    send();
     loop.submit(() -> {}).await();
     flushes.clear();
 
-    duringFlush = this::ask;
-    askInTheLoop(1);
+    duringFlush = this::send;
+    sendFromLoop(1);
     loop.submit(() -> {}).await();
 
     assertThat(flushes).hasSize(2);
   }
 
   @Test
-  void aCallIsSentEvenWhenTheLoopHasEnded() throws InterruptedException {
-    ask();
-    heard();
-    ask();
-    endLoop();
+  void callIsFlushedAfterEventLoopHasShutDown() throws InterruptedException {
+    send();
+    receiveReply();
+    send();
+    shutDownLoop();
     flushes.clear();
 
-    ask();
-    ask();
+    send();
+    send();
 
     assertThat(flushes).hasSize(2);
   }
 
   @Test
-  void oneThatAnswersOthersIsNotSilent() throws InterruptedException {
-    ask();
-    ask();
-    long asked = System.nanoTime();
+  void connectionIsNotSilentAfterAnyReply() throws InterruptedException {
+    send();
+    send();
+    long sentAt = System.nanoTime();
     TimeUnit.NANOSECONDS.sleep(LIMIT.toNanos());
-    assertThat(link.isSilent(asked)).isTrue();
-    heard();
-    assertThat(link.isSilent(asked)).isFalse();
+    assertThat(link.isSilent(sentAt)).isTrue();
+    receiveReply();
+    assertThat(link.isSilent(sentAt)).isFalse();
   }
 
   @Test
-  void aConnectionThatHasJustBeenOpenedIsNotOpenedAgain() {
+  void connectionThatJustOpenedIsNotOpenedAgain() {
     Race.run(
         300,
         () -> {
@@ -208,16 +208,16 @@ class PipelinedConnectionTest extends StoreOnRedis {
                         new RedisCommandExecutionException("WRONGPASS")),
             CompletableFuture::completedFuture);
 
-    Mono<Object> call = new ScriptCall<>(shared, REQUEST, (answer, over) -> answer);
+    Mono<Object> call = new ScriptCall<>(shared, REQUEST, (value, over) -> value);
 
     assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
 
   @Test
-  void aCallThatIsLostByAConnectionThatEndsIsNotForgotten() {
+  void callLostWithConnectionHasUnknownOutcome() {
     ReconnectingConnection shared =
         new ReconnectingConnection(attempt -> CompletableFuture.completedFuture(link));
-    ScriptCall<Object> call = new ScriptCall<>(shared, REQUEST, (answer, over) -> answer);
+    ScriptCall<Object> call = new ScriptCall<>(shared, REQUEST, (value, over) -> value);
     assertThat(failure(call).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
 }

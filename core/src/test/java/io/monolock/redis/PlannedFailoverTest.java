@@ -141,15 +141,15 @@ class PlannedFailoverTest {
 
   @Test
   @Tag("thorough")
-  void configurationErrorsAreNamed() {
+  void wrongPrimaryNameAndMissingPermissionAreReported() {
     RedisClient client = lockers.client();
     RedisLockStore misnamed =
         lockers.store(RedisLockStore.create(client, RedisURI.create(group.uri() + "-typo")));
     RedisLockStore denied = lockers.store(RedisLockStore.create(client, uriOfUser("-@all")));
 
-    assertThat(StoreOnRedis.failure(misnamed.warmUp()))
+    assertThat(RedisStoreTestBase.failure(misnamed.warmUp()))
         .hasMessageContaining("does not monitor a master named monolock-typo");
-    assertThat(StoreOnRedis.failure(denied.warmUp()).reason()).isEqualTo(Reason.PERMISSION);
+    assertThat(RedisStoreTestBase.failure(denied.warmUp()).reason()).isEqualTo(Reason.PERMISSION);
   }
 
   private static long subscribers(ServerNode sentinel) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 record PreviousVersion(RedisServer server) {
 
   private static final Pattern INCLUDE = Pattern.compile("(?m)^ *-- include (.+)$");
-  private static final String TTL = Long.toString(StoreOnRedis.LONG.toMillis());
+  private static final String TTL = Long.toString(RedisStoreTestBase.LONG.toMillis());
 
   static String resource(String name) {
     return resource(2, name);

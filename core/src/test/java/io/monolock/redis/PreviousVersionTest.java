@@ -29,7 +29,7 @@ import reactor.core.Disposable;
 
 /** Pins the data layout, and runs this version beside the scripts of data format 2. */
 @ExtendWith(RedisExtension.class)
-class PreviousVersionTest extends StoreOnRedis {
+class PreviousVersionTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -209,7 +209,7 @@ class PreviousVersionTest extends StoreOnRedis {
   @ParameterizedTest
   @ValueSource(
       strings = {"plain", "fenced", "shared", "fair", "woken", "operator", "app", "cluster"})
-  void onlyListingNeedsAFurtherPermission(String name) {
+  void onlyListingNeedsAnAdditionalPermission(String name) {
     assertThat(DocumentedUser.named(name).line().replace(" +scan", ""))
         .isEqualTo(PreviousVersion.user(name).line());
   }

@@ -32,7 +32,7 @@ class QueueGateTest {
   }
 
   @BeforeEach
-  void onlyTheOldestAreAdmitted() {
+  void admitOldestWaiters() {
     for (int i = 0; i < 100; i++) {
       assertThat(admit(i)).isEqualTo(i < LIMIT);
     }
@@ -54,7 +54,7 @@ class QueueGateTest {
   }
 
   @Test
-  void waitersThatMakeNoAttemptsAreForgotten() {
+  void inactiveWaitersExpire() {
     now.addAndGet(TimeUnit.SECONDS.toNanos(4));
 
     assertThat(admit(99)).isTrue();

@@ -56,7 +56,7 @@ class ReauthenticationTest {
   }
 
   @Test
-  void callsAndHealthChecksSurviveAProxyThatForgetsTheLogin() {
+  void callsAndHealthChecksSurviveProxyThatDropsLogin() {
     AtomicInteger restarts = new AtomicInteger();
     CommandProxy proxy =
         lockers.closing(

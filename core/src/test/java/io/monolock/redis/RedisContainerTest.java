@@ -6,9 +6,9 @@ import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.junit.jupiter.Container;
 import org.testcontainers.junit.jupiter.Testcontainers;
 
-/** The contract and the storm on Redis from its image; skipped where there is no Docker. */
+/** Runs the container tests on the Redis image. Skipped without Docker. */
 @Testcontainers(disabledWithoutDocker = true)
-class RedisContainerTest extends OnContainer {
+class RedisContainerTest extends ContainerTestBase {
 
   @Container private static final GenericContainer<?> SERVER = container("redis:8");
 

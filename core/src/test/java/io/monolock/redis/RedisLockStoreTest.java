@@ -8,9 +8,9 @@ import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** The contract of a store, on a real Redis. */
+/** Runs the store contracts on a standalone Redis server. */
 @ExtendWith(RedisExtension.class)
-class RedisLockStoreTest extends StoreOnRedis implements AllStoreContracts {
+class RedisLockStoreTest extends RedisStoreTestBase implements AllStoreContracts {
 
   private RedisLockStore store;
 

@@ -22,7 +22,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -58,8 +57,7 @@ class RefreshAtScaleTest {
 
   @Test
   @Timeout(300)
-  @DisplayName("B11: 20,000 locks on a slow network are all refreshed, and not all at once")
-  void manyLocksAreKeptAlive(RedisServer server) {
+  void refreshesOfManyLocksAreSpreadOutOnSlowNetwork(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       proxy.delayReplies(Duration.ofMillis(50));
       RedisClient client = RedisClient.create();
@@ -67,7 +65,7 @@ class RefreshAtScaleTest {
           ReactiveLocker.builder(
                   counting(RedisLockStore.create(client, RedisURI.create(proxy.uri()))))
               .observer(observer)
-              .commandTimeout(TTL) // all are acquired at once, however slow the machine is
+              .commandTimeout(TTL) // all locks are acquired at once, however slow the machine is
               .build();
       try {
         for (int i = 0; i < LOCKS; i++) {
@@ -89,7 +87,7 @@ class RefreshAtScaleTest {
     }
   }
 
-  /** Counts refreshes when they are sent: a busy machine tells of them in heaps. */
+  /** Counts refreshes when they are sent, because a busy machine reports them in bursts. */
   private LockStore counting(LockStore store) {
     return new DelegatingLockStore(store) {
       @Override

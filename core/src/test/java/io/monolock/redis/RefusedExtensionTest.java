@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What a holder is told when its server refuses an extension for good. */
+/** The error that a holder receives when its server permanently rejects extensions. */
 class RefusedExtensionTest {
 
   private static final LockOptions OPTIONS =
@@ -26,7 +26,7 @@ class RefusedExtensionTest {
 
   @Test
   @Tag("thorough")
-  void aRefusalThatWillNotPassIsNotCalledUnreachable() {
+  void permanentlyRejectedRefreshIsReportedAsRefused() {
     RedisServer server = lockers.closing(RedisServer.start());
     ReactiveLocker locker = lockers.on(server.uri());
     get(locker.acquire("warm-up", OPTIONS));

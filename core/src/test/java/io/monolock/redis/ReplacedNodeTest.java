@@ -16,7 +16,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A managed cluster replaces a node and keeps its name: a server is not its address. */
+/** A managed cluster replaces a node and keeps its address. */
 class ReplacedNodeTest {
 
   private static final LockOptions OPTIONS =
@@ -25,8 +25,8 @@ class ReplacedNodeTest {
   @RegisterExtension private final Lockers lockers = new Lockers();
 
   /**
-   * Lets a replica take the place of its master and its address. Connections that are open still
-   * lead to the old node, which now says that all slots have moved to the very address.
+   * Lets a replica take over the role and the address of its primary. Open connections still lead
+   * to the old node, which now redirects all slots to that same address.
    */
   private static void replace(RedisCluster cluster, ServerNode old, ServerNode replica) {
     old.proxy().leadTo(replica.server());
@@ -35,10 +35,10 @@ class ReplacedNodeTest {
     String address = old.host() + ":" + old.port();
     await()
         .atMost(LIMIT)
-        .until(() -> moved(old).endsWith(address) && cluster.masters().contains(replica));
+        .until(() -> replyToGet(old).endsWith(address) && cluster.masters().contains(replica));
   }
 
-  private static String moved(ServerNode node) {
+  private static String replyToGet(ServerNode node) {
     try {
       return "" + node.server().command("GET", "order:1");
     } catch (RedisCommandExecutionException e) {
@@ -47,7 +47,7 @@ class ReplacedNodeTest {
   }
 
   @Test
-  void locksAreHeldAndTakenWhereANodeIsReplacedBehindItsAddress() {
+  void locksKeepWorkingWhenNodeIsReplacedBehindSameAddress() {
     RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
     ServerNode old = cluster.ownerOf("order:1");
     ServerNode replica = cluster.replicasOf(old).get(0);
@@ -56,7 +56,7 @@ class ReplacedNodeTest {
 
     replace(cluster, old, replica);
     boolean isFree = get(lockers.on(cluster).tryAcquire("order:1", OPTIONS).hasElement());
-    assertThat(isFree).as("free to a client that comes later").isFalse();
+    assertThat(isFree).as("free for a new client").isFalse();
 
     assertThat(get(locker.acquire("{order:1}:more", OPTIONS).flatMap(Lock::release))).isTrue();
     get(held.extend(Duration.ofSeconds(30)));

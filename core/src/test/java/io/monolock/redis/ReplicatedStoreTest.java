@@ -12,9 +12,9 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 
-/** The contract of a store whose grants wait for a replica. */
+/** Runs the store contracts with grants that wait for a replica. */
 @Tag("thorough")
-class ReplicatedStoreTest extends StoreOnRedis implements AllStoreContracts {
+class ReplicatedStoreTest extends RedisStoreTestBase implements AllStoreContracts {
 
   private static ReplicaPair pair;
 
@@ -34,7 +34,7 @@ class ReplicatedStoreTest extends StoreOnRedis implements AllStoreContracts {
   void createStore() {
     pair.primary().command("FLUSHALL");
     store =
-        closedAtTheEnd(
+        closedAfterTest(
             RedisLockStore.builder(
                     client,
                     Stream.of(pair.primary(), pair.replica())

@@ -25,9 +25,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The scripts as they are, without the Java code that calls them correctly. */
+/** Tests the Lua scripts directly, without the Java code that supplies valid arguments. */
 @ExtendWith(RedisExtension.class)
-class ScriptsTest extends StoreOnRedis {
+class ScriptsTest extends RedisStoreTestBase {
 
   private final RedisServer server;
 
@@ -85,7 +85,7 @@ class ScriptsTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(strings = {"-1", "abc", "", "1.5", "99999999999999999999"})
-  void aTimeToKeepThatIsNoneIsRefusedAndNothingIsTouched(String keepFor) {
+  void invalidKeepForIsRejectedAndChangesNothing(String keepFor) {
     server.command("SET", "lock:a", ALICE, "PX", "60000");
     assertError("release", List.of("lock:a"), ALICE, keepFor);
     assertError(
@@ -94,7 +94,7 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   @Test
-  void theAnswersAreAsTheScriptsSay() {
+  void scriptsReturnDocumentedReplyCodes() {
     List<String> a = List.of("lock:a");
     List<String> ab = List.of("lock:a", "lock:b");
     assertThat(eval("acquire", a, ALICE, "", "60000", "0", "0")).isEqualTo(2L);
@@ -127,7 +127,7 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   @Test
-  void lookingTakesNothing() {
+  void checkOnlyAcquireWritesNothing() {
     List<String> ab = List.of("lock:a", "lock:b");
     assertThat(eval("acquire", ab, ALICE, "", "60000", "0", "2")).isEqualTo(2L);
     assertThat(server.commandAsLong("DBSIZE")).isZero();
@@ -141,7 +141,7 @@ class ScriptsTest extends StoreOnRedis {
 
   @Test
   void eachScriptDocumentsItsKeysAndResult() {
-    for (String script : all()) {
+    for (String script : allScripts()) {
       String header =
           source(script)
               .lines()
@@ -156,7 +156,7 @@ class ScriptsTest extends StoreOnRedis {
 
   @Test
   void noScriptReadsAnArgumentByPosition() {
-    assertThat(all())
+    assertThat(allScripts())
         .allSatisfy(script -> assertThat(source(script)).doesNotContainPattern("ARGV\\[\\d"));
   }
 
@@ -172,9 +172,9 @@ class ScriptsTest extends StoreOnRedis {
   }
 
   @Test
-  void aModuleDeclaresOnlyItsOwnTable() {
+  void moduleDeclaresOnlyItsOwnTable() {
     assertThat(
-            all().stream()
+            allScripts().stream()
                 .map(ScriptsTest::source)
                 .filter(text -> text.matches("(?s)[^\n]*\n-- Module .*")))
         .isNotEmpty()
@@ -182,9 +182,9 @@ class ScriptsTest extends StoreOnRedis {
             text -> assertThat(text.lines().filter(line -> line.startsWith("local "))).hasSize(1));
   }
 
-  /** Which have only the resources that are named to them. */
+  /** A native image contains only the resources that its configuration lists. */
   @Test
-  void nativeImagesHaveEach() throws IOException {
+  void nativeImageConfigIncludesEveryScript() throws IOException {
     String file = "/META-INF/native-image/io.monolock/monolock-core/resource-config.json";
     String config;
     try (InputStream resource = ScriptsTest.class.getResourceAsStream(file)) {
@@ -193,14 +193,14 @@ class ScriptsTest extends StoreOnRedis {
     Matcher pattern = Pattern.compile("\"pattern\": \"(.+)\"").matcher(config);
 
     assertThat(pattern.find()).isTrue();
-    assertThat(all())
+    assertThat(allScripts())
         .allSatisfy(
             script ->
                 assertThat("io/monolock/redis/" + script + ".lua")
                     .matches(pattern.group(1).replace("\\\\", "\\")));
   }
 
-  private static List<String> all() {
+  private static List<String> allScripts() {
     try (Stream<Path> files =
         Files.list(Path.of(ScriptsTest.class.getResource("acquire.lua").toURI()).getParent())) {
       List<String> names =
@@ -223,10 +223,10 @@ class ScriptsTest extends StoreOnRedis {
               + "|'[A-Z]+', KEYS\\[[\\w.]+\\](,.*)?",
           Pattern.DOTALL);
 
-  /** Some services read scripts, and refuse those whose calls hide which keys they are for. */
+  /** Some managed services inspect scripts and reject calls whose keys are not evident. */
   @Test
   void eachCallNamesItsCommandAndItsKey() {
-    for (String script : all()) {
+    for (String script : allScripts()) {
       String code = source(script).replaceAll("--.*", "");
       assertThat(code).as(script).doesNotContain("redis[", "redis.call,", "redis.pcall,");
       assertThat(CALL.matcher(code).results().map(call -> call.group(1)))

@@ -29,7 +29,7 @@ import reactor.core.publisher.Mono;
 
 /** The work that semaphores cause in Redis is bounded, whatever their waiters and weights. */
 @ExtendWith(RedisExtension.class)
-class SemaphoreLoadTest extends StoreOnRedis {
+class SemaphoreLoadTest extends RedisStoreTestBase {
 
   private static final int HOLDERS = 20;
   private static final int WEIGHT = 5_000;
@@ -55,18 +55,18 @@ class SemaphoreLoadTest extends StoreOnRedis {
   }
 
   @Test
-  void noScriptIsSentMoreHeavyHoldersThanFitItsBound() {
+  void batchesOfHeavyHoldersAreLimitedByWeight() {
     acquireAll();
-    AtomicLong most = new AtomicLong();
+    AtomicLong maxTokensPerScript = new AtomicLong();
     CommandProxy.Rule countsTokens =
         command -> {
           long tokens = command.stream().filter(word -> word.startsWith("waiter-")).count();
-          most.accumulateAndGet(tokens, Math::max);
+          maxTokensPerScript.accumulateAndGet(tokens, Math::max);
           return Optional.empty();
         };
     try (CommandProxy proxy = CommandProxy.before(server, () -> countsTokens)) {
       RedisLockStore observed =
-          closedAtTheEnd(RedisLockStore.create(client, RedisURI.create(proxy.uri())));
+          closedAfterTest(RedisLockStore.create(client, RedisURI.create(proxy.uri())));
       result(observed.warmUp());
       LockStore heavy = observed.in(BUDGET).weighted(WEIGHT);
 
@@ -74,12 +74,12 @@ class SemaphoreLoadTest extends StoreOnRedis {
       assertThat(forAllHolders(i -> heavy.release(A, token(i), Duration.ZERO))).containsOnly(true);
     }
 
-    assertThat(most).hasValueBetween(1, 3);
+    assertThat(maxTokensPerScript).hasValueBetween(1, 3);
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
 
   @Test
-  void scriptsBoundBatchesOfHoldersWhoseWeightTheSenderDoesNotKnow() {
+  void scriptsLimitBatchesWhenSenderDoesNotKnowWeights() {
     acquireAll();
     LockStore unweighted = store.in(BUDGET);
     long before = calls(server, "evalsha");

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Mono;
 
-/** What the Sentinels' answers do to a store, and what asking them does to the application. */
+/** How Sentinel replies affect a store, and how querying the Sentinels affects the application. */
 class SentinelMonitoringTest {
   @RegisterExtension final Lockers lockers = new Lockers();
 
@@ -33,7 +33,8 @@ class SentinelMonitoringTest {
   private final RedisURI uri = RedisURI.create(group.uri());
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
-    return store.acquire(LockKeys.of(key), StoreOnRedis.ALICE, "", Duration.ofHours(1), false);
+    return store.acquire(
+        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
   }
 
   @Test
@@ -44,7 +45,7 @@ class SentinelMonitoringTest {
     get(acquire(store, "first"));
     RedisServer third = group.sentinels().get(2).server();
     CompletableFuture<String> change = store.primaryChanges().next().toFuture();
-    // Long enough for two polls, of which the store must have seen the first answer.
+    // Long enough for two polls, so the store has processed the reply to the first.
     await().during(Duration.ofSeconds(2)).atMost(LIMIT).until(() -> !change.isDone());
 
     third.command("SENTINEL", "REMOVE", group.masterName());
@@ -80,12 +81,12 @@ class SentinelMonitoringTest {
       thread.setContextClassLoader(original);
     }
 
-    ClassLoader ofEventLoop =
+    ClassLoader eventLoopClassLoader =
         get(
             acquire(store, "first")
                 .mapNotNull(any -> Thread.currentThread().getContextClassLoader()));
 
-    assertThat(ofEventLoop).isSameAs(application);
+    assertThat(eventLoopClassLoader).isSameAs(application);
     assertThat(commands).contains("EVALSHA").doesNotContain("SENTINEL", "SUBSCRIBE");
   }
 }

@@ -10,10 +10,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** The contract of a store, on the master that Sentinels name. */
+/** Runs the store contracts on a primary discovered through Sentinel. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class SentinelStoreTest extends StoreOnRedis implements AllStoreContracts {
+class SentinelStoreTest extends RedisStoreTestBase implements AllStoreContracts {
 
   private RedisLockStore store;
 

@@ -21,7 +21,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -30,14 +29,14 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
-/** Locks on the master that Sentinels name, which becomes another one. */
+/** Locks on a primary discovered through Sentinel, across failovers. */
 @ExtendWith({RedisExtension.class, DroppedSignals.class})
 class SentinelTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final String KEY = "order:42";
 
-  /** Longer than a waiter waits, so that it is served only if a release wakes it. */
+  /** Longer than {@code waitAtMost}, so a waiter is served only if a release wakes it. */
   private static final Duration TTL = Duration.ofMinutes(5);
 
   private static final LockOptions OPTIONS = LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(50));
@@ -79,7 +78,7 @@ class SentinelTest {
     return mono.block(LIMIT);
   }
 
-  private static Lock granted(CompletableFuture<Lock> waiter) throws Exception {
+  private static Lock awaitGrant(CompletableFuture<Lock> waiter) throws Exception {
     return waiter.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
@@ -89,15 +88,15 @@ class SentinelTest {
     return lock;
   }
 
-  /** Waits for the key, and is woken or not served at all. */
-  private CompletableFuture<Lock> waitingToBeWoken() {
+  /** Starts a waiter that never polls, so only a wake-up can serve it. */
+  private CompletableFuture<Lock> startWaiterWithoutPolling() {
     CompletableFuture<Lock> waiter =
-        waiting(OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1))));
+        startWaiter(OPTIONS.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1))));
     Lockers.awaitTrackingClient(sentinels.master().server());
     return waiter;
   }
 
-  private CompletableFuture<Lock> waiting(LockOptions options) {
+  private CompletableFuture<Lock> startWaiter(LockOptions options) {
     CompletableFuture<Lock> waiter = other.acquire(KEY, options).toFuture();
     await()
         .atMost(LIMIT)
@@ -108,7 +107,8 @@ class SentinelTest {
     return waiter;
   }
 
-  private void assertHeldAndHandedOn(Lock lock, CompletableFuture<Lock> waiter) throws Exception {
+  private void assertStillHeldThenHandOff(Lock lock, CompletableFuture<Lock> waiter)
+      throws Exception {
     await()
         .ignoreExceptions()
         .atMost(LIMIT)
@@ -117,9 +117,9 @@ class SentinelTest {
     assertThat(lock.isValid()).isTrue();
     assertThat(get(other.tryAcquire(KEY, OPTIONS).onErrorComplete())).isNull();
     assertThat(get(lock.release())).isTrue();
-    assertThat(granted(waiter).isValid()).isTrue();
-    // the first answer may be lost with a connection that was dead without a sign
-    get(granted(waiter).release().onErrorComplete());
+    assertThat(awaitGrant(waiter).isValid()).isTrue();
+    // The first reply may be lost on a connection that died silently.
+    get(awaitGrant(waiter).release().onErrorComplete());
     await()
         .atMost(LIMIT)
         .until(() -> sentinels.master().server().commandAsLong("EXISTS", KEY) == 0);
@@ -127,42 +127,39 @@ class SentinelTest {
 
   @Test
   @Tag("thorough")
-  @DisplayName("B74, G9: locks outlive a master that is killed, and a waiter is woken")
-  void aLockOutlivesAMasterThatIsKilled() throws Exception {
+  void lockSurvivesKilledPrimaryAndWaiterIsWoken() throws Exception {
     Lock lock = replicatedLock();
-    CompletableFuture<Lock> waiter = waitingToBeWoken();
+    CompletableFuture<Lock> waiter = startWaiterWithoutPolling();
 
     ServerNode former = sentinels.killMaster();
     sentinels.awaitNewMaster(former);
 
-    assertHeldAndHandedOn(lock, waiter);
+    assertStillHeldThenHandOff(lock, waiter);
     sentinels.restart(former);
   }
 
   @Test
-  @DisplayName("B73, B74, G9: locks outlive a fail-over that is ordered")
   @Tag("thorough")
-  void aLockOutlivesAnOrderedFailOver() throws Exception {
+  void lockSurvivesManualFailoverAndWaiterIsWoken() throws Exception {
     Lock lock = replicatedLock();
-    CompletableFuture<Lock> waiter = waitingToBeWoken();
+    CompletableFuture<Lock> waiter = startWaiterWithoutPolling();
 
     sentinels.failOver();
 
-    assertHeldAndHandedOn(lock, waiter);
+    assertStillHeldThenHandOff(lock, waiter);
   }
 
   @Test
   @Tag("thorough")
-  @DisplayName("B74, B101: locks outlive a master that hangs, and comes back as one")
-  void aLockOutlivesAMasterThatHangs() throws Exception {
+  void lockSurvivesHangingPrimaryThatLaterResumes() throws Exception {
     Lock lock = replicatedLock();
-    CompletableFuture<Lock> waiter = waiting(OPTIONS);
+    CompletableFuture<Lock> waiter = startWaiter(OPTIONS);
 
     ServerNode former = sentinels.master();
     former.server().pause();
     sentinels.awaitNewMaster(former);
 
-    assertHeldAndHandedOn(lock, waiter);
+    assertStillHeldThenHandOff(lock, waiter);
     former.server().resume();
     sentinels.awaitSettled();
     assertThat(get(get(locker.acquire(KEY, OPTIONS)).release())).isTrue();
@@ -170,8 +167,7 @@ class SentinelTest {
 
   @Test
   @Tag("thorough")
-  @DisplayName("G10: calls that come while the master fails are served by the next one")
-  void callsDuringTheFailOverAreServed() {
+  void callsDuringFailoverAreServedByNewPrimary() {
     get(get(locker.acquire(KEY, OPTIONS)).release());
     ServerNode former = sentinels.killMaster();
 
@@ -182,15 +178,14 @@ class SentinelTest {
             .block(LIMIT);
 
     assertThat(released).hasSize(50).doesNotContain(false);
-    // what was in doubt is released once more
+    // Commands in doubt cause repeated releases.
     await().atMost(LIMIT).until(() -> locker.activity().isEmpty());
     sentinels.restart(former);
   }
 
   @Test
   @Tag("thorough")
-  @DisplayName("G6: a body ends with its own result though the master has changed meanwhile")
-  void aBodyEndsWithItsResult() {
+  void bodyResultIsEmittedDespiteFailover() {
     Mono<String> work =
         locker.withLock(
             KEY,
@@ -218,7 +213,7 @@ class SentinelTest {
   }
 
   @Test
-  void aSentinelThatHangsIsPassedOver() {
+  void hangingSentinelIsSkipped() {
     ServerNode hung = sentinels.sentinels().get(0);
     hung.server().pause();
 

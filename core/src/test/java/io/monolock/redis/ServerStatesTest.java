@@ -25,8 +25,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** Servers that do not do what they are asked, and say why. */
-class ServerStatesTest extends StoreOnRedis {
+/** Servers that reject commands with an error reply, because of their state or permissions. */
+class ServerStatesTest extends RedisStoreTestBase {
 
   private final RedisServer server =
       RedisServer.builder().config("repl-diskless-sync-delay", "0").start();
@@ -59,9 +59,8 @@ class ServerStatesTest extends StoreOnRedis {
             .build());
   }
 
-  /** B79 */
   @Test
-  void aReplicaNeverSaysNoItSaysThatItIsAReplica() {
+  void replicaFailsEveryCallInsteadOfReportingKeyState() {
     try (RedisServer replica = RedisServer.start()) {
       replica.command("REPLICAOF", server.host(), "" + server.port());
       await()
@@ -77,7 +76,7 @@ class ServerStatesTest extends StoreOnRedis {
     }
   }
 
-  /** A store leaves the replica after one call, so each call has a store of its own. */
+  /** A store leaves the replica after one call, so each call uses a new store. */
   private void assertEachCallIsRefusedBy(RedisServer replica, LockKeys keys) {
     int calls = callsOn(store, keys).size();
     for (int i = 0; i < calls; i++) {
@@ -86,16 +85,15 @@ class ServerStatesTest extends StoreOnRedis {
   }
 
   private static List<Mono<?>> callsOn(RedisLockStore store, LockKeys keys) {
-    List<Mono<?>> calls = new ArrayList<>(callsOfTheHolder(store, keys));
-    calls.addAll(callsThatShare(store, keys));
+    List<Mono<?>> calls = new ArrayList<>(exclusiveHolderCalls(store, keys));
+    calls.addAll(permitHolderCalls(store, keys));
     calls.add(store.inspect("lock:a"));
     calls.add(store.holders("lock:a").collectList());
     return calls;
   }
 
-  /** B79 */
   @Test
-  void aReplicaDoesNotSayWhatKindOfDataAKeyHolds() {
+  void inspectOfNonStringKeyFailsOnReplica() {
     try (RedisServer replica = RedisServer.start()) {
       server.command("RPUSH", "lock:a", "element");
       replica.command("REPLICAOF", server.host(), "" + server.port());
@@ -106,9 +104,8 @@ class ServerStatesTest extends StoreOnRedis {
     }
   }
 
-  /** B88 */
   @Test
-  void withoutMemoryNothingNewIsTakenButEverythingElseWorks() {
+  void outOfMemoryRejectsOnlyAcquisitions() {
     acquire(store, AB, ALICE);
     server.command("CONFIG", "SET", "maxmemory", "1");
     assertThat(result(store.extend(AB, ALICE, LONG.multipliedBy(2)))).isTrue();
@@ -137,21 +134,19 @@ class ServerStatesTest extends StoreOnRedis {
     assertThat(result(store.forceRelease("lock:a"))).isTrue();
   }
 
-  /** B76 */
   @Test
-  void tooFewReplicasAreAFailureOfTheirOwn() {
+  void minReplicasToWriteFailsAsNotReplicated() {
     acquire(store, AB, ALICE);
     server.command("CONFIG", "SET", "min-replicas-to-write", "1");
-    for (Mono<?> call : callsOfTheHolder(store, AB)) {
+    for (Mono<?> call : exclusiveHolderCalls(store, AB)) {
       assertFailure(call, Reason.NOT_REPLICATED, true);
     }
     server.command("CONFIG", "SET", "min-replicas-to-write", "0");
     assertThat(result(store.release(AB, ALICE, Duration.ZERO))).isTrue();
   }
 
-  /** B92 */
   @Test
-  void aLongScriptOfAnotherClientIsTransient() throws IOException {
+  void busyScriptOfOtherClientIsTransientError() throws IOException {
     acquire(store, A, ALICE);
     server.command("CONFIG", "SET", "lua-time-limit", "1");
     try (Socket other = new Socket(server.host(), server.port())) {
@@ -165,20 +160,20 @@ class ServerStatesTest extends StoreOnRedis {
     await().untilAsserted(() -> assertThat(result(store.remaining(A, ALICE))).isPositive());
   }
 
-  /** B80 */
   @Test
-  void aServerThatForgetsItsScriptsIsSentThemAgain() {
-    RedisLockStore forgetful = store;
-    assertThat(afterFlush(forgetful.acquire(AB, ALICE, "", LONG, true)))
+  void everyScriptIsResentAfterScriptFlush() {
+    RedisLockStore flushedStore = store;
+    assertThat(afterFlush(flushedStore.acquire(AB, ALICE, "", LONG, true)))
         .isInstanceOf(Granted.class);
-    assertThat(afterFlush(forgetful.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
-    assertThat(afterFlush(forgetful.extend(AB, ALICE, LONG))).isTrue();
-    assertThat(afterFlush(forgetful.remaining(AB, ALICE))).isPositive();
-    assertThat(afterFlush(forgetful.raiseFence(AB, ALICE, 1))).isTrue();
-    assertThat(afterFlush(forgetful.transfer(AB, ALICE, BOB, "", LONG, true)).released()).isTrue();
-    assertThat(afterFlush(forgetful.inspect("lock:a")).metadata()).contains("");
-    assertThat(afterFlush(forgetful.release(AB, BOB, Duration.ZERO))).isTrue();
-    assertThat(afterFlush(forgetful.forceRelease("lock:a"))).isFalse();
+    assertThat(afterFlush(flushedStore.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
+    assertThat(afterFlush(flushedStore.extend(AB, ALICE, LONG))).isTrue();
+    assertThat(afterFlush(flushedStore.remaining(AB, ALICE))).isPositive();
+    assertThat(afterFlush(flushedStore.raiseFence(AB, ALICE, 1))).isTrue();
+    assertThat(afterFlush(flushedStore.transfer(AB, ALICE, BOB, "", LONG, true)).released())
+        .isTrue();
+    assertThat(afterFlush(flushedStore.inspect("lock:a")).metadata()).contains("");
+    assertThat(afterFlush(flushedStore.release(AB, BOB, Duration.ZERO))).isTrue();
+    assertThat(afterFlush(flushedStore.forceRelease("lock:a"))).isFalse();
   }
 
   private <T> T afterFlush(Mono<T> call) {
@@ -187,18 +182,18 @@ class ServerStatesTest extends StoreOnRedis {
   }
 
   @Test
-  void aScriptIsSentWholeOnlyOnce() {
+  void scriptTextIsSentOnlyOnce() {
     for (int i = 0; i < 5; i++) {
       acquire(store, A, ALICE);
     }
     String stats = server.commandAsString("INFO", "commandstats");
-    // once more for the check of the version, when the connection was opened
+    // The second EVAL is the version check on the new connection.
     assertThat(stats).contains("cmdstat_eval:calls=2,").contains("cmdstat_evalsha:calls=5,");
   }
 
-  /** B83: this is what the documentation asks for. */
+  /** These are the permissions that the documentation lists. */
   @Test
-  void theDocumentedPermissionsAreEnough() {
+  void documentedPermissionsAreSufficient() {
     allow(
         "modest",
         "~lock:*",
@@ -211,27 +206,26 @@ class ServerStatesTest extends StoreOnRedis {
         "+pexpire",
         "+del",
         "+time");
-    RedisLockStore modest = storeOf("modest");
-    assertThat(result(modest.acquire(AB, ALICE, "", LONG, true))).isInstanceOf(Granted.class);
-    assertThat(result(modest.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
-    for (Mono<?> call : callsOfTheHolder(modest, AB)) {
+    RedisLockStore restricted = storeOf("modest");
+    assertThat(result(restricted.acquire(AB, ALICE, "", LONG, true))).isInstanceOf(Granted.class);
+    assertThat(result(restricted.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
+    for (Mono<?> call : exclusiveHolderCalls(restricted, AB)) {
       result(call);
     }
-    result(modest.inspect("lock:a"));
+    result(restricted.inspect("lock:a"));
   }
 
-  /** B82 */
   @Test
-  void scriptsThatAreForbiddenAreAMatterOfPermission() {
+  void deniedEvalIsPermissionError() {
     allow("scriptless", "~*", "+@all", "-eval", "-evalsha");
     RedisLockStore scriptless = storeOf("scriptless");
-    for (Mono<?> call : callsOfTheHolder(scriptless, AB)) {
+    for (Mono<?> call : exclusiveHolderCalls(scriptless, AB)) {
       assertFailure(call, Reason.PERMISSION, false);
     }
   }
 
   @Test
-  void aCommandThatIsForbiddenInsideAScriptIsAMatterOfPermission() {
+  void deniedCommandInsideScriptIsPermissionError() {
     allow("reader", "~*", "+@all", "-set", "-pexpire", "-del");
     acquire(store, AB, ALICE);
     RedisLockStore reader = storeOf("reader");
@@ -244,7 +238,7 @@ class ServerStatesTest extends StoreOnRedis {
   }
 
   @Test
-  void aForbiddenFenceLeavesTheLockKeysUntouched() {
+  void deniedFenceKeyLeavesLockKeysUntouched() {
     allow("unfenced", "~lock:a", "~lock:b", "+@all");
     RedisLockStore unfenced = storeOf("unfenced");
     assertFailure(unfenced.acquire(AB, ALICE, "", LONG, true), Reason.PERMISSION, false);
@@ -256,7 +250,7 @@ class ServerStatesTest extends StoreOnRedis {
   }
 
   @Test
-  void aWrongPasswordIsAMatterOfPermission() {
+  void wrongPasswordIsPermissionError() {
     allow("modest", "~*", "+@all");
     RedisURI uri =
         RedisURI.builder()
@@ -265,21 +259,20 @@ class ServerStatesTest extends StoreOnRedis {
             .withAuthentication("modest", "wrong")
             .build();
     RedisLockStore refused = storeOn(uri);
-    // now and then Lettuce reports first that the connection was closed, which it does itself
+    // Lettuce sometimes first reports that the connection was closed, which it closed itself.
     await()
         .untilAsserted(() -> assertFailure(refused.remaining(A, ALICE), Reason.PERMISSION, false));
   }
 
-  /** B96 */
   @Test
-  void aMissingPasswordIsAMatterOfPermission() {
+  void missingPasswordIsPermissionError() {
     server.command("CONFIG", "SET", "requirepass", "secret");
-    // now and then Lettuce reports first that the connection was closed, which it does itself
+    // Lettuce sometimes first reports that the connection was closed, which it closed itself.
     await().untilAsserted(() -> assertFailure(store.remaining(A, ALICE), Reason.PERMISSION, false));
   }
 
   @Test
-  void aMissingCommandIsAMatterOfPermissionAndNoTokenIsShown() {
+  void missingCommandIsPermissionErrorWithoutOwnerToken() {
     for (String command : List.of("GETEX", "EVALSHA")) {
       try (RedisServer old =
           RedisServer.builder().config("rename-command", command + " \"\"").start()) {
@@ -290,9 +283,9 @@ class ServerStatesTest extends StoreOnRedis {
     }
   }
 
-  /** As where a service leaves out what a script expects. */
+  /** For example, when a managed service omits something that a script expects. */
   @Test
-  void anAnswerThatCannotBeReadEndsTheCall() {
+  void undecodableReplyFailsCallAsInDoubt() {
     Mono<Boolean> call =
         new ScriptCall<>(
             store.topology.route("lock:a", Topology.Purpose.ANY),
@@ -301,7 +294,7 @@ class ServerStatesTest extends StoreOnRedis {
                 ScriptRequest.ReplyType.INTEGER,
                 new String[] {"lock:a"},
                 ALICE),
-            (answer, over) -> List.<Boolean>of().get(0));
+            (reply, over) -> List.<Boolean>of().get(0));
 
     assertThat(failure(call).isInDoubt()).isTrue();
   }

@@ -20,16 +20,16 @@ import java.util.stream.IntStream;
 /** Resolves every name that ends in .invalid to ports on the loopback interface. */
 final class StubDns extends AddressResolverGroup<InetSocketAddress> {
   private final AtomicInteger lookups = new AtomicInteger();
-  private volatile List<int[]> answers = List.of(new int[0]);
+  private volatile List<int[]> records = List.of(new int[0]);
 
-  /** Answers with all these ports from now on; with none, lookups fail. */
-  void answer(int... ports) {
-    answers = List.of(ports);
+  /** Resolves to all of these ports from now on. Without any port, lookups fail. */
+  void resolveTo(int... ports) {
+    records = List.of(ports);
   }
 
-  /** Answers with one port after the other. */
+  /** Resolves to each port in turn. */
   void rotate(int... ports) {
-    answers = IntStream.of(ports).mapToObj(port -> new int[] {port}).toList();
+    records = IntStream.of(ports).mapToObj(port -> new int[] {port}).toList();
   }
 
   int lookups() {
@@ -53,7 +53,7 @@ final class StubDns extends AddressResolverGroup<InetSocketAddress> {
     if (!name.getHostString().endsWith(".invalid")) {
       return List.of(new InetSocketAddress(loopback, name.getPort()));
     }
-    List<int[]> current = answers;
+    List<int[]> current = records;
     int[] ports = current.get(lookups.incrementAndGet() % current.size());
     if (ports.length == 0) {
       throw new UnknownHostException("outage");

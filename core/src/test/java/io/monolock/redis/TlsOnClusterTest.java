@@ -23,7 +23,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Locks in a cluster whose servers speak TLS only, and demand certificates. */
+/** Locks in a cluster whose servers accept only TLS and require client certificates. */
 @Tag("thorough")
 class TlsOnClusterTest {
 
@@ -56,8 +56,8 @@ class TlsOnClusterTest {
   }
 
   @Test
-  void aLockIsHeldThroughAMigrationAndAFailOver() {
-    RedisClusterClient client = client(TlsTest.showing(Certificates.ofServers()));
+  void lockSurvivesMigrationAndFailover() {
+    RedisClusterClient client = client(TlsTest.presenting(Certificates.ofServers()));
     ReactiveLocker locker =
         ReactiveLocker.builder(
                 RedisLockStore.builder(client, RedisURI.create(cluster.uris().get(0))).build())
@@ -79,7 +79,7 @@ class TlsOnClusterTest {
   }
 
   @Test
-  void aClientWithoutACertificateIsRefused() {
+  void clientWithoutCertificateIsRejected() {
     RedisClusterClient client = client(TlsTest.trusting(Certificates.ofServers()));
     ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client));
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Locks over TLS, and what a client and a server refuse. */
+/** Locks over TLS, and the certificates that clients and servers reject. */
 class TlsTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -38,9 +38,9 @@ class TlsTest {
   private static final String KEY = "lock:a";
 
   private static RedisServer server;
-  private static RedisServer demanding;
-  private static Certificates known;
-  private static Certificates others;
+  private static RedisServer mutualTlsServer;
+  private static Certificates trusted;
+  private static Certificates untrusted;
 
   private final List<ReactiveLocker> lockers = new ArrayList<>();
   private final List<RedisClient> clients = new ArrayList<>();
@@ -48,21 +48,21 @@ class TlsTest {
   @BeforeAll
   static void start() {
     server = RedisServer.builder().tls().start();
-    demanding = RedisServer.builder().mutualTls().start();
-    known = Certificates.ofServers();
-    others = Certificates.create();
+    mutualTlsServer = RedisServer.builder().mutualTls().start();
+    trusted = Certificates.ofServers();
+    untrusted = Certificates.create();
   }
 
   @AfterAll
   static void stop() {
     server.close();
-    demanding.close();
+    mutualTlsServer.close();
   }
 
   @BeforeEach
-  void empty() {
+  void flushServers() {
     server.command("FLUSHALL");
-    demanding.command("FLUSHALL");
+    mutualTlsServer.command("FLUSHALL");
   }
 
   @AfterEach
@@ -75,7 +75,7 @@ class TlsTest {
     return SslOptions.builder().jdkSslProvider().trustManager(certificates.authority().toFile());
   }
 
-  static SslOptions.Builder showing(Certificates certificates) {
+  static SslOptions.Builder presenting(Certificates certificates) {
     return trusting(Certificates.ofServers())
         .keyManager(certificates.client().toFile(), certificates.clientKey().toFile(), new char[0]);
   }
@@ -93,28 +93,28 @@ class TlsTest {
     return locker;
   }
 
-  private static void assertLocks(ReactiveLocker locker) {
+  private static void assertCanLock(ReactiveLocker locker) {
     Lock lock = locker.acquire(KEY, OPTIONS).block(LIMIT);
     assertThat(lock.release().block(LIMIT)).isTrue();
   }
 
-  private static void assertRefusedAtOnce(ReactiveLocker locker, String text) {
-    LockStoreException refused = trouble(locker, OPTIONS);
+  private static void assertRejectedPermanently(ReactiveLocker locker, String text) {
+    LockStoreException refused = acquireFailure(locker, OPTIONS);
     assertThat(refused.reason()).as(refused.toString()).isEqualTo(Reason.PERMISSION);
     assertThat(refused.isTransient()).isFalse();
     assertThat(refused).hasMessageContaining("TLS certificates").hasMessageContaining(text);
   }
 
-  private static LockStoreException trouble(ReactiveLocker locker, LockOptions options) {
+  private static LockStoreException acquireFailure(ReactiveLocker locker, LockOptions options) {
     return assertThatExceptionOfType(LockStoreException.class)
         .isThrownBy(() -> locker.acquire(KEY, options).block(LIMIT))
         .actual();
   }
 
   @Test
-  void aLockIsTakenWaitedForAndFreed() {
-    ReactiveLocker locker = locker(trusting(known), server.uri());
-    ReactiveLocker other = locker(trusting(known), server.uri());
+  void acquireWaitAndReleaseWorkOverTls() {
+    ReactiveLocker locker = locker(trusting(trusted), server.uri());
+    ReactiveLocker other = locker(trusting(trusted), server.uri());
     Lock lock = locker.acquire(KEY, OPTIONS.fenced(true)).block(LIMIT);
     CompletableFuture<Lock> waiter = other.acquire(KEY, OPTIONS).toFuture();
     await()
@@ -129,59 +129,60 @@ class TlsTest {
   }
 
   @Test
-  void aServerOfAnotherAuthorityIsRefused() {
-    assertRefusedAtOnce(locker(trusting(others), server.uri()), "PKIX path");
+  void serverCertificateFromOtherAuthorityIsRejected() {
+    assertRejectedPermanently(locker(trusting(untrusted), server.uri()), "PKIX path");
   }
 
   @Test
-  void aServerThatIsNotTrustedIsRefused() {
-    assertRefusedAtOnce(
+  void serverCertificateIsRejectedByDefaultTrustStore() {
+    assertRejectedPermanently(
         locker(SslOptions.builder().jdkSslProvider(), server.uri()), "unable to find valid");
   }
 
   @Test
-  void aServerOfAnotherNameIsRefused() {
+  void hostNameMismatchIsRejectedUnlessOnlyCaIsVerified() {
     RedisURI uri = RedisURI.create("localhost", server.port());
     uri.setSsl(true);
-    assertRefusedAtOnce(locker(trusting(known), uri), "No name matching localhost");
+    assertRejectedPermanently(locker(trusting(trusted), uri), "No name matching localhost");
     uri.setVerifyPeer(SslVerifyMode.CA);
-    assertLocks(locker(trusting(known), uri));
+    assertCanLock(locker(trusting(trusted), uri));
   }
 
   @Test
-  void aClientThatShowsItsCertificateIsServed() {
-    assertLocks(locker(showing(known), demanding.uri()));
+  void clientWithTrustedCertificateCanLock() {
+    assertCanLock(locker(presenting(trusted), mutualTlsServer.uri()));
   }
 
   @Test
-  void aClientWithoutACertificateIsRefused() {
-    assertRefusedAtOnce(locker(trusting(known), demanding.uri()), "certificate_required");
+  void clientWithoutCertificateIsRejected() {
+    assertRejectedPermanently(
+        locker(trusting(trusted), mutualTlsServer.uri()), "certificate_required");
   }
 
   @Test
-  void aClientWithACertificateOfAnotherAuthorityIsRefused() {
-    assertRefusedAtOnce(locker(showing(others), demanding.uri()), "unknown_ca");
+  void clientCertificateFromOtherAuthorityIsRejected() {
+    assertRejectedPermanently(locker(presenting(untrusted), mutualTlsServer.uri()), "unknown_ca");
   }
 
   @Test
-  void aClientThatDoesNotSpeakTlsIsRefused() {
-    ReactiveLocker plain = locker(trusting(known), RedisURI.create("127.0.0.1", server.port()));
+  void plaintextClientFailsAsUnavailable() {
+    ReactiveLocker plain = locker(trusting(trusted), RedisURI.create("127.0.0.1", server.port()));
 
-    assertThat(trouble(plain, OPTIONS.waitAtMost(Duration.ofSeconds(1))).reason())
+    assertThat(acquireFailure(plain, OPTIONS.waitAtMost(Duration.ofSeconds(1))).reason())
         .isEqualTo(Reason.UNAVAILABLE);
   }
 
   @Test
-  void aConnectionThatWasCutIsOpenedAnew() {
-    try (FaultProxy proxy = FaultProxy.before(demanding)) {
-      ReactiveLocker locker = locker(showing(known), "rediss://127.0.0.1:" + proxy.port());
+  void storeReconnectsAfterConnectionIsCut() {
+    try (FaultProxy proxy = FaultProxy.before(mutualTlsServer)) {
+      ReactiveLocker locker = locker(presenting(trusted), "rediss://127.0.0.1:" + proxy.port());
       Lock lock = locker.acquire(KEY, OPTIONS).block(LIMIT);
 
       proxy.cut();
 
       await().ignoreExceptions().until(() -> lock.ttl().block(LIMIT).compareTo(LIMIT) <= 0);
       assertThat(lock.release().block(LIMIT)).isTrue();
-      assertLocks(locker);
+      assertCanLock(locker);
       assertThat(proxy.accepted()).isGreaterThan(1);
     }
   }

@@ -16,7 +16,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What a caller is told of a call for which no connection was open in time. */
+/** The error of a call for which no connection opened in time. */
 class UnsentCallTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
@@ -24,7 +24,7 @@ class UnsentCallTest {
   @RegisterExtension private final Lockers lockers = new Lockers();
 
   @Test
-  void aConnectionThatDoesNotOpenIsUnavailableAsNothingWasSent() {
+  void callThatNeverGotConnectionFailsAsUnavailable() {
     RedisServer server = lockers.closing(RedisServer.start());
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     proxy.blackHole(true);

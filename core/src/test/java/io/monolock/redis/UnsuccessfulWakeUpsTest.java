@@ -44,7 +44,7 @@ class UnsuccessfulWakeUpsTest {
         .sum();
   }
 
-  /** Redis tracks names of keys, whatever database they are in. */
+  /** Redis tracks key names regardless of their database. */
   @Test
   @Tag("thorough")
   void writesToTheSameNameInAnotherDatabaseCauseFewAttempts() {
@@ -83,7 +83,7 @@ class UnsuccessfulWakeUpsTest {
     AtomicInteger woken = new AtomicInteger();
     wakeUps
         .of(LockKeys.of("order:1"), new String[] {"order:1"}, () -> false)
-        .contextWrite(WaiterToken.context(StoreOnRedis.BOB))
+        .contextWrite(WaiterToken.context(RedisStoreTestBase.BOB))
         .subscribe(any -> woken.incrementAndGet());
 
     wakeUps.onInvalidated("order:1");

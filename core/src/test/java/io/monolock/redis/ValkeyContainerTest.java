@@ -6,9 +6,9 @@ import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.junit.jupiter.Container;
 import org.testcontainers.junit.jupiter.Testcontainers;
 
-/** The contract and the storm on Valkey from its image; skipped where there is no Docker. */
+/** Runs the container tests on the Valkey image. Skipped without Docker. */
 @Testcontainers(disabledWithoutDocker = true)
-class ValkeyContainerTest extends OnContainer {
+class ValkeyContainerTest extends ContainerTestBase {
 
   @Container private static final GenericContainer<?> SERVER = container("valkey/valkey:9");
 

@@ -25,7 +25,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Waiters for a key that is not theirs, on a real Redis. */
+/** Waiters for a key that another client holds, on a real Redis server. */
 @ExtendWith(RedisExtension.class)
 @Timeout(100)
 class WaitersOnRedisTest {
@@ -41,8 +41,8 @@ class WaitersOnRedisTest {
   private ReactiveLocker locker;
 
   @BeforeEach
-  void open(RedisServer ofClass) {
-    server = ofClass;
+  void open(RedisServer sharedServer) {
+    server = sharedServer;
     client = RedisClient.create();
     locker =
         ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri())))
@@ -59,7 +59,7 @@ class WaitersOnRedisTest {
   }
 
   @Test
-  void waiterGetsAKeyWhoseForeignTtlWasOfCenturies() throws Exception {
+  void waiterAcquiresDeletedKeyThatHadTtlOfCenturies() throws Exception {
     server.command("SET", "a", "foreign", "PX", "10000000000000");
     CompletableFuture<Lock> waiter = locker.acquire("a", OPTIONS).toFuture();
     await().atMost(SOON).until(() -> observed.count("waiting") == 1);
@@ -88,8 +88,8 @@ class WaitersOnRedisTest {
         .sum();
   }
 
-  /** Redis counts what a script calls, too; and there is an attempt a second anyway. */
-  private void assertLeaveWithFewCommands(long before) {
+  /** The limit allows for commands inside scripts and for the poll once per second. */
+  private void assertWaitersLeaveWithFewCommands(long before) {
     await().atMost(SOON).until(() -> locker.activity().isEmpty());
     assertThat(commands() - before).as("commands").isLessThanOrEqualTo(200);
   }
@@ -100,7 +100,7 @@ class WaitersOnRedisTest {
     long before = commands();
     waiters.dispose();
 
-    assertLeaveWithFewCommands(before);
+    assertWaitersLeaveWithFewCommands(before);
   }
 
   @Test
@@ -108,6 +108,6 @@ class WaitersOnRedisTest {
   void fiveThousandTimeoutsCostFewCommands() {
     waiters(Duration.ofSeconds(10));
 
-    assertLeaveWithFewCommands(commands());
+    assertWaitersLeaveWithFewCommands(commands());
   }
 }

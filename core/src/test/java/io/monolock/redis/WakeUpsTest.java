@@ -37,7 +37,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -47,9 +46,9 @@ import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** The server notifies waiters that a key may be free, and how the notification reaches them. */
+/** How Redis notifies waiters that a key may be free, and how the notification reaches them. */
 @ExtendWith(RedisExtension.class)
-class WakeUpsTest extends StoreOnRedis {
+class WakeUpsTest extends RedisStoreTestBase {
 
   private static final Pattern TRACKED = Pattern.compile(" addr=(\\S+) .* flags=\\w*t");
 
@@ -59,8 +58,8 @@ class WakeUpsTest extends StoreOnRedis {
   private RedisLockStore store;
 
   @BeforeEach
-  void createStore(RedisServer ofClass) {
-    server = ofClass;
+  void createStore(RedisServer sharedServer) {
+    server = sharedServer;
     proxy = FaultProxy.before(server);
     recorder = CommandRecorder.of(server);
     store = storeOn(RedisURI.create(proxy.uri()));
@@ -72,7 +71,7 @@ class WakeUpsTest extends StoreOnRedis {
     proxy.close();
   }
 
-  /** A waiter for keys, and its notifications so far. */
+  /** A waiter for keys, with the notifications that it has received. */
   private static final class Waiter {
 
     final RedisLockStore store;
@@ -84,7 +83,7 @@ class WakeUpsTest extends StoreOnRedis {
     Waiter(RedisLockStore store, LockKeys keys) {
       this.store = store;
       this.keys = keys;
-      AtomicInteger atOnce = new AtomicInteger();
+      AtomicInteger synchronous = new AtomicInteger();
       Thread subscribing = Thread.currentThread();
       this.subscription =
           store
@@ -92,13 +91,13 @@ class WakeUpsTest extends StoreOnRedis {
               .subscribe(
                   hint -> {
                     if (Thread.currentThread().equals(subscribing)) {
-                      atOnce.incrementAndGet();
+                      synchronous.incrementAndGet();
                     } else {
                       notifications.add(hint);
                     }
                   },
                   e -> notifications.add(null));
-      this.notifiedUponSubscription = atOnce.get();
+      this.notifiedUponSubscription = synchronous.get();
     }
 
     Grant attempt() {
@@ -116,8 +115,10 @@ class WakeUpsTest extends StoreOnRedis {
     }
   }
 
-  /** A waiter that was refused over the connection that is tracked, and was not notified since. */
-  private Waiter refused(LockKeys keys) {
+  /**
+   * Returns a waiter that was refused on the tracked connection and has not been notified since.
+   */
+  private Waiter refusedWaiter(LockKeys keys) {
     openTracked();
     Waiter waiter = new Waiter(store, keys);
     assertThat(waiter.attempt()).isInstanceOf(Busy.class);
@@ -138,7 +139,7 @@ class WakeUpsTest extends StoreOnRedis {
     return recorder.commands("evalsha");
   }
 
-  /** In the order in which they were opened; Redis 6.2 does not show their commands. */
+  /** Returns the addresses in the order of connecting. Redis 6.2 does not show their commands. */
   private List<String> trackedConnections() {
     return server
         .commandAsString("CLIENT", "LIST")
@@ -168,9 +169,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void aReleaseWakes() {
+  void releaseWakesWaiter() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
 
     result(store.release(A, ALICE, Duration.ZERO));
 
@@ -179,15 +180,14 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B114: a new waiter is notified once, for what happened before")
-  void aNewWaiterIsNotifiedOnce() {
+  void newWaiterIsNotifiedOnceOnSubscription() {
     openTracked();
 
     assertThat(new Waiter(store, A).notifiedUponSubscription).isOne();
   }
 
   @Test
-  void anExpiryWakes() {
+  void expiryWakesWaiter() {
     openTracked();
     Waiter waiter = new Waiter(store, A);
     // Repeated if the key expired before the attempt could track it.
@@ -205,25 +205,25 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void anOperatorWhoDeletesTheKeyWakes() {
+  void deletingKeyWakesWaiter() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     server.command("DEL", "lock:a");
     waiter.awaitNotified(1);
   }
 
   @Test
-  void anOverwrittenKeyWakes() {
+  void overwritingKeyWakesWaiter() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     server.command("SET", "lock:a", "data");
     waiter.awaitNotified(1);
   }
 
   @Test
-  void aRefreshWakesInVainAndTheNextAttemptIsTrackedAgain() {
+  void extendWakesWaiterAndNextAttemptIsTrackedAgain() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
 
     result(store.extend(A, ALICE, LONG.multipliedBy(2)));
     waiter.awaitNotified(1);
@@ -234,34 +234,34 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void anEmptiedServerWakesAllWaiters() {
+  void flushAllWakesAllWaiters() {
     acquire(store, A, ALICE);
-    Waiter ofA = refused(A);
-    Waiter ofB = new Waiter(store, B);
+    Waiter waiterA = refusedWaiter(A);
+    Waiter waiterB = new Waiter(store, B);
     server.command("FLUSHALL");
-    ofA.awaitNotified(1);
-    ofB.awaitNotified(1);
+    waiterA.awaitNotified(1);
+    waiterB.awaitNotified(1);
   }
 
   @Test
-  void aKeyWakesEverySetThatContainsIt() {
+  void releaseWakesWaitersOfEveryKeySetContainingKey() {
     acquire(store, A, ALICE);
-    Waiter ofA = refused(A);
-    Waiter ofBoth = refused(AB);
-    Waiter ofB = new Waiter(store, B);
+    Waiter waiterA = refusedWaiter(A);
+    Waiter waiterAb = refusedWaiter(AB);
+    Waiter waiterB = new Waiter(store, B);
 
     result(store.release(A, ALICE, Duration.ZERO));
 
-    ofA.awaitNotified(1);
-    ofBoth.awaitNotified(1);
-    ofB.assertNotifiedNoMoreThan(0);
+    waiterA.awaitNotified(1);
+    waiterAb.awaitNotified(1);
+    waiterB.assertNotifiedNoMoreThan(0);
   }
 
   @Test
-  void severalKeysAreTrackedLikeOne() {
+  void multiKeyAttemptIsTracked() {
     acquire(store, B, ALICE);
     for (boolean fenced : new boolean[] {false, true}) {
-      Waiter waiter = refused(AB);
+      Waiter waiter = refusedWaiter(AB);
       assertThat(result(store.acquire(AB, BOB, "", LONG, fenced))).isInstanceOf(Busy.class);
       result(store.release(B, ALICE, Duration.ZERO));
       waiter.awaitNotified(1);
@@ -270,9 +270,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void eachWaiterOfTheSameKeysIsNotified() {
+  void everyWaiterOfSameKeyIsNotified() {
     acquire(store, A, ALICE);
-    Waiter one = refused(A);
+    Waiter one = refusedWaiter(A);
     Waiter other = new Waiter(store, LockKeys.of("lock:a"));
 
     result(store.release(A, ALICE, Duration.ZERO));
@@ -282,9 +282,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void onlyAttemptsOfWaitersGoOverTheTrackedConnection() {
+  void onlyAttemptsOfWaitersUseTrackedConnection() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     assertThat(acquire(store, AB, BOB)).isInstanceOf(Busy.class);
     waiter.subscription.dispose();
     assertThat(waiter.attempt()).isInstanceOf(Busy.class);
@@ -298,7 +298,7 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void nothingIsPushedWithoutAWaiter() {
+  void noKeysAreTrackedWithoutWaiter() {
     openTracked();
     for (int i = 0; i < 100; i++) {
       acquire(store, A, ALICE);
@@ -311,8 +311,7 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B114: an attempt while tracking is not confirmed yet is made again when it is")
-  void anAttemptBeforeTrackingIsConfirmedIsMadeAgain() {
+  void waiterRefusedBeforeTrackingStartedIsNotified() {
     acquire(store, A, ALICE);
     HeldReplies handshake = proxy.holdReplies();
     Waiter waiter = new Waiter(store, A);
@@ -329,8 +328,7 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B114: no attempt goes over a connection before the server has agreed to track")
-  void noAttemptIsMadeOverAConnectionThatIsNotTrackedYet() {
+  void attemptsAvoidConnectionUntilTrackingIsConfirmed() {
     acquire(store, A, ALICE);
     Duration delay = Duration.ofMillis(50);
     proxy.delayReplies(delay);
@@ -347,13 +345,13 @@ class WakeUpsTest extends StoreOnRedis {
     assertThat(attempts).allSatisfy(attempt -> assertThat(attempt).succeedsWithin(TIMEOUT));
 
     String tracked = trackedConnection();
-    Instant asked = timesOver(tracked, "hello").get(1);
-    // the answers to that, and to the command that makes the server track
-    assertThat(timesOver(tracked, "evalsha").get(0))
-        .isAfterOrEqualTo(asked.plus(delay).plus(delay));
+    Instant helloSentAt = commandTimes(tracked, "hello").get(1);
+    // One delay for the reply to HELLO, and one for the reply to CLIENT TRACKING.
+    assertThat(commandTimes(tracked, "evalsha").get(0))
+        .isAfterOrEqualTo(helloSentAt.plus(delay).plus(delay));
   }
 
-  private List<Instant> timesOver(String connection, String name) {
+  private List<Instant> commandTimes(String connection, String name) {
     return recorder.commands(name).stream()
         .filter(command -> command.connection().equals(connection))
         .map(RecordedCommand::time)
@@ -361,10 +359,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B116: after a lost connection each waiter is notified once, and is tracked again")
-  void aLostConnectionIsReplacedAndEachWaiterIsNotifiedOnce() {
+  void lostConnectionIsReplacedAndEachWaiterIsNotifiedOnce() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     Waiter other = new Waiter(store, LockKeys.of(List.of("lock:b", "lock:c")));
     String lost = trackedConnection();
 
@@ -380,10 +377,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B116: while there is no tracked connection, attempts go over the other one")
-  void attemptsGoOnWhileThereIsNoTrackedConnection() {
+  void attemptsContinueWhileTrackedConnectionIsDown() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     proxy.refuse();
     String tracked = trackedConnection();
     server.command("CLIENT", "KILL", "ADDR", tracked);
@@ -402,10 +398,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B74: a waiter that makes no attempt is notified as soon as the server is back")
-  void aWaiterIsNotifiedWhenTheServerIsBack() {
+  void idleWaiterIsNotifiedWhenTrackedConnectionRecovers() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     proxy.refuse();
     server.command("CLIENT", "KILL", "ADDR", trackedConnection());
     waiter.assertNotifiedNoMoreThan(0);
@@ -416,10 +411,9 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B116: after a restart of the server, the next attempt makes it wake again")
-  void aServerThatWasRestartedWakesAgain() {
+  void trackingResumesAfterServerRestart() {
     acquire(store, A, ALICE);
-    Waiter waiter = refused(A);
+    Waiter waiter = refusedWaiter(A);
     server.restart();
     server.command("SET", "lock:a", "data");
     await()
@@ -437,12 +431,11 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B115: of 10,000 waiters that left nothing is left, here or at the server")
-  void ofManyWaitersThatLeftNothingIsLeft() {
+  void departedWaitersLeaveNoStateBehind() {
     openTracked();
     Flux.range(0, 10_000)
         .map(i -> LockKeys.of(List.of("key" + i, "other" + i, "shared")))
-        .flatMap(this::waitAndGo, 64)
+        .flatMap(this::waitAndLeave, 64)
         .blockLast(LONG);
 
     assertThat(store).extracting("locks.wakeUps.bySet").asInstanceOf(MAP).isEmpty();
@@ -451,7 +444,7 @@ class WakeUpsTest extends StoreOnRedis {
     assertThat(trackedKeys()).isZero();
   }
 
-  private Mono<Grant> waitAndGo(LockKeys keys) {
+  private Mono<Grant> waitAndLeave(LockKeys keys) {
     return Mono.using(
         () -> store.wakeUps(keys).subscribe(),
         waiting ->
@@ -461,7 +454,7 @@ class WakeUpsTest extends StoreOnRedis {
         Disposable::dispose);
   }
 
-  /** The engine bounds the attempts that these cause; see {@code WaitingUnderLoadTest}. */
+  /** The engine bounds the attempts that these wake-ups cause; see {@code WaitingUnderLoadTest}. */
   @Test
   void everyReplacedConnectionWakesTheWaiters() {
     WakeUps wakeUps = new WakeUps();
@@ -482,7 +475,7 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void aSlowWaiterIsNotifiedOnceOfAllThatItMissed() {
+  void notificationsWithoutDemandAreCoalesced() {
     WakeUps wakeUps = new WakeUps();
     List<LockKeys> notifications = new CopyOnWriteArrayList<>();
     BaseSubscriber<LockKeys> slow =
@@ -528,20 +521,20 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void overResp2WaitersPollAndOneLineSaysWhy() {
-    RedisClient old = RedisClient.create(server.uri());
-    old.setOptions(ClientOptions.builder().protocolVersion(ProtocolVersion.RESP2).build());
+  void resp2FallsBackToPollingWithOneWarning() {
+    RedisClient resp2Client = RedisClient.create(server.uri());
+    resp2Client.setOptions(ClientOptions.builder().protocolVersion(ProtocolVersion.RESP2).build());
     try {
-      assertWaitersPollWithOneWarning(closedAtTheEnd(RedisLockStore.create(old)), "RESP2");
+      assertWaitersPollWithOneWarning(closedAfterTest(RedisLockStore.create(resp2Client)), "RESP2");
     } finally {
-      old.shutdown(Duration.ZERO, TIMEOUT);
+      resp2Client.shutdown(Duration.ZERO, TIMEOUT);
     }
   }
 
-  /** Such as a master of a cluster that is down and has no successor. */
+  /** For example, a cluster primary that is down and has no successor. */
   @Test
   @Tag("thorough")
-  void aServerWhoseKeysNobodyWaitsForIsNotConnectedToAgain() {
+  void nodeWithoutWaitersForItsKeysIsNotReconnected() {
     AtomicInteger opened = new AtomicInteger();
     ConnectionFactory down =
         attempt -> {
@@ -557,25 +550,25 @@ class WakeUpsTest extends StoreOnRedis {
   }
 
   @Test
-  void oneLineStandsForAllMastersOfACluster() {
+  void trackingWarningIsLoggedOnceForAllClusterPrimaries() {
     WakeUps wakeUps = new WakeUps();
-    RedisClient old = RedisClient.create(server.uri());
-    old.setOptions(ClientOptions.builder().protocolVersion(ProtocolVersion.RESP2).build());
+    RedisClient resp2Client = RedisClient.create(server.uri());
+    resp2Client.setOptions(ClientOptions.builder().protocolVersion(ProtocolVersion.RESP2).build());
     try (CapturedLog log = new CapturedLog()) {
-      for (int master = 0; master < 3; master++) {
+      for (int primary = 0; primary < 3; primary++) {
         ClientTracking tracking = new ClientTracking(wakeUps, () -> {});
         var link = new PipelinedConnection.Link(null, Runnable::run, () -> false);
-        assertThat(tracking.prepare(new PipelinedConnection(old.connect(), link)))
+        assertThat(tracking.prepare(new PipelinedConnection(resp2Client.connect(), link)))
             .succeedsWithin(TIMEOUT);
       }
       assertThat(log.lines("WARN")).hasSize(1);
     } finally {
-      old.shutdown(Duration.ZERO, TIMEOUT);
+      resp2Client.shutdown(Duration.ZERO, TIMEOUT);
     }
   }
 
   @Test
-  void withoutThePermissionWaitersPollAndOneLineSaysWhy() {
+  void missingPermissionFallsBackToPollingWithOneWarning() {
     server.command("ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-client");
     RedisURI uri =
         RedisURI.builder()

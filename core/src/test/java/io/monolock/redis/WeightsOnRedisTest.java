@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** How weights are stored, and that released versions count them. */
 @ExtendWith(RedisExtension.class)
-class WeightsOnRedisTest extends StoreOnRedis {
+class WeightsOnRedisTest extends RedisStoreTestBase {
 
   private final RedisServer server;
   private final RedisLockStore store;
@@ -30,17 +30,17 @@ class WeightsOnRedisTest extends StoreOnRedis {
     this.store = storeOn(server);
   }
 
-  private LockStore taking(int weight, int limit) {
+  private LockStore weighted(int weight, int limit) {
     return store.in(new Mode(limit, false)).weighted(weight);
   }
 
-  private boolean waits(String token, int weight) {
+  private boolean isQueued(String token, int weight) {
     Turn turn = new Turn(Duration.ofSeconds(5), true);
-    return result(taking(weight, 100).acquire(A, token, "", LONG, false, turn))
+    return result(weighted(weight, 100).acquire(A, token, "", LONG, false, turn))
         instanceof Grant.Busy;
   }
 
-  private boolean format3Takes(String token, int limit) {
+  private boolean format3Acquires(String token, int limit) {
     List<?> reply =
         (List<?>)
             server.command(
@@ -82,58 +82,58 @@ class WeightsOnRedisTest extends StoreOnRedis {
 
   @Test
   void releasedVersionsCountTheFullWeight() {
-    result(taking(2, 3).acquire(A, ALICE, "", LONG, false));
+    result(weighted(2, 3).acquire(A, ALICE, "", LONG, false));
 
-    assertThat(format3Takes(BOB, 3)).isTrue();
-    assertThat(format3Takes(token(1), 3)).isFalse();
+    assertThat(format3Acquires(BOB, 3)).isTrue();
+    assertThat(format3Acquires(token(1), 3)).isFalse();
     assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
     format3Releases(BOB);
-    assertThat(format3Takes(token(1), 2)).isFalse();
+    assertThat(format3Acquires(token(1), 2)).isFalse();
 
-    result(taking(2, 3).release(A, ALICE, Duration.ZERO));
+    result(weighted(2, 3).release(A, ALICE, Duration.ZERO));
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
 
   @Test
   void releasedVersionsCanReadAQueueWithWeights() {
-    result(taking(60, 100).acquire(A, ALICE, "", LONG, false));
-    assertThat(waits(BOB, 50)).isTrue();
+    result(weighted(60, 100).acquire(A, ALICE, "", LONG, false));
+    assertThat(isQueued(BOB, 50)).isTrue();
 
-    assertThat(format3Takes(token(1), 100)).isFalse();
+    assertThat(format3Acquires(token(1), 100)).isFalse();
     assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
-    assertThat(waits(BOB, 50)).isTrue();
+    assertThat(isQueued(BOB, 50)).isTrue();
     assertThat(server.commandAsString("HGET", "lock:a:queue", "weight:" + BOB)).isEqualTo("50 0 p");
   }
 
   @Test
   void overflowHasOneFieldForSimilarWeightsAndAnEmptyQueueHasNone() {
-    result(taking(100, 100).acquire(A, ALICE, "", LONG, false));
+    result(weighted(100, 100).acquire(A, ALICE, "", LONG, false));
     List<Integer> waiters = IntStream.range(100, 116).boxed().toList();
-    waiters.forEach(number -> waits(token(number), 50));
+    waiters.forEach(number -> isQueued(token(number), 50));
     List<Integer> weights = List.of(5, 8, 6, 9, 2, 3);
-    weights.forEach(weight -> waits(token(weight), weight));
+    weights.forEach(weight -> isQueued(token(weight), weight));
 
     assertThat(fields("heaviest:"))
         .containsExactlyInAnyOrder("heaviest:2", "heaviest:3", "heaviest:8", "heaviest:9");
     Stream.concat(waiters.stream(), weights.stream())
-        .forEach(number -> result(taking(2, 100).leave(A, token(number))));
+        .forEach(number -> result(weighted(2, 100).leave(A, token(number))));
     assertThat(server.commandAsLong("EXISTS", "lock:a:queue")).isZero();
   }
 
   @Test
-  void releasedVersionTakesAKeyWhoseWeightedLockWasDeleted() {
-    result(taking(3, 3).acquire(A, ALICE, "", LONG, false));
+  void releasedVersionAcquiresKeyWhoseWeightedLockWasDeleted() {
+    result(weighted(3, 3).acquire(A, ALICE, "", LONG, false));
     server.command("DEL", "lock:a");
 
-    assertThat(format3Takes(BOB, 3)).isTrue();
+    assertThat(format3Acquires(BOB, 3)).isTrue();
   }
 
   @Test
   void weightFollowsATokenThatAReleasedVersionHasExtended() {
-    result(taking(3, 3).acquire(A, ALICE, "", LONG.dividedBy(4), false));
+    result(weighted(3, 3).acquire(A, ALICE, "", LONG.dividedBy(4), false));
     new PreviousVersion(server).extend(LockType.PERMIT, ALICE);
 
-    result(taking(3, 3).extend(A, ALICE, LONG.dividedBy(2)));
+    result(weighted(3, 3).extend(A, ALICE, LONG.dividedBy(2)));
 
     Grant.Busy busy =
         (Grant.Busy) result(store.in(new Mode(3, false)).acquire(A, BOB, "", LONG, false));
@@ -142,7 +142,7 @@ class WeightsOnRedisTest extends StoreOnRedis {
 
   @Test
   void largestWeightIsExtendedListedAndReleased() {
-    LockStore heavy = taking(10_000, 20_000);
+    LockStore heavy = weighted(10_000, 20_000);
     result(heavy.acquire(A, ALICE, "first", LONG, false));
     result(heavy.acquire(A, BOB, "second", LONG, false));
     result(heavy.extend(A, ALICE, LONG.multipliedBy(2)));
@@ -156,8 +156,8 @@ class WeightsOnRedisTest extends StoreOnRedis {
   }
 
   @Test
-  void permitsOfACrashedHolderAreRemovedByTheNextOne() {
-    LockStore heavy = taking(1_000, 2_000);
+  void permitsOfCrashedHolderAreRemovedByNextHolder() {
+    LockStore heavy = weighted(1_000, 2_000);
     result(heavy.acquire(A, ALICE, "", LONG, false));
     result(heavy.acquire(A, BOB, "", Duration.ofMillis(10), false));
 
@@ -168,9 +168,9 @@ class WeightsOnRedisTest extends StoreOnRedis {
 
   @Test
   void raisingAWeightFailsWithTheHeldWeightAndTheFix() {
-    result(taking(2, 5).acquire(A, ALICE, "", LONG, false));
+    result(weighted(2, 5).acquire(A, ALICE, "", LONG, false));
 
-    assertThat(failure(taking(3, 5).acquire(A, ALICE, "", LONG, false)))
+    assertThat(failure(weighted(3, 5).acquire(A, ALICE, "", LONG, false)))
         .hasMessageContaining("release its permits before asking for more")
         .hasMessageContaining("holds 2 of the permits");
   }

@@ -15,18 +15,20 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What others see in Redis, and what we make of what they write. */
+/** What other clients see in Redis, and how the store treats what they write. */
 @ExtendWith(RedisExtension.class)
-class WireFormatTest extends StoreOnRedis {
+class WireFormatTest extends RedisStoreTestBase {
 
-  /** How redislock for Go and others release: only if the value starts with their token. */
-  private static final String RELEASE_OF_OTHERS =
+  /**
+   * The release script of redislock for Go and similar clients: deletes the key only if its value
+   * starts with the token.
+   */
+  private static final String FOREIGN_RELEASE_SCRIPT =
       "if string.sub(redis.call('get', KEYS[1]), 1, #ARGV[1]) == ARGV[1] then"
           + " return redis.call('del', KEYS[1]) else return 0 end";
 
@@ -34,9 +36,9 @@ class WireFormatTest extends StoreOnRedis {
   private RedisLockStore store;
 
   @BeforeEach
-  void createStore(RedisServer ofClass) {
-    server = ofClass;
-    store = storeOn(ofClass);
+  void createStore(RedisServer sharedServer) {
+    server = sharedServer;
+    store = storeOn(sharedServer);
   }
 
   private void assertForeign(String key, Duration remaining) {
@@ -50,7 +52,7 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  void theValueIsTheTokenAndTheMetadata() {
+  void valueIsOwnerTokenFollowedByMetadata() {
     result(store.acquire(AB, ALICE, "", LONG, false));
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(ALICE);
     result(store.acquire(AB, ALICE, "of node 7", LONG, false));
@@ -61,27 +63,30 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  void othersCanReleaseWithTheirScripts() {
+  void otherClientsCanReleaseWithTheirOwnScript() {
     result(store.acquire(A, ALICE, "of node 7", LONG, false));
-    assertThat(server.commandAsLong("EVAL", RELEASE_OF_OTHERS, "1", "lock:a", BOB)).isZero();
-    assertThat(server.commandAsLong("EVAL", RELEASE_OF_OTHERS, "1", "lock:a", ALICE)).isOne();
+    assertThat(server.commandAsLong("EVAL", FOREIGN_RELEASE_SCRIPT, "1", "lock:a", BOB)).isZero();
+    assertThat(server.commandAsLong("EVAL", FOREIGN_RELEASE_SCRIPT, "1", "lock:a", ALICE)).isOne();
     assertThat(result(store.release(A, ALICE, Duration.ZERO))).isFalse();
   }
 
   @Test
-  void othersCannotTakeWhatIsHeld() {
+  void otherClientsCannotAcquireHeldKey() {
     acquire(store, A, ALICE);
     assertThat(server.command("SET", "lock:a", BOB, "NX", "PX", "1000")).isNull();
   }
 
   @Test
-  void aLockOfRedislockIsRespected() {
+  void lockWrittenByRedislockIsRespected() {
     server.command("SET", "lock:a", BOB + "{\"node\":7}", "NX", "PX", "30000");
     assertForeign("lock:a", Duration.ofSeconds(30));
     assertThat(result(store.inspect("lock:a")).metadata()).contains("{\"node\":7}");
   }
 
-  /** Of redis-py and node-redlock, a UUID, one with a thread, SHA-1, and 32 bytes in base64. */
+  /**
+   * Token formats of redis-py and node-redlock: UUIDs, a UUID with a thread ID, SHA-1 and 32 bytes
+   * in Base64.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -91,7 +96,7 @@ class WireFormatTest extends StoreOnRedis {
         "0123456789abcdef0123456789abcdef01234567",
         "mJ8kQ2vN5xR7tB1cD4fG6hL9pS3wZ0yAeUiOqXnVbMk="
       })
-  void noPartOfALongerTokenIsShown(String token) {
+  void longerForeignTokenIsNotExposedAsMetadata(String token) {
     server.command("SET", "lock:a", token);
     assertThat(result(store.inspect("lock:a")))
         .isEqualTo(new Holder("lock:a", Optional.empty(), Optional.empty(), true));
@@ -100,7 +105,7 @@ class WireFormatTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "7", "host-7", "0b9fd9b2", "bm9kZSA3", "bm9kZTc=", "node 7"})
-  void metadataAreShownWhateverTheTokenOfThisLayout(String metadata) {
+  void metadataIsReportedForAnyTokenOfStandardLength(String metadata) {
     for (String token : List.of(ALICE, "0123456789012345678942")) {
       server.command("SET", "lock:a", token + metadata, "PX", "30000");
       assertThat(result(store.inspect("lock:a")).metadata()).contains(metadata);
@@ -110,14 +115,13 @@ class WireFormatTest extends StoreOnRedis {
   @ParameterizedTest
   @ValueSource(
       strings = {"", "1", "0123456789abcdef0123456789abcdef01234567", "\u00fc\u2192\u0000"})
-  void anyOtherStringIsRespected(String value) {
+  void anyForeignStringIsTreatedAsBusy(String value) {
     server.command("SET", "lock:a", value, "NX", "PX", "30000");
     assertForeign("lock:a", Duration.ofSeconds(30));
   }
 
-  /** B41 */
   @Test
-  void aKeyWithoutTimeToLiveIsBusyForEver() {
+  void keyWithoutTtlIsBusyIndefinitely() {
     server.command("SET", "lock:a", "data");
     assertThat(acquire(store, A, ALICE)).isEqualTo(new Busy(Optional.empty()));
     acquire(store, B, BOB);
@@ -127,8 +131,7 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  @DisplayName("B60: an own key that lost its ttl has none left, and gets one again")
-  void anOwnKeyThatLostItsTimeToLiveGetsOneAgain() {
+  void ownKeyWithoutTtlRegainsTtlOnExtendOrAcquire() {
     acquire(store, A, ALICE);
     server.command("PERSIST", "lock:a");
     assertThat(result(store.remaining(A, ALICE))).isZero();
@@ -140,19 +143,19 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  void theFenceIsTheNumberAndTheTokenForADay() {
+  void fenceKeyStoresFencingTokenAndOwnerForOneDay() {
     Granted granted = (Granted) result(store.acquire(AB, ALICE, "metadata", LONG, true));
-    long number = granted.fencingToken().orElseThrow();
+    long fencingToken = granted.fencingToken().orElseThrow();
     for (String key : new String[] {"lock:a:fence", "lock:b:fence"}) {
-      assertThat(server.commandAsString("GET", key)).isEqualTo(number + " " + ALICE);
+      assertThat(server.commandAsString("GET", key)).isEqualTo(fencingToken + " " + ALICE);
       assertThat(server.commandAsLong("TTL", key)).isBetween(86_300L, 86_400L);
     }
-    assertThat(number / 1_000)
+    assertThat(fencingToken / 1_000)
         .isBetween(System.currentTimeMillis() - 60_000, System.currentTimeMillis() + 60_000);
   }
 
   @Test
-  void aFenceAheadOfTheClockGoesOnByOne() {
+  void fencingTokenAheadOfClockIsIncrementedByOne() {
     long ahead = (1L << 52) - 10;
     server.command("SET", "lock:a:fence", ahead + " " + BOB);
     assertThat(result(store.acquire(AB, ALICE, "", LONG, true)))
@@ -164,7 +167,7 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  void fencingNumbersThatAreUsedUpAreAnErrorThatTakesNothing() {
+  void exhaustedFencingTokensFailAndChangeNothing() {
     server.command("SET", "lock:b:fence", ((1L << 52) - 1) + " " + BOB);
     assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)).reason()).isEqualTo(Reason.MISUSE);
     assertThat(server.commandAsLong("EXISTS", "lock:a", "lock:b", "lock:a:fence")).isZero();
@@ -176,7 +179,7 @@ class WireFormatTest extends StoreOnRedis {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "data", "-5 x", "1.5 x", "12"})
-  void anotherValueAtTheFenceIsAnErrorThatTakesNothing(String value) {
+  void foreignValueAtFenceKeyFailsAndChangesNothing(String value) {
     server.command("SET", "lock:b:fence", value);
     assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)))
         .hasMessageContaining("lock:b:fence")
@@ -189,11 +192,10 @@ class WireFormatTest extends StoreOnRedis {
     assertThat(server.commandAsLong("EXISTS", "lock:a:fence")).isZero();
   }
 
-  /** B84 */
   @Test
-  void aKeyOfAnotherTypeIsMisuseAndNothingIsTaken() {
+  void keyOfWrongTypeIsMisuseAndNothingIsWritten() {
     server.command("RPUSH", "lock:b", "element");
-    for (var call : callsOfTheHolder(store, B)) {
+    for (var call : exclusiveHolderCalls(store, B)) {
       assertThat(failure(call).reason()).isEqualTo(Reason.MISUSE);
     }
     assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)).isTransient()).isFalse();
@@ -204,14 +206,14 @@ class WireFormatTest extends StoreOnRedis {
   }
 
   @Test
-  void aHugeForeignValueIsNotFetchedWhole() {
+  void hugeForeignValueIsTruncated() {
     server.command("SET", "lock:a", ALICE + "x".repeat(1_000_000));
     assertThat(result(store.inspect("lock:a")).metadata().orElseThrow()).hasSize(64 * 1_024);
   }
 
-  /** B89: composed and decomposed spellings are different keys. */
+  /** The composed and decomposed spellings of a character are different keys. */
   @Test
-  void keysAreTheirBytes() {
+  void keysAreNotUnicodeNormalized() {
     acquire(store, LockKeys.of("\u00fc"), ALICE);
     assertThat(acquire(store, LockKeys.of("u\u0308"), BOB)).isInstanceOf(Granted.class);
     assertThat(server.commandAsLong("DBSIZE")).isEqualTo(2);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Which of the views that nodes report may change the slot map. */
+/** Which of the cluster views that nodes report may change the slot map. */
 class ClusterViewsTest {
 
   private static final Address ONE = new Address("one", 6379);
@@ -33,8 +33,8 @@ class ClusterViewsTest {
     return SlotMap.of(ClusterPartitionParser.parse(String.join("\n", nodes)));
   }
 
-  private static List<SlotMap> refresh(Address seed, Map<Address, Mono<SlotMap>> answers) {
-    return ClusterRefresh.of(BEFORE_FAILOVER, List.of(TWO, ONE), List.of(seed), answers::get)
+  private static List<SlotMap> refresh(Address seed, Map<Address, Mono<SlotMap>> replies) {
+    return ClusterRefresh.of(BEFORE_FAILOVER, List.of(TWO, ONE), List.of(seed), replies::get)
         .collectList()
         .block(Duration.ofSeconds(60));
   }
@@ -44,9 +44,11 @@ class ClusterViewsTest {
     assertThat(BEFORE_FAILOVER.replacedBy(AFTER_FAILOVER).owners()).containsExactly(TWO);
   }
 
-  /** Such a view does not dismiss the former primary, which would wake them too. */
+  /**
+   * Such a view does not dismiss the former primary, whose dismissal would also wake the waiters.
+   */
   @Test
-  void promotionThatOnlyALaterAnswerShowsWakesTheWaiters() {
+  void promotionShownOnlyByLaterReplyWakesWaiters() {
     CompletableFuture<Void> woken = new CompletableFuture<>();
     ClusterMonitor monitor =
         new ClusterMonitor(
@@ -66,7 +68,7 @@ class ClusterViewsTest {
   }
 
   @Test
-  void higherEpochOfAnotherClusterWinsNothing() {
+  void higherEpochOfOtherClusterIsIgnored() {
     assertThat(BEFORE_FAILOVER.mergedWith(OTHER_CLUSTER).owners()).containsExactly(ONE);
   }
 
@@ -81,7 +83,7 @@ class ClusterViewsTest {
   }
 
   @Test
-  void seedOfAnotherClusterIsIgnoredWhileTheKnownOneAnswers() {
+  void seedOfOtherClusterIsIgnoredWhileKnownClusterReplies() {
     assertThat(refresh(TWO, Map.of(ONE, Mono.just(BEFORE_FAILOVER), TWO, Mono.just(OTHER_CLUSTER))))
         .containsExactly(BEFORE_FAILOVER);
   }

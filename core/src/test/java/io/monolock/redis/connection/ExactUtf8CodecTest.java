@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** A wrong size would let the rest of an argument be read as a command. */
 class ExactUtf8CodecTest {
 
-  /** The limits of each encoded length, and surrogates, which also end up unpaired. */
+  /** The boundaries of each encoded length, and surrogates, which may end up unpaired. */
   private static final char[] CHARACTERS = {
     0, '\r', '\n', 0x7f, 0x80, 0x7ff, 0x800, 0xd7ff, 0xd800, 0xdbff, 0xdc00, 0xdfff, 0xe000, 0xffff
   };

@@ -17,7 +17,7 @@ class AddressTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"app:secret", ":se:cret", "secret@cache", "cache,password=secret"})
-  void partOfAUriIsNotShown(String host) {
+  void hostContainingUriPartsIsRedacted(String host) {
     assertThat(new Address(host, 7000)).hasToString("<malformed host>:7000");
   }
 }

@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The gate for permits, behind two waiters that stand refused. */
+/** The gate for permits, after two waiters have been refused. */
 class PermitGateTest {
 
   private static final LockKeys KEYS = LockKeys.of(List.of("a", "b"));

@@ -46,7 +46,7 @@ class WeightThrottleTest {
   }
 
   @Test
-  void cancelledCallCountsUntilItIsAnswered() {
+  void cancelledCallCountsUntilReplyArrives() {
     call(1, 40_000).cancel(false);
     var next = call(1, 40_000);
     assertThat(sent).hasSize(1);

@@ -29,7 +29,7 @@ import java.util.stream.Stream;
  * a is A                   the primary A is at the endpoint a
  * a follows b  a follows ? a replica, with or without its upstream
  * a demoted A              a connection that led to A finds a replica
- * a down  a silent         an endpoint refuses, or does not answer
+ * a down  a silent         an endpoint refuses, or does not reply
  * connect a A              a data connection reaches A
  * disconnect  failed       the last data connection ends; a new one cannot be opened
  * 0 names a 5 [down]       Sentinel 0 names a in epoch 5; ? is a hidden epoch

@@ -45,7 +45,7 @@ class PrimaryPolicyPropertiesTest {
   }
 
   @Test
-  void theOnlyPrimaryIsNeverLeft() {
+  void solePrimaryIsNeverLeft() {
     for (int seed = 0; seed < SEEDS; seed++) {
       Store store = new World(seed, false).history();
 
@@ -75,7 +75,7 @@ class PrimaryPolicyPropertiesTest {
         running.run(randomVote(random, random.nextInt(listed)));
         running.run(List.of("+300", "+300", "failed").get(random.nextInt(3)));
       }
-      // The majority agrees on the address and the epoch; the others say anything.
+      // The majority agrees on the address and the epoch; the others vote at random.
       String agreed = " names " + SERVERS.get(random.nextInt(3)) + " " + random.nextInt(4);
       List<String> stable = new ArrayList<>();
       IntStream.range(0, listed)
@@ -188,13 +188,13 @@ class PrimaryPolicyPropertiesTest {
     }
   }
 
-  /** Does what the monitors and data connections of a store do. An outage spares open ones. */
+  /** Simulates the monitors and data connections of a store. An outage spares open connections. */
   private static final class Store {
     final World world;
     final PolicyScript script;
     final List<String> log = new ArrayList<>();
 
-    /** The server that each endpoint was last seen to be a primary of. */
+    /** For each endpoint, the server last seen there as a primary. */
     final Map<String, String> claims = new HashMap<>();
 
     String connectedTo;

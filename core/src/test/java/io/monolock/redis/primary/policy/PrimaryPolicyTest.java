@@ -16,7 +16,7 @@ class PrimaryPolicyTest {
       delimiter = '|',
       emptyValue = "",
       numLinesToSkip = 1)
-  void decides(
+  void decisionMatchesTable(
       String name,
       String setup,
       String observations,
@@ -61,7 +61,7 @@ class PrimaryPolicyTest {
   }
 
   @Test
-  void oneDeadAddressOfAWorkingNameIsNothingToWarnOf() {
+  void singleDeadAddressOfWorkingNameCausesNoWarning() {
     PolicyScript script = new PolicyScript("db,b").run("db=1,2; db/1 is A; db/2 down; b follows a");
 
     assertThat(script.policy().warnings()).isEmpty();

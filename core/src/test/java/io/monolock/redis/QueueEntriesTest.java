@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.store.Grant;
+import io.monolock.store.Grant.Busy;
+import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Turn;
+import io.monolock.test.RedisExtension;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import reactor.core.Disposable;
+
+/** How the wait queue of a key is stored in Redis, and how it reacts to clock changes. */
+@ExtendWith(RedisExtension.class)
+class QueueEntriesTest extends RedisStoreTestBase {
+
+  private static final String CAROL = "Carol_Carol_Carol_Caro";
+  private static final String QUEUE = "lock:a:queue";
+  private static final long HOUR = Duration.ofHours(1).toMillis();
+
+  private RedisServer server;
+  private RedisLockStore store;
+  private LockStore fair;
+  private LockStore shared;
+
+  @BeforeEach
+  void createStore(RedisServer sharedServer) {
+    server = sharedServer;
+    store = storeOn(sharedServer);
+    fair = store.in(new Mode(1, true));
+    shared = store.in(new Mode(Mode.UNLIMITED, false));
+  }
+
+  private Grant attempt(String token, Duration waited, boolean hasPlace) {
+    return result(fair.acquire(A, token, "", LONG, false, new Turn(waited, hasPlace)));
+  }
+
+  private Grant attempt(String token, int seconds) {
+    return attempt(token, Duration.ofSeconds(seconds), true);
+  }
+
+  private long now() {
+    List<?> time = (List<?>) server.command("TIME");
+    return Long.parseLong(String.valueOf(time.get(0))) * 1_000
+        + Long.parseLong(String.valueOf(time.get(1))) / 1_000;
+  }
+
+  private void writeEntry(String token, long since, long end) {
+    server.command("HSET", QUEUE, token, "%016d %013d x".formatted(since * 1_000, end));
+  }
+
+  private String entry(String token) {
+    return server.commandAsString("HGET", QUEUE, token);
+  }
+
+  @Test
+  void entryStoresArrivalTimeAndExpiresWithinSeconds() {
+    acquire(store, A, ALICE);
+    attempt(BOB, 60);
+
+    String[] entry = entry(BOB).split(" ");
+    assertThat(Long.parseLong(entry[0]) / 1_000 - now()).isBetween(-62_000L, -58_000L);
+    assertThat(Long.parseLong(entry[1]) - now()).isBetween(1_000L, 5_000L);
+    assertThat(entry[2]).isEqualTo("x");
+    assertThat(server.commandAsLong("PTTL", QUEUE)).isBetween(3_000L, 6_000L);
+    result(store.release(A, ALICE, Duration.ZERO));
+    attempt(BOB, 60);
+    assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
+  }
+
+  @Test
+  void entryIsRenewedOnlyAfterHalfOfItsTtl() {
+    acquire(store, A, ALICE);
+    attempt(BOB, 60);
+    String before = entry(BOB);
+    attempt(BOB, 60);
+    assertThat(entry(BOB)).isEqualTo(before);
+
+    writeEntry(BOB, now() - 60_000, now() + 500);
+    String old = entry(BOB);
+    attempt(BOB, 60);
+    assertThat(entry(BOB)).isNotEqualTo(old);
+  }
+
+  @Test
+  void expiredEntryIsSkippedAndRemoved() {
+    writeEntry(BOB, now() - 60_000, now() - 1_000);
+    assertThat(attempt(CAROL, 1)).isInstanceOf(Granted.class);
+    assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
+  }
+
+  @Test
+  void entryFromBeforeBackwardClockJumpBlocksNoWaiter() {
+    writeEntry(BOB, now() + HOUR, now() + HOUR);
+    assertThat(attempt(CAROL, 1)).isInstanceOf(Granted.class);
+    result(store.release(A, CAROL, Duration.ZERO));
+
+    writeEntry(BOB, now() - 60_000, now() + HOUR);
+    assertThat(attempt(CAROL, 1)).isInstanceOf(Granted.class);
+  }
+
+  @Test
+  void waiterWithExpiredEntryGetsNewEntry() {
+    acquire(store, A, ALICE);
+    writeEntry(BOB, now() - HOUR, now() - HOUR);
+    attempt(BOB, 60);
+    assertThat(Long.parseLong(entry(BOB).split(" ")[0]) / 1_000 - now())
+        .isBetween(-62_000L, -58_000L);
+  }
+
+  @Test
+  void tokenBreaksTieBetweenEqualArrivalTimes() {
+    acquire(store, A, ALICE);
+    long since = now() - 10_000;
+    writeEntry(BOB, since, now() + 3_000);
+    writeEntry(CAROL, since, now() + 3_000);
+    assertThat(((Busy) attempt(BOB, 10)).ahead()).isZero();
+    assertThat(((Busy) attempt(CAROL, 10)).ahead()).isOne();
+  }
+
+  @Test
+  void outOfMemoryRejectsNewEntriesButAllowsTransfer() {
+    acquire(store, A, ALICE);
+    server.command("CONFIG", "SET", "maxmemory", "1");
+    try {
+      assertThat(failure(fair.acquire(A, BOB, "", LONG, false, new Turn(LONG, false))).reason())
+          .isEqualTo(Reason.SERVER_STATE);
+      assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
+      Turn next = new Turn(LONG, true);
+      assertThat(result(fair.transfer(A, ALICE, BOB, "", LONG, false, next)).released()).isTrue();
+    } finally {
+      server.command("CONFIG", "SET", "maxmemory", "0");
+    }
+    assertThat(result(fair.remaining(A, BOB))).isPositive();
+  }
+
+  @Test
+  void uncontendedFairLockRunsOneExtraCommand() {
+    result(fair.acquire(A, ALICE, "", LONG, false));
+    result(fair.release(A, ALICE, Duration.ZERO));
+    server.command("CONFIG", "RESETSTAT");
+    result(fair.acquire(A, ALICE, "", LONG, false));
+    List<String> calls =
+        server
+            .commandAsString("INFO", "commandstats")
+            .lines()
+            .filter(line -> line.matches("cmdstat_.*") && !line.matches("cmdstat_(config|info).*"))
+            .map(line -> line.replaceAll("cmdstat_([^:]+):calls=(\\d+),.*", "$1 $2"))
+            .sorted()
+            .toList();
+    assertThat(calls).containsExactly("evalsha 1", "hgetall 1", "set 1");
+  }
+
+  @Test
+  void leavingWaiterWakesItsSuccessor() {
+    result(shared.acquire(A, ALICE, "", LONG, false));
+    attempt(BOB, 60);
+    RedisLockStore other = storeOn(server);
+    AtomicInteger woken = new AtomicInteger();
+    Disposable waiter = other.wakeUps(A).subscribe(any -> woken.incrementAndGet());
+    await().until(() -> woken.get() > 0); // the connection is now tracked
+    LockStore waiting = other.in(new Mode(Mode.UNLIMITED, false));
+    Turn turn = new Turn(Duration.ofSeconds(1), false);
+    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false, turn))).isInstanceOf(Busy.class);
+    int before = woken.get();
+
+    fair.leave(A, BOB).block(TIMEOUT);
+
+    await().until(() -> woken.get() > before);
+    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false, turn)))
+        .isInstanceOf(Granted.class);
+    waiter.dispose();
+  }
+
+  @Test
+  void applicationDataAtQueueKeyIsLeftAloneWhenKeyIsFree() {
+    server.command("HSET", QUEUE, "42", "0");
+
+    assertThat(failure(shared.acquire(A, ALICE, "", LONG, false)).reason())
+        .isEqualTo(Reason.MISUSE);
+    assertThat(failure(fair.acquire(A, ALICE, "", LONG, false)).reason()).isEqualTo(Reason.MISUSE);
+
+    assertThat(entry("42")).isEqualTo("0");
+    assertThat(server.commandAsLong("PTTL", QUEUE)).isEqualTo(-1);
+    assertThat(server.commandAsLong("DBSIZE")).isOne();
+  }
+
+  @Test
+  void applicationDataAtQueueKeyIsLeftAloneWhenKeyIsBusy() {
+    acquire(store, A, ALICE);
+    server.command("HSET", QUEUE, "42", "0");
+
+    Turn turn = new Turn(Duration.ZERO, false);
+    assertThat(failure(fair.acquire(A, BOB, "", LONG, false, turn)).reason())
+        .isEqualTo(Reason.MISUSE);
+
+    assertThat(server.command("HGETALL", QUEUE)).hasToString("[42, 0]");
+    assertThat(server.commandAsLong("PTTL", QUEUE)).isEqualTo(-1);
+  }
+
+  @Test
+  void entryCreatedByADelayedAttemptMovesToTheTrueArrivalTime() {
+    acquire(store, A, ALICE);
+    writeEntry(BOB, now() - 59_100, now() + 3_000);
+
+    attempt(BOB, 60);
+
+    assertThat(Long.parseLong(entry(BOB).substring(0, 16)) / 1_000)
+        .isLessThanOrEqualTo(now() - 59_990);
+  }
+}

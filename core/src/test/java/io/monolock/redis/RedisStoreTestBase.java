@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import reactor.core.publisher.Mono;
+
+/**
+ * Base class for store tests on real servers: shares one client and closes stores after each test.
+ */
+abstract class RedisStoreTestBase {
+
+  static final String ALICE = "Alice-Alice-Alice-Alic";
+  static final String BOB = "Bob_Bob_Bob_Bob_Bob_Bo";
+  static final LockKeys A = LockKeys.of("lock:a");
+  static final LockKeys B = LockKeys.of("lock:b");
+  static final LockKeys AB = LockKeys.of(List.of("lock:a", "lock:b"));
+  static final Duration LONG = Duration.ofSeconds(60);
+  static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+  static RedisClient client;
+
+  private final List<RedisLockStore> stores = new ArrayList<>();
+
+  @BeforeAll
+  static void createClient() {
+    client = RedisClient.create();
+  }
+
+  @AfterAll
+  static void shutDownClient() {
+    client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
+  }
+
+  @AfterEach
+  void closeStores() {
+    stores.forEach(store -> store.close().block(TIMEOUT));
+  }
+
+  RedisLockStore storeOn(RedisServer server) {
+    return storeOn(RedisURI.create(server.uri()));
+  }
+
+  RedisLockStore storeOn(RedisURI uri) {
+    return closedAfterTest(RedisLockStore.create(client, uri));
+  }
+
+  RedisLockStore closedAfterTest(RedisLockStore store) {
+    stores.add(store);
+    return store;
+  }
+
+  static <T> T result(Mono<T> call) {
+    return call.block(TIMEOUT);
+  }
+
+  static Grant acquire(RedisLockStore store, LockKeys keys, String token) {
+    return result(store.acquire(keys, token, "", LONG, false));
+  }
+
+  static StoreFailure failure(Mono<?> call) {
+    return assertThatExceptionOfType(StoreFailure.class)
+        .isThrownBy(() -> call.block(TIMEOUT))
+        .actual();
+  }
+
+  /** Returns all calls that have an effect if {@link #ALICE} holds the keys exclusively. */
+  static List<Mono<?>> exclusiveHolderCalls(RedisLockStore store, LockKeys keys) {
+    return List.of(
+        store.acquire(keys, ALICE, "", LONG, false),
+        store.acquire(keys, ALICE, "", LONG, true),
+        store.extend(keys, ALICE, LONG),
+        store.remaining(keys, ALICE),
+        store.transfer(keys, ALICE, BOB, "", LONG, false),
+        store.transfer(keys, BOB, ALICE, "", LONG, true),
+        store.raiseFence(keys, ALICE, 1),
+        store.release(keys, ALICE, LONG),
+        store.release(keys, ALICE, Duration.ZERO),
+        store.forceRelease(keys.asList().get(0)));
+  }
+
+  /** Returns all calls that have an effect if {@link #ALICE} holds a permit for the keys. */
+  static List<Mono<?>> permitHolderCalls(RedisLockStore store, LockKeys keys) {
+    LockStore permits = store.in(new Mode(3, false));
+    return List.of(
+        permits.acquire(keys, ALICE, "", LONG, false),
+        permits.acquire(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, true),
+        permits.extend(keys, ALICE, LONG),
+        permits.remaining(keys, ALICE),
+        permits.transfer(keys, ALICE, BOB, "", LONG, false),
+        permits.release(keys, BOB, LONG),
+        permits.release(keys, BOB, Duration.ZERO));
+  }
+
+  /** Returns how often the server has run a command, including calls from scripts. */
+  static long calls(RedisServer server, String command) {
+    return server
+        .commandAsString("INFO", "commandstats")
+        .lines()
+        .filter(line -> line.matches("cmdstat_(" + command + "):.*"))
+        .mapToLong(line -> Long.parseLong(line.replaceFirst(".*:calls=(\\d+),.*", "$1")))
+        .sum();
+  }
+}
