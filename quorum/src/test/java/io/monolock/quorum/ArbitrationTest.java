@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 
-/** A woken waiter asks one member first, but never depends on that member. */
+/** A woken waiter sends its attempt to one member first, but never depends on that member. */
 class ArbitrationTest {
 
   private static final Duration SOON = Duration.ofMillis(50);
@@ -33,7 +33,7 @@ class ArbitrationTest {
     assertThat(isGranted(quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false)))).isTrue();
     quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
     quorum.member(2).wake(A);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
     wakeUps.clear();
     quorum.members.forEach(member -> member.calls().clear());
   }
@@ -47,16 +47,16 @@ class ArbitrationTest {
   @Test
   void staleKeyOnTheArbiterDelaysAWaiterOnlyBriefly() {
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(wakeUps).containsExactly(A);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
   }
 
   @Test
-  void memberWithAStaleKeyIsPassedOverAtTheNextWakeUp() {
+  void memberWithStaleKeyIsSkippedAtNextWakeUp() {
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
     quorum.member(2).wake(A);
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
@@ -67,7 +67,7 @@ class ArbitrationTest {
     quorum.member(2).memory().acquire(A, BOB, "", TTL, false).block();
     for (int attempt = 0; attempt < 5; attempt++) {
       assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-      quorum.pass(SOON);
+      quorum.advanceTime(SOON);
     }
     assertThat(wakeUps).containsExactly(A, A);
   }
@@ -76,7 +76,7 @@ class ArbitrationTest {
   void unresponsiveArbiterIsNotAwaitedUntilItsTimeout() {
     quorum.member(1).is(TestMember.silent());
     VirtualQuorum.Result<Grant> attempt = quorum.acquire(store, ALICE);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(isGranted(attempt)).isTrue();
   }
@@ -88,11 +88,11 @@ class ArbitrationTest {
     quorum.member(3).is(TestMember.down());
 
     assertThat(quorum.acquire(store, ALICE).failure().isTransient()).isTrue();
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void attemptWithoutWaitersAsksAllMembers() {
+  void attemptWithoutWaitersIsSentToAllMembers() {
     waiter.dispose();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
   }

@@ -3,7 +3,7 @@ package io.monolock.quorum;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
-import io.monolock.redis.CancelStormOnSeveral;
+import io.monolock.redis.MultiNodeCancelStorm;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisMasters;
@@ -12,31 +12,31 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
-/** The storm, on a quorum of independent servers. */
+/** Runs the cancellation stress test on a quorum of independent servers. */
 @Tag("thorough")
-class CancelStormOnQuorumTest extends CancelStormOnSeveral {
+class CancelStormOnQuorumTest extends MultiNodeCancelStorm {
 
-  private final RedisMasters masters;
+  private final RedisMasters servers;
 
-  CancelStormOnQuorumTest(RedisMasters masters) {
-    this.masters = masters;
+  CancelStormOnQuorumTest(RedisMasters servers) {
+    this.servers = servers;
   }
 
   @Override
   protected List<ServerNode> servers() {
-    return masters.nodes();
+    return servers.nodes();
   }
 
   @Override
   protected RedisURI server() {
-    return RedisURI.create(masters.uris().get(0));
+    return RedisURI.create(servers.uris().get(0));
   }
 
   @Override
   protected LockStore store(RedisClient client) {
     QuorumLockStore store =
         QuorumLockStore.create(
-            masters.uris().stream()
+            servers.uris().stream()
                 .map(uri -> RedisLockStore.create(client, RedisURI.create(uri)))
                 .toList(),
             Duration.ofMinutes(10));

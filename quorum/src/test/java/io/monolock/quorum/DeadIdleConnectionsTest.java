@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import reactor.core.publisher.Mono;
 
 /** A firewall has dropped the idle connections to the members; new connections work. */
-class DeadIdleConnectionsTest extends OnQuorum {
+class DeadIdleConnectionsTest extends QuorumTestBase {
 
   private static final LockOptions JOB =
       LockOptions.of(Duration.ofMinutes(10)).holdAtLeast(Duration.ofMinutes(10));
@@ -43,7 +43,7 @@ class DeadIdleConnectionsTest extends OnQuorum {
               get(earlier.extend(JOB.ttl()));
               return Stream.of(1, 2, 3).allMatch(member -> locksAt(member).contains("earlier"));
             });
-    process.ways().subList(0, dead).forEach(proxy -> proxy.forgetConnections(reset));
+    process.links().subList(0, dead).forEach(proxy -> proxy.forgetConnections(reset));
 
     assertThat(get(process.locker().tryWithLock("job", JOB, Mono.just("ran")))).isEqualTo("ran");
     assertThat(get(locker().tryWithLock("job", JOB, Mono.just("ran again")))).isNull();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** What an attempt in vain left behind at a member takes nothing from the lock of a later one. */
+/** Leftovers of an unsuccessful attempt on a member do not affect the lock of a later attempt. */
 class LateCallsTest {
 
   private static final Duration SECOND = Duration.ofSeconds(1);
@@ -31,7 +31,7 @@ class LateCallsTest {
   private final TestMember first = quorum.member(1);
 
   @BeforeEach
-  void attemptInVainAtTheOthers() {
+  void warmUpAndOccupyOtherMembers() {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
     holdByBob(2);
@@ -42,142 +42,142 @@ class LateCallsTest {
     quorum.member(member).memory().acquire(A, BOB, "", TTL, false).block();
   }
 
-  private void freeTheOthers() {
+  private void freeOtherMembers() {
     quorum.member(2).memory().forceRelease("a").block();
     quorum.member(3).memory().forceRelease("a").block();
   }
 
   @Test
-  void aMemberThatStillHasToReleaseTheKeysDoesNotExtendThem() {
-    first.is(call("release", down()));
-    assertThat(busy(quorum.runLong(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
-    quorum.pass(SECOND.multipliedBy(5)); // the release is tried once a second by now
-    freeTheOthers();
+  void memberWithPendingReleaseDoesNotCountForExtension() {
+    first.is(onCall("release", down()));
+    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    quorum.advanceTime(SECOND.multipliedBy(5)); // the release is now retried once per second
+    freeOtherMembers();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
 
-    first.isBack();
+    first.recover();
     quorum.member(3).is(silent());
-    Result<Boolean> extension = quorum.runLong(store.extend(A, ALICE, TTL));
+    Result<Boolean> extension = quorum.runForOneSecond(store.extend(A, ALICE, TTL));
 
-    assertThat(quorum.having(ALICE)).as("released meanwhile").containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).as("released meanwhile").containsExactly(2, 3);
     assertThat(extension.failure().isTransient()).isTrue();
   }
 
   @Test
-  void aReleaseIsNotRepeatedWhereTheLockHasBeenExtended() {
+  void releaseIsNotRepeatedOnMemberThatExtendedLock() {
     Duration late = SECOND.multipliedBy(3);
-    first.is(call("acquire", takingEffectAfter(late)));
+    first.is(onCall("acquire", takingEffectAfter(late)));
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    first.isBack();
-    freeTheOthers();
+    first.recover();
+    freeOtherMembers();
     first.memory().acquire(A, BOB, "", SECOND, false).block();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
 
-    quorum.pass(late);
+    quorum.advanceTime(late);
     quorum.member(3).is(silent());
     assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
-    quorum.pass(TTL.minus(SECOND));
+    quorum.advanceTime(TTL.minus(SECOND));
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
   @Test
-  void norWhereItHasBeenExtendedByLessThanItHas() {
-    first.is(call("acquire", takingEffectAfter(Duration.ZERO)));
+  void releaseIsNotRepeatedAfterExtensionWithShorterTtl() {
+    first.is(onCall("acquire", takingEffectAfter(Duration.ZERO)));
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    first.isBack();
-    freeTheOthers();
+    first.recover();
+    freeOtherMembers();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
 
     assertThat(quorum.run(store.extend(A, ALICE, SECOND.dividedBy(10))).value()).isTrue();
-    quorum.pass(SECOND.multipliedBy(2));
+    quorum.advanceTime(SECOND.multipliedBy(2));
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void afterALongSilenceALateReleaseIsWaitedForAsLongAgain() {
+  void waitForLateReleaseGrowsWithDurationOfSilence() {
     Duration late = SECOND.multipliedBy(15).dividedBy(2);
-    first.is(call("release", neverAnsweredButTakingEffectAfter(late)));
-    assertThat(busy(quorum.runLong(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
-    first.isBack(); // and confirms the release when it is tried again, after 4 s
-    freeTheOthers();
+    first.is(onCall("release", takingEffectWithoutReplyAfter(late)));
+    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    first.recover(); // it confirms the release that is retried after 4 s
+    freeOtherMembers();
     quorum.member(3).is(down());
-    quorum.pass(SECOND.multipliedBy(11).dividedBy(2));
+    quorum.advanceTime(SECOND.multipliedBy(11).dividedBy(2));
 
     assertThat(quorum.acquire(store, ALICE).failure().isTransient()).isTrue();
-    quorum.pass(SECOND.multipliedBy(2));
+    quorum.advanceTime(SECOND.multipliedBy(2));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
   @Test
-  void whatIsKeptAfterItsReleaseIsNotReleasedAgain() {
-    freeTheOthers();
-    first.is(call("acquire", takingEffectAfter(Duration.ZERO)));
+  void keysKeptAfterReleaseAreNotReleasedAgain() {
+    freeOtherMembers();
+    first.is(onCall("acquire", takingEffectAfter(Duration.ZERO)));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    first.isBack();
+    first.recover();
 
     assertThat(quorum.run(store.release(A, ALICE, SECOND.multipliedBy(9))).value()).isTrue();
-    quorum.pass(SECOND.multipliedBy(8));
+    quorum.advanceTime(SECOND.multipliedBy(8));
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void whatIsKeptAfterItsReleaseIsKeptNoLongerWhereAnExtensionHasNotFoundIt() {
-    freeTheOthers();
+  void lateRepairDoesNotOutliveKeepForOfRelease() {
+    freeOtherMembers();
     holdByBob(1);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     first.memory().forceRelease("a").block();
-    Duration back = SECOND.dividedBy(10);
-    first.is(call("extend", slow(Duration.ZERO, back, quorum.time)));
+    Duration replyDelay = SECOND.dividedBy(10);
+    first.is(onCall("extend", slow(Duration.ZERO, replyDelay, quorum.time)));
     assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
 
     assertThat(quorum.run(store.release(A, ALICE, SECOND.multipliedBy(4))).value()).isTrue();
-    quorum.pass(SECOND.multipliedBy(3));
-    assertThat(quorum.having(ALICE)).contains(2, 3);
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND.multipliedBy(3));
+    assertThat(quorum.membersHolding(ALICE)).contains(2, 3);
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void aCallWhoseTimeIsOverIsNotSentBeforeItsTimerHasRun() {
-    freeTheOthers();
-    QuorumLockStore patient = quorum.store(TTL, builder -> builder.memberTimeout(SECOND));
-    assertThat(isGranted(quorum.acquire(patient, ALICE))).isTrue();
+  void timedOutCallIsNotSentEvenBeforeItsTimerFires() {
+    freeOtherMembers();
+    QuorumLockStore longTimeoutStore = quorum.store(TTL, builder -> builder.memberTimeout(SECOND));
+    assertThat(isGranted(quorum.acquire(longTimeoutStore, ALICE))).isTrue();
     Duration half = SECOND.dividedBy(2);
-    first.is(call("extend", slow(Duration.ZERO, SECOND.plus(half), quorum.time)));
-    assertThat(quorum.run(patient.extend(A, ALICE, TTL)).value()).isTrue();
-    quorum.pass(half);
-    assertThat(quorum.run(patient.extend(A, ALICE, TTL)).value()).isTrue();
+    first.is(onCall("extend", slow(Duration.ZERO, SECOND.plus(half), quorum.time)));
+    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
+    quorum.advanceTime(half);
+    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
 
-    quorum.pass(SECOND); // the first one is answered, and then the time of the second one ends
+    quorum.advanceTime(SECOND); // the first reply arrives just before the second call's timer fires
 
     assertThat(first.count("extend")).isEqualTo(1);
   }
 
   @Test
-  void anExtensionThatWaitedForItsTurnUntilTheLockHadEndedIsNotSent() {
-    freeTheOthers();
+  void queuedExtensionIsNotSentAfterLockExpired() {
+    freeOtherMembers();
     Duration limit = TTL.multipliedBy(2);
-    QuorumLockStore patient = quorum.store(TTL, builder -> builder.memberTimeout(limit));
-    assertThat(isGranted(quorum.acquire(patient, ALICE))).isTrue();
-    first.is(call("extend", slow(Duration.ZERO, TTL.plus(SECOND), quorum.time)));
-    assertThat(quorum.run(patient.extend(A, ALICE, TTL)).value()).isTrue();
-    assertThat(quorum.run(patient.extend(A, ALICE, TTL)).value()).isTrue();
+    QuorumLockStore longTimeoutStore = quorum.store(TTL, builder -> builder.memberTimeout(limit));
+    assertThat(isGranted(quorum.acquire(longTimeoutStore, ALICE))).isTrue();
+    first.is(onCall("extend", slow(Duration.ZERO, TTL.plus(SECOND), quorum.time)));
+    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
 
-    quorum.pass(TTL.plus(SECOND));
+    quorum.advanceTime(TTL.plus(SECOND));
 
     assertThat(first.count("extend")).isEqualTo(1);
   }
 
-  private TestMember.Behavior neverAnsweredButTakingEffectAfter(Duration delay) {
+  private TestMember.Behavior takingEffectWithoutReplyAfter(Duration delay) {
     return new TestMember.Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
@@ -187,8 +187,8 @@ class LateCallsTest {
     };
   }
 
-  /** One kind of call is answered in another way. */
-  private TestMember.Behavior call(String name, TestMember.Behavior behavior) {
+  /** Applies the behavior only to calls of the named method. */
+  private TestMember.Behavior onCall(String name, TestMember.Behavior behavior) {
     return new TestMember.Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
@@ -198,7 +198,7 @@ class LateCallsTest {
     };
   }
 
-  /** Fails as its connection breaks. */
+  /** The call fails with a broken connection but takes effect after the delay. */
   private TestMember.Behavior takingEffectAfter(Duration delay) {
     return new TestMember.Behavior() {
       @Override

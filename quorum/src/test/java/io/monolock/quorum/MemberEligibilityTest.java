@@ -13,7 +13,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /** Which members may help to grant a lock. */
@@ -21,10 +20,8 @@ class MemberEligibilityTest {
 
   private static final Duration HOUR = Duration.ofHours(1);
 
-  /**
-   * For so long a member must have forgotten nothing: the largest ttl, and 2 % as clocks differ.
-   */
-  private static final Duration UNTIL_IT_VOTES = TTL.plus(TTL.dividedBy(50));
+  /** How long a member must go without data loss: the largest TTL, plus 2% for clock drift. */
+  private static final Duration VOTING_DELAY = TTL.plus(TTL.dividedBy(50));
 
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final QuorumLockStore store = quorum.store();
@@ -33,16 +30,16 @@ class MemberEligibilityTest {
     quorum.members.forEach(TestMember::restartEmpty);
   }
 
-  /** Alice holds the key at two of the members, of which the second one forgets it. */
-  private void forget() {
+  /** Alice holds the key on members 1 and 2, and then member 2 loses its data. */
+  private void acquireAndLoseOnSecondMember() {
     quorum.member(3).is(down());
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.member(3).isBack();
+    quorum.member(3).recover();
     quorum.member(2).restartEmpty();
   }
 
   @Test
-  void aNewQuorumWaitsForTheLargestTtl() {
+  void newQuorumWaitsForLargestTtl() {
     restartAllEmpty();
 
     assertThat(quorum.acquire(store, ALICE).failure())
@@ -50,15 +47,15 @@ class MemberEligibilityTest {
             "only 0 of 3 members may vote within the next 10200 ms, 2 are needed: member 1 is new"
                 + " or may have lost data (restart, flush, failover or first replica) and can vote"
                 + " in 10200 ms; for a new quorum, call declareNew() once");
-    quorum.pass(UNTIL_IT_VOTES.minusMillis(1));
+    quorum.advanceTime(VOTING_DELAY.minusMillis(1));
     assertThat(quorum.acquire(store, ALICE).failure()).hasMessageContaining("can vote in 1 ms");
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
   }
 
   @Test
-  void aNewQuorumThatIsDeclaredIsUsedAtOnceByAllProcesses() {
+  void declaredNewQuorumIsUsableImmediatelyByAllProcesses() {
     restartAllEmpty();
 
     quorum.run(store.declareNew());
@@ -69,7 +66,7 @@ class MemberEligibilityTest {
   }
 
   @Test
-  void whatNotAllMembersConfirmIsNotDeclared() {
+  void declareNewFailsUnlessAllMembersConfirm() {
     restartAllEmpty();
     quorum.member(3).is(down());
 
@@ -77,25 +74,25 @@ class MemberEligibilityTest {
   }
 
   @Test
-  void aMemberThatRestartedEmptyHasNoVote() {
+  void memberRestartedEmptyHasNoVote() {
     quorum.acquire(store, BOB);
     quorum.run(store.release(A, BOB, Duration.ZERO));
-    forget();
+    acquireAndLoseOnSecondMember();
 
     assertThat(busy(quorum.acquire(store, BOB))).isPresent();
-    assertThat(quorum.having(BOB)).isEmpty();
-    assertThat(quorum.having(ALICE)).containsExactly(1);
+    assertThat(quorum.membersHolding(BOB)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1);
   }
 
   @Test
-  void aStoreThatDidNotKnowItBeforeGivesItNoVote() {
-    forget();
+  void newStoreAlsoDeniesVoteToRestartedMember() {
+    acquireAndLoseOnSecondMember();
 
     assertThat(busy(quorum.acquire(quorum.store(), BOB))).isPresent();
   }
 
   @Test
-  void aMemberVotesAgainWhenTheLargestTtlHasPassed() {
+  void memberVotesAgainAfterLargestTtl() {
     quorum.acquire(store, BOB);
     quorum.run(store.release(A, BOB, Duration.ZERO));
     quorum.member(2).restartEmpty();
@@ -108,39 +105,39 @@ class MemberEligibilityTest {
               assertThat(failure.isTransient()).isTrue();
               assertThat(failure.getSuppressed()).hasSize(1);
             });
-    quorum.pass(UNTIL_IT_VOTES.minusMillis(1));
+    quorum.advanceTime(VOTING_DELAY.minusMillis(1));
     assertThat(quorum.acquire(store, ALICE).failure().isTransient()).isTrue();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
   @Test
-  void aMemberWithoutAVoteIsGivenTheKeysAllTheSame() {
+  void memberWithoutVoteStillReceivesKeys() {
     quorum.acquire(store, BOB);
     quorum.run(store.release(A, BOB, Duration.ZERO));
     quorum.member(2).restartEmpty();
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void aVoteForAShortLockCountsForTheLargestTtlToo() {
+  void votingDelayIsLargestTtlEvenForShortLocks() {
     QuorumLockStore store = quorum.store(HOUR, builder -> builder);
     quorum.member(2).restartEmpty();
     quorum.member(3).is(down());
 
-    quorum.pass(TTL.multipliedBy(2));
+    quorum.advanceTime(TTL.multipliedBy(2));
 
     assertThat(quorum.acquire(store, ALICE).failure())
         .hasMessageContaining("1 of 3 members may vote within the next");
   }
 
   @Test
-  void aLongerTtlIsMisuse() {
+  void ttlAboveLargestTtlIsMisuse() {
     Duration longer = TTL.plusMillis(1);
 
     assertThat(quorum.run(store.acquire(A, ALICE, "", longer, false)).failure())
@@ -155,7 +152,7 @@ class MemberEligibilityTest {
   }
 
   @Test
-  void aLongerLockIsRefusedWhenItIsAssembled() {
+  void ttlAboveLargestTtlIsRejectedAtAssembly() {
     store.check(A, TTL, false);
 
     assertThatIllegalArgumentException()
@@ -165,17 +162,17 @@ class MemberEligibilityTest {
                 + " was PT10.001S");
   }
 
-  /** What the rule prevents: without it, there are two holders. */
+  /** Shows what the voting delay prevents: without it, there are two holders. */
   @Test
-  void withTheSwitchAMemberThatForgotHelpsToGrantWhatIsHeld() {
-    forget();
+  void restartedMembersVoteAtOnceAllowsSecondHolder() {
+    acquireAndLoseOnSecondMember();
     QuorumLockStore other = quorum.store(TTL, builder -> builder.restartedMembersVoteAtOnce(true));
 
     assertThat(isGranted(quorum.acquire(other, BOB))).isTrue();
   }
 
   @Test
-  void aMinorityThatIsNewMustWaitThoughAllThatAnswerAreNew() {
+  void acquireFailsIfOnlyOneNewMemberReplies() {
     quorum.member(1).is(down());
     quorum.member(2).is(down());
     quorum.member(3).restartEmpty();
@@ -185,7 +182,7 @@ class MemberEligibilityTest {
   }
 
   @Test
-  void membersThatAreEquallyOldAreNoNewQuorum() {
+  void simultaneouslyRestartedMajorityIsNotNewQuorum() {
     quorum.member(1).is(down());
     quorum.member(2).restartEmpty();
     quorum.member(3).restartEmpty();
@@ -195,8 +192,7 @@ class MemberEligibilityTest {
   }
 
   @Test
-  @DisplayName("B64: the same server twice")
-  void twoMembersOnOneServerAreMisuse() {
+  void twoMembersOnSameServerAreMisuse() {
     quorum.member(1).reportServer("redis");
     quorum.member(3).reportServer("redis");
 
@@ -209,19 +205,18 @@ class MemberEligibilityTest {
                 assertThat(failure.isTransient()).isFalse();
               });
     }
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  @DisplayName("B64: the same server twice, of which one was down at first")
-  void twoMembersOnOneServerAreMisuseAsSoonAsBothAnswer() {
+  void twoMembersOnSameServerAreMisuseOnceBothReply() {
     quorum.member(1).reportServer("redis");
     quorum.member(2).reportServer("redis");
     quorum.member(2).is(down());
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
-    quorum.member(2).isBack();
-    quorum.pass(Duration.ofSeconds(1));
+    quorum.member(2).recover();
+    quorum.advanceTime(Duration.ofSeconds(1));
 
     assertThat(quorum.acquire(store, ALICE).failure().reason()).isEqualTo(Reason.MISUSE);
     assertThat(quorum.acquire(store, BOB).failure().reason()).isEqualTo(Reason.MISUSE);

@@ -16,12 +16,11 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is refused, and what is not sent, when a quorum is built. */
+/** Building a quorum validates its arguments and sends no commands. */
 class QuorumBuilderTest {
 
   private static final Duration TTL = Duration.ofMinutes(1);
@@ -32,8 +31,7 @@ class QuorumBuilderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 4, 6})
-  @DisplayName("B64: too few members, or an even number")
-  void anOddNumberOfAtLeastThreeIsNeeded(int count) {
+  void evenOrTooSmallMemberCountIsRejected(int count) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> QuorumLockStore.create(stores(count), TTL))
         .withMessageContaining("odd number")
@@ -42,13 +40,12 @@ class QuorumBuilderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3, 5, 7})
-  void moreMembersAreFine(int count) {
+  void oddMemberCountOfAtLeastThreeIsAccepted(int count) {
     assertThat(QuorumLockStore.create(stores(count), TTL)).isNotNull();
   }
 
   @Test
-  @DisplayName("B64: the same store twice")
-  void theSameStoreTwiceIsRefused() {
+  void duplicateMemberIsRejected() {
     List<InMemoryLockStore> stores = stores(2);
 
     assertThatIllegalArgumentException()
@@ -58,7 +55,7 @@ class QuorumBuilderTest {
   }
 
   @Test
-  void nullIsRefused() {
+  void nullMemberIsRejected() {
     LockStore store = InMemoryLockStore.create();
     assertThatThrownBy(() -> QuorumLockStore.create(Arrays.asList(store, null, null), TTL))
         .isInstanceOf(NullPointerException.class)
@@ -66,7 +63,7 @@ class QuorumBuilderTest {
   }
 
   @Test
-  void settingsOutOfRangeAreRefused() {
+  void settingsOutOfRangeAreRejected() {
     QuorumLockStore.Builder builder = QuorumLockStore.builder(stores(3), TTL);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> builder.memberTimeout(Duration.ZERO))
@@ -77,7 +74,7 @@ class QuorumBuilderTest {
   }
 
   @Test
-  void permitsAndFencedSharingAreRefusedWhenALockIsAssembled() {
+  void unsupportedLockOptionsAreRejectedAtAssembly() {
     ReactiveLocker locker = ReactiveLocker.create(QuorumLockStore.create(stores(3), TTL));
     LockOptions options = LockOptions.of(Duration.ofSeconds(1));
 
@@ -97,7 +94,7 @@ class QuorumBuilderTest {
   }
 
   @Test
-  void aClusterAndAStoreThatCannotTellWhatItForgotAreRefused() {
+  void clusterAndNestedQuorumAreRejectedAsMembers() {
     RedisClusterClient client = RedisClusterClient.create("redis://localhost:1");
     RedisLockStore cluster = RedisLockStore.create(client);
     assertThatIllegalArgumentException()
@@ -118,7 +115,7 @@ class QuorumBuilderTest {
   }
 
   @Test
-  void locksThatMayLiveForLongerThanTheLargestTtlAreRefusedWhenTheyAreAssembled() {
+  void ttlOrHoldAtLeastAboveLargestTtlIsRejectedAtAssembly() {
     ReactiveLocker locker = ReactiveLocker.create(QuorumLockStore.create(stores(3), TTL));
     Duration longer = TTL.plusMillis(1);
 

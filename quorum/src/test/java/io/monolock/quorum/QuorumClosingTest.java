@@ -17,11 +17,11 @@ import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A process that ends right after its last release, as a job does. */
+/** A process that exits right after its last release, as a batch job does. */
 class QuorumClosingTest {
 
-  private static final Duration WAY = Duration.ofMillis(50);
-  private static final Duration LIMIT = Duration.ofMillis(500);
+  private static final Duration ONE_WAY_DELAY = Duration.ofMillis(50);
+  private static final Duration MEMBER_TIMEOUT = Duration.ofMillis(500);
 
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final QuorumLockStore store = quorum.store();
@@ -39,39 +39,39 @@ class QuorumClosingTest {
   }
 
   @Test
-  void aSlowMemberIsClosedOnceItHasReleasedTheKeys() {
-    third.is(slow(WAY, WAY, quorum.time));
+  void closeWaitsForSlowMemberToRelease() {
+    third.is(slow(ONE_WAY_DELAY, ONE_WAY_DELAY, quorum.time));
     lockAndRelease(store);
 
     Result<Void> closing = quorum.run(store.close());
-    quorum.pass(LIMIT);
+    quorum.advanceTime(MEMBER_TIMEOUT);
 
     assertThat(closing.isPending()).isFalse();
     assertThat(third.calls()).endsWith("acquire", "release", "close");
   }
 
   @Test
-  void soItIsWhenTheyWereShared() {
-    third.is(slow(WAY, WAY, quorum.time));
+  void closeWaitsForSlowMemberToReleaseSharedLock() {
+    third.is(slow(ONE_WAY_DELAY, ONE_WAY_DELAY, quorum.time));
     lockAndRelease(store.in(new Mode(Mode.UNLIMITED, false)));
 
     Result<Void> closing = quorum.run(store.close());
 
     assertThat(closing.isPending()).isTrue();
-    quorum.pass(LIMIT);
+    quorum.advanceTime(MEMBER_TIMEOUT);
     assertThat(closing.isPending()).isFalse();
   }
 
   @Test
-  void aSilentMemberIsWaitedForWithinItsLimit() {
+  void closeWaitsForSilentMemberUntilMemberTimeout() {
     third.is(silent());
     lockAndRelease(store);
 
     Result<Void> closing = quorum.run(store.close());
 
-    quorum.pass(LIMIT.minusMillis(1));
+    quorum.advanceTime(MEMBER_TIMEOUT.minusMillis(1));
     assertThat(closing.isPending()).isTrue();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
     assertThat(closing.isPending()).isFalse();
     assertThat(third.calls()).endsWith("close");
   }

@@ -71,7 +71,7 @@ class QuorumContentionTest {
         members, lockers, roundTripMillis, holdMillis, first);
   }
 
-  /** Each link has a round trip between one and two times the given one. */
+  /** Each link has a round-trip time between one and two times {@code roundTrip}. */
   private record Load(int lockers, Duration roundTrip, Duration hold) {
 
     int acquisitions(int servers, FirstMember first) {
@@ -109,10 +109,10 @@ class QuorumContentionTest {
                   .flatMap(locker -> locker.withLock("a", options, body).repeat())
                   .then());
       if (first == FirstMember.SILENT) {
-        quorum.pass(Duration.ofSeconds(2)); // until the first calls have timed out
+        quorum.advanceTime(Duration.ofSeconds(2)); // until the first calls have timed out
         holdersAtEntry.clear();
       }
-      quorum.pass(roundTrip.multipliedBy(ROUND_TRIPS));
+      quorum.advanceTime(roundTrip.multipliedBy(ROUND_TRIPS));
 
       assertThat(callers.error).isNull();
       assertThat(holdersAtEntry).containsOnly(1);

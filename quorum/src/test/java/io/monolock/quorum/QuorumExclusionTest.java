@@ -17,9 +17,9 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
 /**
- * Several lockers contend for one key at three members, of which one at a time is down, silent,
- * mute, unreliable or restarted empty, over a network of random delays. All is virtual time, so
- * that a run is many thousand attempts.
+ * Several lockers contend for one key on three members, over a network with random delays. One
+ * member at a time is down, drops requests, drops replies, is unreliable or restarts empty. Virtual
+ * time lets each run make many thousands of attempts.
  */
 class QuorumExclusionTest {
 
@@ -29,7 +29,7 @@ class QuorumExclusionTest {
   private static final int COMPETITORS = 4;
 
   @Test
-  void neverTwoHoldersAndNumbersThatIncrease() {
+  void holdersNeverOverlapAndFencingTokensIncrease() {
     int granted = 0;
     for (int seed = 0; seed < RUNS; seed++) {
       Run run = new Run(seed, false);
@@ -39,9 +39,9 @@ class QuorumExclusionTest {
     assertThat(granted).isGreaterThan(RUNS * 10);
   }
 
-  /** The rule for restarted members is what keeps them apart, and this test would see it. */
+  /** Shows that the voting delay provides the exclusion, and that this test detects violations. */
   @Test
-  void withMembersThatVoteThoughTheyHaveForgottenThereAreTwoHolders() {
+  void exclusionIsViolatedIfRestartedMembersVoteAtOnce() {
     boolean isViolated =
         IntStream.range(0, 10 * RUNS).anyMatch(seed -> !new Run(seed, true).violations().isEmpty());
 
@@ -54,10 +54,10 @@ class QuorumExclusionTest {
     private final List<Competitor> competitors = new ArrayList<>();
     private final List<String> violations = new ArrayList<>();
     private final boolean restartedVote;
-    private TestMember troubled;
-    private long troubleEnds;
+    private TestMember faulty;
+    private long nextFaultChange;
     private long restartAllowed = TTL.toMillis();
-    private long lastNumber;
+    private long lastFencingToken;
     int granted;
 
     Run(int seed, boolean restartedVote) {
@@ -73,7 +73,7 @@ class QuorumExclusionTest {
       return Duration.ofMillis(random.nextInt(millis + 1));
     }
 
-    /** Calls reach a member in the order in which they were made, as stores promise it. */
+    /** Calls reach a member in the order in which they were made, as stores guarantee. */
     private TestMember.Behavior network() {
       return new TestMember.Behavior() {
         private Duration lastArrival = Duration.ZERO;
@@ -86,8 +86,8 @@ class QuorumExclusionTest {
                 Duration now = Duration.ofMillis(quorum.time.now(TimeUnit.MILLISECONDS));
                 Duration arrival = now.plus(upTo(slow));
                 lastArrival = arrival.compareTo(lastArrival) > 0 ? arrival : lastArrival;
-                Duration there = lastArrival.minus(now);
-                return TestMember.slow(there, upTo(slow), quorum.time).apply(call);
+                Duration requestDelay = lastArrival.minus(now);
+                return TestMember.slow(requestDelay, upTo(slow), quorum.time).apply(call);
               });
         }
       };
@@ -97,43 +97,43 @@ class QuorumExclusionTest {
       return new TestMember.Behavior() {
         @Override
         public <T> Mono<T> apply(Mono<T> call) {
-          return random.nextBoolean() ? TestMember.answerLost().apply(call) : network().apply(call);
+          return random.nextBoolean() ? TestMember.replyLost().apply(call) : network().apply(call);
         }
       };
     }
 
     List<String> violations() {
       for (long now = 0; now < LENGTH.toMillis() && violations.isEmpty(); now++) {
-        trouble(now);
+        injectFaults(now);
         for (Competitor competitor : competitors) {
           competitor.step(now);
         }
-        quorum.pass(Duration.ofMillis(1));
+        quorum.advanceTime(Duration.ofMillis(1));
         check(now);
       }
       return violations;
     }
 
-    private void trouble(long now) {
-      if (troubled != null && now >= troubleEnds) {
-        troubled.is(network());
-        troubled = null;
-        troubleEnds = now + random.nextInt(400);
-      } else if (troubled == null && now >= troubleEnds) {
-        troubled = quorum.member(1 + random.nextInt(3));
-        troubleEnds = now + 50 + random.nextInt(1_500);
+    private void injectFaults(long now) {
+      if (faulty != null && now >= nextFaultChange) {
+        faulty.is(network());
+        faulty = null;
+        nextFaultChange = now + random.nextInt(400);
+      } else if (faulty == null && now >= nextFaultChange) {
+        faulty = quorum.member(1 + random.nextInt(3));
+        nextFaultChange = now + 50 + random.nextInt(1_500);
         int kind = random.nextInt(5);
         if (kind >= 3 && now >= restartAllowed) {
-          troubled.restartEmpty();
-          troubled.is(TestMember.down());
-          troubleEnds = now + 20 + random.nextInt(60);
+          faulty.restartEmpty();
+          faulty.is(TestMember.down());
+          nextFaultChange = now + 20 + random.nextInt(60);
           restartAllowed = now + 2 * TTL.toMillis();
         } else {
-          troubled.is(
+          faulty.is(
               switch (kind) {
                 case 0 -> TestMember.down();
                 case 1 -> TestMember.silent();
-                case 2 -> TestMember.mute();
+                case 2 -> TestMember.dropsReplies();
                 case 3 -> TestMember.fails(Reason.SERVER_STATE, true);
                 default -> unreliable();
               });
@@ -149,19 +149,19 @@ class QuorumExclusionTest {
       }
     }
 
-    private void numbered(long number) {
+    private void recordGrant(long fencingToken) {
       granted++;
-      if (number <= lastNumber) {
-        violations.add("number %d after %d".formatted(number, lastNumber));
+      if (fencingToken <= lastFencingToken) {
+        violations.add("fencing token %d after %d".formatted(fencingToken, lastFencingToken));
       }
-      lastNumber = number;
+      lastFencingToken = fencingToken;
     }
 
     private final class Competitor {
       private final int number;
       private final ReactiveLocker locker;
       private Lock lock;
-      private boolean asking;
+      private boolean acquiring;
       private long until;
 
       Competitor(int number) {
@@ -183,11 +183,11 @@ class QuorumExclusionTest {
       }
 
       void step(long now) {
-        if (asking || now < until) {
+        if (acquiring || now < until) {
           return;
         }
         if (lock == null) {
-          asking = true;
+          acquiring = true;
           LockOptions options =
               LockOptions.of(TTL)
                   .fenced(true)
@@ -197,15 +197,15 @@ class QuorumExclusionTest {
               .subscribe(
                   granted -> {
                     lock = granted;
-                    numbered(granted.fencingToken().orElseThrow());
+                    recordGrant(granted.fencingToken().orElseThrow());
                     granted.keepAlive().subscribe(any -> {}, e -> {});
                     until = now + random.nextInt(1_500);
                   },
                   e -> {
-                    asking = false;
+                    acquiring = false;
                     until = now + random.nextInt(200);
                   },
-                  () -> asking = false);
+                  () -> acquiring = false);
         } else {
           Lock held = lock;
           lock = null;

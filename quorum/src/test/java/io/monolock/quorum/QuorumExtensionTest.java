@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import static io.monolock.quorum.TestMember.answerLost;
 import static io.monolock.quorum.TestMember.down;
+import static io.monolock.quorum.TestMember.replyLost;
 import static io.monolock.quorum.TestMember.slow;
 import static io.monolock.quorum.VirtualQuorum.A;
 import static io.monolock.quorum.VirtualQuorum.ALICE;
@@ -15,10 +15,9 @@ import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/** A lock that members lose while it is held. */
+/** Extending a lock that some members have lost. */
 class QuorumExtensionTest {
 
   private final VirtualQuorum quorum = new VirtualQuorum();
@@ -34,11 +33,10 @@ class QuorumExtensionTest {
   }
 
   @Test
-  @DisplayName("B62: members that come back empty one after the other do not lose the lock")
-  void aMemberThatCameBackEmptyIsGivenTheKeysAgain() {
+  void extendRestoresKeysOnMembersThatRestartEmptyInTurn() {
     quorum.member(1).restartEmpty();
     assertThat(extend().value()).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
     assertThat(quorum.member(1).memory().inspect("a").block().metadata()).contains("Alice's");
 
     quorum.member(2).restartEmpty();
@@ -46,111 +44,111 @@ class QuorumExtensionTest {
     quorum.member(3).restartEmpty();
     assertThat(extend().value()).isTrue();
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 
   @Test
-  void aMemberThatWasDownIsGivenTheKeysWhenItIsBack() {
+  void extendRestoresKeysOnMemberThatWasDown() {
     quorum.run(store.release(A, ALICE, Duration.ZERO));
     quorum.member(2).is(down());
     hold();
 
-    quorum.member(2).isBack();
+    quorum.member(2).recover();
     assertThat(extend().value()).isTrue();
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void keysOfAnotherHolderAreNotTaken() {
+  void extendDoesNotTakeKeysOfOtherHolder() {
     quorum.member(1).memory().forceRelease("a").block();
     quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
 
     assertThat(extend().value()).isTrue();
 
-    assertThat(quorum.having(BOB)).containsExactly(1);
+    assertThat(quorum.membersHolding(BOB)).containsExactly(1);
   }
 
   @Test
-  void withoutAMajorityNothingIsRestored() {
+  void nothingIsRestoredWithoutMajority() {
     quorum.member(1).restartEmpty();
     quorum.member(2).restartEmpty();
 
     assertThat(extend().value()).isFalse();
 
-    assertThat(quorum.having(ALICE)).containsExactly(3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(3);
   }
 
   @Test
-  void aMajorityThatCannotBeHadNowIsNoLoss() {
+  void temporarilyUnreachableMajorityIsTransientError() {
     quorum.member(1).restartEmpty();
     quorum.member(2).is(down());
     assertThat(extend().failure().isTransient()).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
 
-    quorum.member(2).isBack();
+    quorum.member(2).recover();
     assertThat(extend().value()).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void aReleaseEndsTheRestorationThatHasNotBegun() {
+  void releaseCancelsRestoreThatHasNotStarted() {
     Duration late = Duration.ofMillis(100);
     quorum.member(1).restartEmpty();
     quorum.member(1).is(slow(late, Duration.ZERO, quorum.time));
     assertThat(extend().value()).isTrue();
-    quorum.member(1).isBack();
+    quorum.member(1).recover();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
 
-    quorum.pass(late);
+    quorum.advanceTime(late);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
     assertThat(quorum.member(1).count("acquire")).isEqualTo(1);
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 
   @Test
-  void whatIsBeingRestoredDuringAReleaseIsReleased() {
+  void restoreInFlightDuringReleaseIsReleased() {
     Duration late = Duration.ofMillis(100);
     quorum.member(1).restartEmpty();
     quorum.member(1).is(slow(late, Duration.ZERO, quorum.time));
     assertThat(extend().value()).isTrue();
-    quorum.pass(late);
+    quorum.advanceTime(late);
     assertThat(quorum.member(1).count("acquire")).isEqualTo(2);
-    quorum.member(1).isBack();
+    quorum.member(1).recover();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
 
-    quorum.pass(late);
+    quorum.advanceTime(late);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 
   @Test
-  void whatAnExtensionOfSomeKeysHasRestoredIsReleasedWithAll() {
+  void keyRestoredByPartialExtendIsReleasedWithAllKeys() {
     LockKeys both = LockKeys.of(List.of("a", "b"));
     quorum.run(store.release(A, ALICE, Duration.ZERO));
     assertThat(quorum.run(store.acquire(both, ALICE, "", TTL, false)).value()).isNotNull();
     quorum.member(1).restartEmpty();
     assertThat(extend().value()).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
 
     assertThat(quorum.run(store.release(both, ALICE, Duration.ZERO)).value()).isTrue();
 
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
     assertThat(store.leases.size()).isZero();
   }
 
   @Test
-  void anExtensionWhoseAnswerWasLostCountsAsNone() {
-    quorum.member(1).is(answerLost());
-    quorum.member(2).is(answerLost());
+  void extendWithLostRepliesIsTransientError() {
+    quorum.member(1).is(replyLost());
+    quorum.member(2).is(replyLost());
 
     assertThat(extend().failure().isTransient()).isTrue();
 
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 }

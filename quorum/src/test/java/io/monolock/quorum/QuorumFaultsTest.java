@@ -28,13 +28,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Three real servers, of which some die, hang, lose their answers or their data. */
+/** Three real servers, some of which die, hang, drop replies or lose data. */
 class QuorumFaultsTest {
 
   private static final String ALICE = "Alice-Alice-Alice-Alic";
@@ -43,13 +42,13 @@ class QuorumFaultsTest {
   private static final Duration LONG = Duration.ofSeconds(60);
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
-  private static ThreeRedis redis;
+  private static QuorumServers redis;
 
   private QuorumLockStore store;
 
   @BeforeAll
   static void start() {
-    redis = new ThreeRedis();
+    redis = new QuorumServers();
   }
 
   @AfterAll
@@ -83,7 +82,7 @@ class QuorumFaultsTest {
 
   private void hold() {
     assertThat(acquire(store, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
-    await().until(() -> redis.having("a").size() == 3);
+    await().until(() -> redis.serversWithKey("a").size() == 3);
   }
 
   private static StoreFailure failure(Mono<?> call) {
@@ -94,27 +93,25 @@ class QuorumFaultsTest {
 
   @Test
   @Tag("thorough")
-  void aNewQuorumIsDeclaredByTheFirstCallThoughOpeningTheConnectionsTakesLong() {
+  void declareNewSucceedsAsFirstCallDespiteSlowConnects() {
     redis.proxies.forEach(proxy -> proxy.delayReplies(Duration.ofMillis(600)));
 
     result(redis.store(LONG, QuorumFaultsTest::shortTimeout).declareNew());
   }
 
   @Test
-  @DisplayName("B63: one server is dead")
-  void aDeadServerIsNotNeeded() {
+  void callsSucceedWhileOneServerIsDead() {
     redis.server(3).kill();
 
     assertThat(acquire(store, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
     assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
     assertThat(acquire(store, BOB, LONG)).isInstanceOf(Grant.Busy.class);
     assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
-    assertThat(redis.having("a")).isEmpty();
+    assertThat(redis.serversWithKey("a")).isEmpty();
   }
 
   @Test
-  @DisplayName("B63: one server hangs, and no call waits for it")
-  void aPausedServerIsNotWaitedFor() {
+  void callsDoNotWaitForPausedServer() {
     QuorumLockStore withLongTimeout =
         redis.store(LONG, builder -> builder.memberTimeout(Duration.ofMinutes(1)));
     assertThat(acquire(withLongTimeout, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
@@ -127,25 +124,23 @@ class QuorumFaultsTest {
   }
 
   @Test
-  @DisplayName("B61: a server executes a call, and its answer is lost")
-  void whatWasTakenInSilenceIsFreed() {
+  void keyAcquiredWithLostReplyIsReleased() {
     hold();
     assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
-    await().atMost(LIMIT).until(() -> VirtualQuorum.unconfirmed(store) == 0);
+    await().atMost(LIMIT).until(() -> VirtualQuorum.unconfirmedReleases(store) == 0);
     redis.server(1).kill();
     redis.proxy(3).dropReplies(true);
     CompletableFuture<Grant> attempt = store.acquire(A, ALICE, "", LONG, false).toFuture();
-    await().atMost(LIMIT).until(() -> redis.having("a").contains(3));
+    await().atMost(LIMIT).until(() -> redis.serversWithKey("a").contains(3));
 
     redis.proxy(3).dropReplies(false); // cuts the connection
     assertThat(failure(Mono.fromFuture(attempt)).isTransient()).isTrue();
 
-    await().atMost(LIMIT).until(() -> redis.having("a").isEmpty());
+    await().atMost(LIMIT).until(() -> redis.serversWithKey("a").isEmpty());
   }
 
   @Test
-  @DisplayName("B62: servers that restart empty, one after the other")
-  void serversThatRestartEmptyAreGivenTheKeysAgain() {
+  void extendRestoresKeysOnServersThatRestartEmptyInTurn() {
     hold();
     for (int number = 1; number <= 3; number++) {
       redis.server(number).kill();
@@ -156,36 +151,35 @@ class QuorumFaultsTest {
           .until(
               () -> {
                 assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
-                return redis.having("a").size() == 3;
+                return redis.serversWithKey("a").size() == 3;
               });
     }
     assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
-    await().atMost(LIMIT).until(() -> redis.having("a").isEmpty());
+    await().atMost(LIMIT).until(() -> redis.serversWithKey("a").isEmpty());
   }
 
   @Test
-  @DisplayName("B62: servers that are emptied, one after the other")
-  void serversThatAreEmptiedAreGivenTheKeysAgain() {
+  void extendRestoresKeysOnServersThatAreFlushedInTurn() {
     hold();
     for (int number = 1; number <= 3; number++) {
       redis.server(number).command("FLUSHALL");
 
       assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
 
-      await().atMost(LIMIT).until(() -> redis.having("a").size() == 3);
+      await().atMost(LIMIT).until(() -> redis.serversWithKey("a").size() == 3);
     }
   }
 
   @Test
   @Tag("thorough")
-  void aServerThatRestartedEmptyHasNoVoteUntilTheTtlHasPassed() {
+  void serverRestartedEmptyHasNoVoteUntilTtlHasPassed() {
     Duration ttl = Duration.ofSeconds(4);
     QuorumLockStore store = redis.store(ttl, QuorumFaultsTest::shortTimeout);
     QuorumLockStore another = redis.store(ttl, QuorumFaultsTest::shortTimeout);
     assertThat(acquire(another, BOB, ttl)).isInstanceOf(Grant.Granted.class);
     assertThat(result(another.release(A, BOB, Duration.ZERO))).isTrue();
     redis.proxy(3).blackHole(true);
-    long askedAt = System.nanoTime();
+    long acquiredAt = System.nanoTime();
     assertThat(acquire(store, ALICE, ttl)).isInstanceOf(Grant.Granted.class);
     redis.server(2).kill();
     redis.server(2).restartEmpty();
@@ -207,7 +201,7 @@ class QuorumFaultsTest {
                       .filter(Grant.Granted.class::isInstance)
                       .next()
                       .block(LIMIT);
-              boolean isOver = System.nanoTime() - askedAt >= ttl.toNanos();
+              boolean isOver = System.nanoTime() - acquiredAt >= ttl.toNanos();
               if (grant != null && !isOver) {
                 early.add(grant);
               }
@@ -217,7 +211,7 @@ class QuorumFaultsTest {
   }
 
   @Test
-  void withTwoServersDownTheErrorSaysSoAndNothingIsLeftWhenTheyAreBack() {
+  void callsFailWithoutMajorityAndReleaseCompletesOnRecovery() {
     hold();
     redis.proxy(2).refuse();
     redis.proxy(2).cut();
@@ -229,17 +223,16 @@ class QuorumFaultsTest {
     assertThat(failure(store.acquire(LockKeys.of("b"), ALICE, "", LONG, false)).isTransient())
         .isTrue();
     assertThat(failure(store.release(A, ALICE, Duration.ZERO)).isTransient()).isTrue();
-    assertThat(redis.having("a")).containsExactly(2, 3);
-    assertThat(redis.having("b")).isEmpty();
+    assertThat(redis.serversWithKey("a")).containsExactly(2, 3);
+    assertThat(redis.serversWithKey("b")).isEmpty();
 
     redis.proxy(2).accept();
     redis.proxy(3).accept();
-    await().atMost(LIMIT).until(() -> redis.having("a").isEmpty());
+    await().atMost(LIMIT).until(() -> redis.serversWithKey("a").isEmpty());
   }
 
   @Test
-  @DisplayName("B64: the same server twice is found when it is first used")
-  void theSameServerTwiceIsMisuse() {
+  void sameServerTwiceIsMisuseOnFirstUse() {
     RedisClient client = RedisClient.create();
     QuorumLockStore twice =
         QuorumLockStore.builder(
@@ -247,20 +240,20 @@ class QuorumFaultsTest {
                     .map(uri -> RedisLockStore.create(client, RedisURI.create(uri)))
                     .toList(),
                 LONG)
-            .memberTimeout(ThreeRedis.MEMBER_TIMEOUT)
+            .memberTimeout(QuorumServers.MEMBER_TIMEOUT)
             .build();
 
     StoreFailure failure = failure(twice.acquire(A, ALICE, "", LONG, false));
 
     assertThat(failure.reason()).isEqualTo(Reason.MISUSE);
     assertThat(failure.isTransient()).isFalse();
-    assertThat(redis.having("a")).isEmpty();
+    assertThat(redis.serversWithKey("a")).isEmpty();
     result(twice.close());
     client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
   }
 
   @Test
-  void aLockerReportsThatThereIsNoMajority() {
+  void lockerReportsMissingMajority() {
     redis.server(2).kill();
     redis.server(3).kill();
     ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
@@ -273,17 +266,16 @@ class QuorumFaultsTest {
     locker.close().block(LIMIT);
   }
 
-  /** Split votes end, every contender gets the lock, and never two at the same time. */
+  /** Split votes are resolved, every contender gets the lock, and holders never overlap. */
   @Test
-  @DisplayName("B65, B68: contenders exclude each other, and their numbers increase")
-  void contendersAllGetTheirTurns() {
+  void contendersTakeTurnsWithIncreasingFencingTokens() {
     int lockers = 5;
     int turns = 20;
     LockOptions options =
         LockOptions.of(Duration.ofSeconds(20)).fenced(true).waitAtMost(Duration.ofMinutes(2));
     AtomicInteger inside = new AtomicInteger();
-    List<Integer> insideAtOnce = Collections.synchronizedList(new ArrayList<>());
-    List<Long> numbers = Collections.synchronizedList(new ArrayList<>());
+    List<Integer> holdersAtEntry = Collections.synchronizedList(new ArrayList<>());
+    List<Long> fencingTokens = Collections.synchronizedList(new ArrayList<>());
     List<ReactiveLocker> all =
         IntStream.range(0, lockers).mapToObj(i -> ReactiveLocker.create(redis.store())).toList();
 
@@ -295,27 +287,27 @@ class QuorumFaultsTest {
                         List.of("a", "b"),
                         options,
                         lock ->
-                            Mono.fromRunnable(() -> enter(lock, inside, insideAtOnce, numbers))
+                            Mono.fromRunnable(
+                                    () -> enter(lock, inside, holdersAtEntry, fencingTokens))
                                 .then(Mono.delay(Duration.ofMillis(2)))
                                 .doOnNext(any -> inside.decrementAndGet()))
                     .repeat(turns - 1),
             lockers)
         .blockLast(Duration.ofMinutes(3));
 
-    assertThat(insideAtOnce).hasSize(lockers * turns).containsOnly(1);
-    assertThat(numbers).isSorted().doesNotHaveDuplicates();
+    assertThat(holdersAtEntry).hasSize(lockers * turns).containsOnly(1);
+    assertThat(fencingTokens).isSorted().doesNotHaveDuplicates();
     all.forEach(locker -> locker.close().block(LIMIT));
   }
 
   private static void enter(
-      Lock lock, AtomicInteger inside, List<Integer> insideAtOnce, List<Long> numbers) {
-    insideAtOnce.add(inside.incrementAndGet());
-    numbers.add(lock.fencingToken().orElseThrow());
+      Lock lock, AtomicInteger inside, List<Integer> holdersAtEntry, List<Long> fencingTokens) {
+    holdersAtEntry.add(inside.incrementAndGet());
+    fencingTokens.add(lock.fencingToken().orElseThrow());
   }
 
   @Test
-  @DisplayName("B91: {a, b} and {b, a} do not wait for each other")
-  void theOrderOfKeysDoesNotMatter() {
+  void oppositeKeyOrdersDoNotDeadlock() {
     LockOptions options = LockOptions.of(LONG).waitAtMost(Duration.ofMinutes(1));
     ReactiveLocker one = ReactiveLocker.create(redis.store());
     ReactiveLocker other = ReactiveLocker.create(redis.store());

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import static io.monolock.quorum.TestMember.answerLost;
 import static io.monolock.quorum.TestMember.down;
+import static io.monolock.quorum.TestMember.replyLost;
 import static io.monolock.quorum.VirtualQuorum.A;
 import static io.monolock.quorum.VirtualQuorum.ALICE;
 import static io.monolock.quorum.VirtualQuorum.BOB;
 import static io.monolock.quorum.VirtualQuorum.TTL;
-import static io.monolock.quorum.VirtualQuorum.number;
+import static io.monolock.quorum.VirtualQuorum.fencingToken;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.store.LockKeys;
@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** Numbers of fenced locks, whose members disagree about them. */
+/** Fencing tokens on a quorum whose members have different counters. */
 class QuorumFencingTest {
 
   private static final LockKeys OTHER = LockKeys.of("other");
@@ -26,16 +26,16 @@ class QuorumFencingTest {
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final QuorumLockStore store = quorum.store();
 
-  private long fenced(String token) {
-    return number(quorum.run(store.acquire(A, token, "", TTL, true)));
+  private long acquireFenced(String token) {
+    return fencingToken(quorum.run(store.acquire(A, token, "", TTL, true)));
   }
 
   private void release(String token) {
     assertThat(quorum.run(store.release(A, token, Duration.ZERO)).value()).isTrue();
   }
 
-  /** The clock of a member seems to be ahead: its numbers are higher than those of the others. */
-  private void isAhead(int member, long micros) {
+  /** Makes a member's fencing tokens higher than the others', as if its clock were ahead. */
+  private void advanceFence(int member, long micros) {
     LockStore memory = quorum.member(member).memory();
     memory.acquire(OTHER, ALICE, "", TTL, true).block();
     memory.raiseFence(OTHER, ALICE, micros).block();
@@ -43,43 +43,43 @@ class QuorumFencingTest {
   }
 
   @Test
-  void numbersIncreaseWhateverMinorityIsDown() {
-    isAhead(2, 1_000_000);
-    isAhead(3, 5_000);
+  void fencingTokensIncreaseWhicheverMinorityIsDown() {
+    advanceFence(2, 1_000_000);
+    advanceFence(3, 5_000);
     long last = 0;
     for (int i = 0; i < 30; i++) {
       TestMember missing = quorum.member(1 + i * 7 % 3).is(down());
       String token = i % 2 == 0 ? ALICE : BOB;
-      long number = fenced(token);
-      assertThat(number).isGreaterThan(last);
-      last = number;
+      long fencingToken = acquireFenced(token);
+      assertThat(fencingToken).isGreaterThan(last);
+      last = fencingToken;
       release(token);
-      missing.isBack();
-      quorum.pass(Duration.ofSeconds(2));
+      missing.recover();
+      quorum.advanceTime(Duration.ofSeconds(2));
     }
   }
 
   @Test
-  void theNumberIsKeptByAMajorityBeforeTheGrantIsGivenOut() {
-    isAhead(2, 1_000_000);
+  void fencingTokenIsStoredByMajorityBeforeGrant() {
+    advanceFence(2, 1_000_000);
     quorum.member(3).is(down());
 
-    long number = fenced(ALICE);
+    long fencingToken = acquireFenced(ALICE);
 
-    assertThat(number).isGreaterThan(1_000_000);
+    assertThat(fencingToken).isGreaterThan(1_000_000);
     quorum.member(1).memory().release(A, ALICE, Duration.ZERO).block();
     assertThat(
             ((io.monolock.store.Grant.Granted)
                     quorum.member(1).memory().acquire(A, BOB, "", TTL, true).block())
                 .fencingToken())
-        .hasValue(number + 1);
+        .hasValue(fencingToken + 1);
   }
 
   @Test
-  void withoutAMajorityThatKeepsTheNumberNothingIsGranted() {
-    isAhead(2, 1_000_000);
+  void acquireFailsIfMajorityCannotStoreFencingToken() {
+    advanceFence(2, 1_000_000);
     quorum.member(3).is(down());
-    // as the connection breaks between the grant and the number
+    // The connection breaks between the grant and the call that raises the fence.
     quorum
         .member(1)
         .is(
@@ -88,8 +88,8 @@ class QuorumFencingTest {
 
               @Override
               public <T> Mono<T> apply(Mono<T> call) {
-                // the grant, the number
-                return ++calls == 2 ? answerLost().apply(Mono.<T>empty()) : call;
+                // The first call acquires, and the second raises the fence.
+                return ++calls == 2 ? replyLost().apply(Mono.<T>empty()) : call;
               }
             });
 
@@ -97,36 +97,36 @@ class QuorumFencingTest {
         .hasMessageContaining("1 of 3")
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.UNKNOWN_OUTCOME));
 
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void aRepeatedAcquisitionHasTheNumberThatAMajorityKeeps() {
-    isAhead(3, 1_000_000);
+  void repeatedAcquireReturnsFencingTokenOfMajority() {
+    advanceFence(3, 1_000_000);
     quorum.member(3).is(down());
-    long number = fenced(ALICE);
-    quorum.member(3).isBack();
+    long fencingToken = acquireFenced(ALICE);
+    quorum.member(3).recover();
 
-    assertThat(number).isLessThan(1_000_000);
-    assertThat(fenced(ALICE)).isEqualTo(number);
-    assertThat(List.of(fenced(ALICE), fenced(ALICE))).containsOnly(number);
+    assertThat(fencingToken).isLessThan(1_000_000);
+    assertThat(acquireFenced(ALICE)).isEqualTo(fencingToken);
+    assertThat(List.of(acquireFenced(ALICE), acquireFenced(ALICE))).containsOnly(fencingToken);
   }
 
   @Test
-  void aRepeatedAcquisitionWaitsForTheMembersThatKnowItsNumber() {
+  void repeatedAcquireWaitsForMembersThatKnowItsFencingToken() {
     Duration late = Duration.ofMillis(10);
-    isAhead(3, 1_000_000);
-    fenced(BOB);
+    advanceFence(3, 1_000_000);
+    acquireFenced(BOB);
     release(BOB);
     quorum.member(3).is(TestMember.slow(late, late, quorum.time));
-    long number = fenced(ALICE);
-    quorum.pass(late.multipliedBy(10));
-    quorum.member(3).isBack();
+    long fencingToken = acquireFenced(ALICE);
+    quorum.advanceTime(late.multipliedBy(10));
+    quorum.member(3).recover();
     quorum.member(2).is(TestMember.slow(late, late, quorum.time));
 
     VirtualQuorum.Result<io.monolock.store.Grant> repeated =
-        quorum.runLong(store.acquire(A, ALICE, "", TTL, true));
+        quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, true));
 
-    assertThat(number(repeated)).isEqualTo(number).isLessThan(1_000_000);
+    assertThat(fencingToken(repeated)).isEqualTo(fencingToken).isLessThan(1_000_000);
   }
 }

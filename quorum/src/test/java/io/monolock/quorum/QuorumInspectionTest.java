@@ -145,7 +145,7 @@ class QuorumInspectionTest {
               }
             });
 
-    assertThat(quorum.runLong(reporting.warnings().collectList()).value())
+    assertThat(quorum.runForOneSecond(reporting.warnings().collectList()).value())
         .containsExactly("Quorum member 1: evicts keys");
     assertThat(quorum.run(reporting.primaryChanges().next()).value()).isEqualTo("replica:6379");
   }

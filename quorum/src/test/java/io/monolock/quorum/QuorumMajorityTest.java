@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import static io.monolock.quorum.TestMember.answerLost;
 import static io.monolock.quorum.TestMember.down;
+import static io.monolock.quorum.TestMember.dropsReplies;
 import static io.monolock.quorum.TestMember.fails;
-import static io.monolock.quorum.TestMember.mute;
+import static io.monolock.quorum.TestMember.replyLost;
 import static io.monolock.quorum.TestMember.silent;
 import static io.monolock.quorum.TestMember.slow;
 import static io.monolock.quorum.VirtualQuorum.A;
@@ -29,18 +29,20 @@ import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** What a majority decides, which members are waited for, and what is undone without a majority. */
+/**
+ * Majority decisions, which members an attempt waits for, and the rollback of attempts without a
+ * majority.
+ */
 class QuorumMajorityTest {
 
   private static final Duration SECOND = Duration.ofSeconds(1);
 
-  /** When the next call of a token is sent, though the last one was never answered. */
-  private static final Duration UNTIL_GIVEN_UP = Duration.ofSeconds(4);
+  /** The time after which a token's next call is sent although the previous call got no reply. */
+  private static final Duration NO_REPLY_TIMEOUT = Duration.ofSeconds(4);
 
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final QuorumLockStore store = quorum.store();
@@ -56,27 +58,26 @@ class QuorumMajorityTest {
   }
 
   @Test
-  @DisplayName("B63: a member that is down does not end the attempt")
-  void aMinorityThatIsDownIsNotNeeded() {
+  void callsSucceedWhileMinorityIsDown() {
     quorum.member(2).is(down());
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 3);
     assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
     assertThat(quorum.run(store.remaining(A, ALICE)).value()).isPositive();
     assertThat(quorum.run(store.inspect("a")).value().metadata()).contains("");
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void aMemberThatRefusesForGoodIsToldOfOnce() {
+  void permanentlyFailingMemberIsLoggedOnce() {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     quorum.member(2).is(fails(Reason.PERMISSION, false));
 
     try (CapturedLog log = new CapturedLog()) {
       for (int second = 0; second < 30; second++) {
-        assertThat(quorum.runLong(store.extend(A, ALICE, TTL)).value()).isTrue();
+        assertThat(quorum.runForOneSecond(store.extend(A, ALICE, TTL)).value()).isTrue();
         assertThat(log.lines("WARN")).hasSize(second < 10 ? 0 : 1);
       }
       assertThat(log.lines("WARN").get(0)).contains("member 2", "for 10 s", "PERMISSION by test");
@@ -84,8 +85,7 @@ class QuorumMajorityTest {
   }
 
   @Test
-  @DisplayName("B63: a silent member is not waited for when the others agree")
-  void aSilentMemberIsNotWaitedFor() {
+  void silentMemberIsNotAwaitedWhenOthersAgree() {
     warmUp();
     quorum.member(3).is(silent());
 
@@ -95,9 +95,9 @@ class QuorumMajorityTest {
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
   }
 
-  /** As of a job that makes one attempt, for a lock that would end meanwhile. */
+  /** A job that makes a single attempt must not see its lock expire during the wait. */
   @Test
-  void theFirstLockWaitsForASilentMemberOnlyIfItsTtlLeavesTime() {
+  void firstLockWithShortTtlDoesNotWaitForSilentMember() {
     quorum.member(3).is(silent());
 
     assertThat(isGranted(quorum.run(store.acquire(A, ALICE, "", SECOND, false)))).isTrue();
@@ -108,7 +108,7 @@ class QuorumMajorityTest {
   void firstLockWaitsOnlyBrieflyForAnUnresponsiveMember() {
     quorum.member(3).is(silent());
     Result<Grant> first = quorum.acquire(store, ALICE);
-    quorum.pass(Duration.ofMillis(250));
+    quorum.advanceTime(Duration.ofMillis(250));
     assertThat(isGranted(first)).isTrue();
   }
 
@@ -117,10 +117,10 @@ class QuorumMajorityTest {
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     Result<Grant> first = quorum.acquire(store, ALICE);
-    quorum.pass(Duration.ofMillis(500));
+    quorum.advanceTime(Duration.ofMillis(500));
 
     assertThat(busy(first)).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
     assertThat(busy(quorum.acquire(store, ALICE))).as("without waiting again").isPresent();
   }
 
@@ -131,43 +131,43 @@ class QuorumMajorityTest {
     quorum.member(3).is(silent());
     quorum.acquire(store, ALICE);
     quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false));
-    quorum.pass(Duration.ofMillis(500));
+    quorum.advanceTime(Duration.ofMillis(500));
     assertThat(quorum.members)
         .extracting(member -> member.count("overdue"))
         .containsExactly(0L, 1L, 1L);
   }
 
   @Test
-  void aSilentMemberThatDecidesIsWaitedForWithinItsLimit() {
+  void decidingSilentMemberIsAwaitedUntilMemberTimeout() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     Result<Grant> result = quorum.acquire(store, ALICE);
 
-    quorum.pass(Duration.ofMillis(499));
+    quorum.advanceTime(Duration.ofMillis(499));
     assertThat(result.isPending()).isTrue();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(busy(result)).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
-  /** Each attempt that waits has a member that another one needs. */
+  /** A waiting attempt occupies a member that a competing attempt needs. */
   @Test
-  void attemptsThatMeetEachOtherDoNotWaitAgainForASilentMember() {
+  void splitVoteDoesNotWaitForMemberKnownToBeSilent() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     quorum.run(store.inspect("a"));
-    quorum.pass(Duration.ofMillis(500));
+    quorum.advanceTime(Duration.ofMillis(500));
 
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
-  /** A connection that cannot be opened may take long to fail. */
+  /** Opening a connection may take a long time to fail. */
   @Test
-  void norForOneThatHasFailed() {
+  void splitVoteDoesNotWaitForMemberThatRecentlyFailed() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(down());
@@ -177,111 +177,111 @@ class QuorumMajorityTest {
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
   }
 
-  /** Its answer takes 100 ms, and that of the others none. */
-  private void isFarAway(int member) {
-    Duration way = Duration.ofMillis(50);
-    quorum.member(member).is(slow(way, way, quorum.time));
-    quorum.runLong(store.inspect("a"));
+  /** Gives the member a round-trip time of 100 ms; the other members reply immediately. */
+  private void makeDistant(int member) {
+    Duration oneWayDelay = Duration.ofMillis(50);
+    quorum.member(member).is(slow(oneWayDelay, oneWayDelay, quorum.time));
+    quorum.runForOneSecond(store.inspect("a"));
   }
 
-  /** Each of two attempts has one of the members that are near. */
+  /** Two competing attempts each have one of the two nearby members. */
   @Test
-  void whoHasNotTheFirstMemberDoesNotWaitForADistantOne() {
-    isFarAway(3);
+  void attemptWithoutFirstMemberDoesNotWaitForDistantMember() {
+    makeDistant(3);
     hold(1, BOB, TTL);
 
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void norDoesWhoHasItAndGetsTheOtherOneAsSoonAsItIsFree() {
-    isFarAway(3);
+  void attemptWithFirstMemberWinsOnceNearbyMemberIsFree() {
+    makeDistant(3);
     hold(2, BOB, TTL);
     Result<Grant> result = quorum.acquire(store, ALICE);
     assertThat(result.isPending()).isTrue();
 
     quorum.member(2).memory().forceRelease("a").block();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(result)).isTrue();
   }
 
-  /** As of a process that has crashed. */
+  /** The old key stands for one that a crashed process left behind. */
   @Test
-  void aDistantMemberIsWaitedForWhereAnotherOneWasTakenLongAgo() {
-    isFarAway(3);
+  void distantMemberIsAwaitedIfConflictingKeyIsOld() {
+    makeDistant(3);
     hold(1, BOB, TTL);
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(isGranted(quorum.runLong(store.acquire(A, ALICE, "", TTL, false)))).isTrue();
+    assertThat(isGranted(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isTrue();
   }
 
   @Test
-  void aMemberThatAnswersAgainIsWaitedForAgain() {
+  void recoveredMemberIsAwaitedAgain() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     quorum.run(store.inspect("a"));
-    quorum.pass(Duration.ofMillis(500));
-    quorum.member(3).isBack();
+    quorum.advanceTime(Duration.ofMillis(500));
+    quorum.member(3).recover();
     quorum.run(store.inspect("a"));
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
   }
 
   @Test
-  void aMemberThatAnswersAgainTooLateForAnAttemptDoesNotDisturbIt() {
+  void lateReplyOfRecoveringMemberDoesNotChangeOutcome() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     quorum.run(store.inspect("a"));
-    quorum.pass(Duration.ofMillis(500));
+    quorum.advanceTime(Duration.ofMillis(500));
     quorum.member(2).is(slow(Duration.ofMillis(100), Duration.ZERO, quorum.time));
     quorum.member(3).is(slow(Duration.ofMillis(150), Duration.ZERO, quorum.time));
 
     Result<Grant> result = quorum.acquire(store, ALICE);
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
     assertThat(busy(result)).contains(TTL.minusMillis(500));
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
-  /** Nor does a job fail that makes one attempt, as the first call of its process. */
+  /** Otherwise a single attempt would fail when it is the first call of its process. */
   @Test
-  void openingAConnectionDoesNotCountAsSilence() {
+  void connectTimeDoesNotCountTowardMemberTimeout() {
     Behavior slow = slow(Duration.ofMillis(1_400), Duration.ZERO, quorum.time);
     quorum.members.forEach(member -> member.is(slow));
     Result<Grant> first = quorum.acquire(store, ALICE);
-    quorum.pass(Duration.ofMillis(1_400));
+    quorum.advanceTime(Duration.ofMillis(1_400));
     assertThat(isGranted(first)).isTrue();
 
     Result<Boolean> next = quorum.run(store.extend(A, ALICE, TTL));
-    quorum.pass(Duration.ofMillis(500));
+    quorum.advanceTime(Duration.ofMillis(500));
 
     assertThat(next.failure()).hasMessageContaining("has not answered within 500 ms");
   }
 
   @Test
-  void laterCallsWaitForAConnectionNoLongerThanTheFirstOne() {
+  void laterCallsWaitForConnectionNoLongerThanFirstCall() {
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false));
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
     Result<Grant> next = quorum.acquire(store, ALICE);
-    quorum.pass(Duration.ofMillis(499));
+    quorum.advanceTime(Duration.ofMillis(499));
     assertThat(next.isPending()).isTrue();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(busy(next)).isPresent();
   }
 
   @Test
-  void theFirstSharedLockWaitsForNoMemberThatTheStoreKnowsToBeSilent() {
+  void firstSharedLockDoesNotWaitForMemberKnownToBeSilent() {
     quorum.member(3).is(silent());
     quorum.acquire(store, ALICE);
-    quorum.pass(Duration.ofMillis(1_500));
+    quorum.advanceTime(Duration.ofMillis(1_500));
     LockStore shared = store.in(new Mode(Mode.UNLIMITED, false));
 
     assertThat(isGranted(quorum.run(shared.acquire(VirtualQuorum.B, BOB, "", TTL, false))))
@@ -289,21 +289,21 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void aSilentMemberIsReportedAsOverdue() {
+  void silentMemberIsReportedAsOverdue() {
     warmUp();
     quorum.member(3).is(silent());
     quorum.acquire(store, ALICE);
 
-    quorum.pass(Duration.ofMillis(1_999));
+    quorum.advanceTime(Duration.ofMillis(1_999));
     assertThat(quorum.member(3).count("overdue")).isZero();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(quorum.member(3).count("overdue")).isPositive();
     assertThat(quorum.member(1).count("overdue")).isZero();
   }
 
   @Test
-  void withoutAMajorityTheFailureSaysHowManyAnsweredAndWhy() {
+  void failureWithoutMajorityReportsReplyCountAndCauses() {
     warmUp();
     quorum.member(1).is(down());
     quorum.member(3).is(down());
@@ -315,11 +315,11 @@ class QuorumMajorityTest {
     assertThat(failure).hasMessageContaining("1 of 3").hasMessageContaining("UNAVAILABLE by test");
     assertThat(failure.getCause()).hasMessageContaining("UNAVAILABLE by test");
     assertThat(failure.getSuppressed()).hasSize(1);
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void everyCallFailsWithoutAMajority() {
+  void everyCallFailsWithoutMajority() {
     quorum.acquire(store, ALICE);
     quorum.member(1).is(down());
     quorum.member(3).is(down());
@@ -333,7 +333,7 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void aMajorityThatRefusesForGoodIsNotWaitedFor() {
+  void permanentRejectionByMajorityFailsImmediately() {
     quorum.member(1).is(fails(Reason.PERMISSION, false));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     quorum.run(store.release(A, ALICE, Duration.ZERO));
@@ -347,8 +347,8 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void whatIsLostIsInDoubt() {
-    quorum.member(1).is(answerLost());
+  void lostReplyWithoutMajorityIsUnknownOutcome() {
+    quorum.member(1).is(replyLost());
     quorum.member(2).is(down());
 
     StoreFailure failure = quorum.acquire(store, ALICE).failure();
@@ -358,106 +358,105 @@ class QuorumMajorityTest {
   }
 
   @Test
-  @DisplayName("B61: members that executed it without answering are released, too")
-  void anAttemptInVainIsUndoneWhereItsAnswerWasLost() {
+  void failedAttemptIsRolledBackOnMemberWhoseReplyWasLost() {
     quorum.member(1).is(down());
-    quorum.member(3).is(answerLost());
+    quorum.member(3).is(replyLost());
     quorum.acquire(store, ALICE).failure();
-    assertThat(quorum.having(ALICE)).doesNotContain(2);
+    assertThat(quorum.membersHolding(ALICE)).doesNotContain(2);
 
-    quorum.member(3).isBack();
-    quorum.pass(SECOND);
+    quorum.member(3).recover();
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
   }
 
   @Test
-  @DisplayName("B61: silent members are released, too")
-  void anAttemptInVainIsUndoneAtMembersThatAreSilent() {
+  void failedAttemptIsRolledBackOnMemberThatNeverReplies() {
     warmUp();
     quorum.member(1).is(down());
-    quorum.member(3).is(mute());
+    quorum.member(3).is(dropsReplies());
 
-    assertThat(quorum.runLong(store.acquire(A, ALICE, "", TTL, false)).failure()).isNotNull();
-    quorum.pass(UNTIL_GIVEN_UP);
+    assertThat(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure())
+        .isNotNull();
+    quorum.advanceTime(NO_REPLY_TIMEOUT);
 
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void aLateGrantOfAnAttemptInVainIsReleased() {
+  void lateGrantOfFailedAttemptIsReleased() {
     warmUp();
     quorum.member(1).is(down());
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
-    quorum.runLong(store.acquire(A, ALICE, "", TTL, false)).failure();
+    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure();
 
-    quorum.pass(Duration.ofSeconds(9));
+    quorum.advanceTime(Duration.ofSeconds(9));
 
     assertThat(quorum.member(3).count("acquire")).isEqualTo(2);
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
   }
 
   @Test
-  void aLateGrantOfALockIsPartOfIt() {
+  void lateGrantOfSuccessfulAttemptIsKept() {
     warmUp();
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
 
-    quorum.pass(Duration.ofSeconds(3));
+    quorum.advanceTime(Duration.ofSeconds(3));
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
   }
 
   @Test
-  void theNextAttemptMeetsNothingOfTheLastOne() {
+  void rollbackOfPreviousAttemptDoesNotAffectNextAttempt() {
     quorum.member(1).is(down());
     hold(2, BOB, SECOND);
     quorum.acquire(store, ALICE);
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
   }
 
   @Test
-  void anAttemptInVainEndsOnlyWhenItIsUndone() {
+  void failedAttemptCompletesOnlyAfterRollback() {
     warmUp();
-    Duration way = Duration.ofMillis(10);
+    Duration oneWayDelay = Duration.ofMillis(10);
     hold(1, BOB, TTL);
-    quorum.member(2).is(slow(way, way, quorum.time));
+    quorum.member(2).is(slow(oneWayDelay, oneWayDelay, quorum.time));
     quorum.member(3).is(down());
     Result<Grant> result = quorum.acquire(store, ALICE);
 
-    quorum.pass(way.multipliedBy(4).minusMillis(1));
+    quorum.advanceTime(oneWayDelay.multipliedBy(4).minusMillis(1));
     assertThat(result.isPending()).isTrue();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(busy(result)).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void anAttemptInVainDoesNotUndoTheNextOneOfTheSameToken() {
+  void rollbackDoesNotUndoOverlappingAttemptOfSameToken() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
-    Result<Grant> inVain = quorum.acquire(store, ALICE);
+    Result<Grant> unsuccessful = quorum.acquire(store, ALICE);
     quorum.member(1).memory().forceRelease("a").block();
-    quorum.member(3).isBack();
+    quorum.member(3).recover();
     Result<Grant> next = quorum.acquire(store, ALICE);
-    assertThat(inVain.isPending()).isTrue();
+    assertThat(unsuccessful.isPending()).isTrue();
 
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(busy(inVain)).isPresent();
+    assertThat(busy(unsuccessful)).isPresent();
     assertThat(isGranted(next)).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 
   @Test
@@ -469,59 +468,59 @@ class QuorumMajorityTest {
         quorum.run(store.acquire(LockKeys.of(List.of("a", "b")), ALICE, "", TTL, false));
     assertThat(quorum.member(2).memory().forceRelease("b").block()).isTrue();
 
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
     assertThat(busy(attempt)).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void aCancelledAttemptInVainLeavesNothing() {
+  void cancelledUnsuccessfulAttemptLeavesNoKeys() {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     store.acquire(A, ALICE, "", TTL, false).subscribe(any -> {}, e -> {}).dispose();
-    assertThat(quorum.having(ALICE)).containsExactly(2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2);
 
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
   }
 
   @Test
-  void aMemberThatStillHasToReleaseTheTokenIsNotAskedForIt() {
+  void attemptSkipsMemberWithPendingReleaseOfSameToken() {
     warmUp();
     quorum.member(1).is(down());
-    quorum.member(3).is(mute());
-    quorum.runLong(store.acquire(A, ALICE, "", TTL, false)).failure();
-    quorum.member(1).isBack();
+    quorum.member(3).is(dropsReplies());
+    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure();
+    quorum.member(1).recover();
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.member(3).count("acquire")).isEqualTo(2);
   }
 
   @Test
-  void aMemberIsNotAskedForATokenWhileAReleaseOfItMayStillTakeEffect() {
+  void attemptSkipsMemberWhileReleaseOfSameTokenIsInDoubt() {
     warmUp();
     hold(2, BOB, TTL);
     hold(3, BOB, TTL);
     TestMember first = quorum.member(1);
     first.is(releasedLate(first, Duration.ofMillis(1_500)));
-    assertThat(busy(quorum.runLong(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
-    assertThat(quorum.having(ALICE)).as("released by the second try").isEmpty();
+    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    assertThat(quorum.membersHolding(ALICE)).as("released by the second try").isEmpty();
     quorum.member(2).memory().forceRelease("a").block();
     quorum.member(3).is(down());
 
     Result<Grant> next = quorum.acquire(store, ALICE);
-    quorum.pass(SECOND.multipliedBy(2));
+    quorum.advanceTime(SECOND.multipliedBy(2));
 
     assertThat(next.failure().isTransient()).isTrue();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.pass(SECOND);
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    quorum.advanceTime(SECOND);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
-  /** The first release fails as its connection breaks, and takes effect after this time. */
+  /** The first release fails with a broken connection but takes effect after the delay. */
   private TestMember.Behavior releasedLate(TestMember member, Duration delay) {
     long before = member.count("release");
     return new TestMember.Behavior() {
@@ -538,7 +537,7 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void aRepeatedReleaseDoesNotFreeWhatWasGrantedToAnAttemptThatHadWaitedForIt() {
+  void repeatedReleaseDoesNotFreeGrantOfAttemptQueuedBehindIt() {
     warmUp();
     hold(2, BOB, TTL);
     hold(3, BOB, TTL);
@@ -549,32 +548,32 @@ class QuorumMajorityTest {
 
     Result<Grant> next = quorum.acquire(store, ALICE);
     assertThat(next.isPending()).as("waits behind the release").isTrue();
-    quorum.member(1).isBack();
-    quorum.pass(Duration.ofMillis(300));
+    quorum.member(1).recover();
+    quorum.advanceTime(Duration.ofMillis(300));
     assertThat(isGranted(next)).isTrue();
-    quorum.pass(TTL.dividedBy(2).plus(SECOND));
+    quorum.advanceTime(TTL.dividedBy(2).plus(SECOND));
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
   @Test
-  void anAttemptInVainDoesNotFreeWhatAnEarlierOneOfItsTokenHolds() {
+  void failedAttemptKeepsKeysOfEarlierGrantOfSameToken() {
     warmUp();
-    quorum.member(1).is(answerLost());
+    quorum.member(1).is(replyLost());
     quorum.member(3).is(down());
     assertThat(quorum.acquire(store, ALICE).failure().isTransient()).isTrue();
-    quorum.member(1).isBack();
-    quorum.pass(Duration.ofSeconds(3));
+    quorum.member(1).recover();
+    quorum.advanceTime(Duration.ofSeconds(3));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     quorum.member(2).is(down());
 
     assertThat(quorum.acquire(store, ALICE).failure().isTransient()).isTrue();
 
-    assertThat(quorum.having(ALICE)).containsExactly(1, 2);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
   }
 
   @Test
-  void anAttemptInVainDoesNotFreeKeysThatItsTokenHoldsWithAnAnswerStillMissing() {
+  void failedAttemptKeepsHeldKeysWhileReplyIsOutstanding() {
     warmUp();
     LockKeys both = LockKeys.of(List.of("a", "b"));
     hold(1, BOB, TTL);
@@ -583,42 +582,42 @@ class QuorumMajorityTest {
     quorum.member(2).is(slow(Duration.ofMillis(5), Duration.ZERO, quorum.time));
 
     assertThat(busy(quorum.run(store.acquire(both, ALICE, "", TTL, false)))).isPresent();
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
   }
 
   @Test
-  void afterAMemberWasSilentAllAreAskedOnceMoreAtMost() {
+  void attemptEndsAsBusyAndRollsBackDespiteSilentMember() {
     warmUp();
     hold(2, BOB, TTL);
     quorum.member(3).is(silent());
 
     Result<Grant> result = quorum.acquire(store, ALICE);
-    quorum.pass(SECOND.plusMillis(10));
+    quorum.advanceTime(SECOND.plusMillis(10));
 
     assertThat(busy(result)).isPresent();
     assertThat(quorum.member(1).isFree(A)).isTrue();
   }
 
   @Test
-  void aReleaseOfWhatWasInDoubtIsRepeatedAfterAnotherAttemptInVain() {
+  void releaseAfterInDoubtAcquireIsRepeatedAfterSecondFailedAttempt() {
     warmUp();
     hold(2, BOB, TTL);
     hold(3, BOB, TTL);
     quorum.member(1).is(acquiredLate(SECOND.multipliedBy(3)));
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    quorum.member(1).isBack();
+    quorum.member(1).recover();
     hold(1, BOB, SECOND.dividedBy(2));
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
 
-    quorum.pass(SECOND.multipliedBy(4));
-    assertThat(quorum.having(ALICE)).containsExactly(1);
-    quorum.pass(SECOND.multipliedBy(2));
-    assertThat(quorum.having(ALICE)).isEmpty();
+    quorum.advanceTime(SECOND.multipliedBy(4));
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(1);
+    quorum.advanceTime(SECOND.multipliedBy(2));
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
-  /** Fails as its connection breaks, and takes effect after this time. */
+  /** An acquisition fails with a broken connection but takes effect after the delay. */
   private TestMember.Behavior acquiredLate(Duration delay) {
     return new TestMember.Behavior() {
       @Override
@@ -638,68 +637,67 @@ class QuorumMajorityTest {
       public <T> Mono<T> apply(Mono<T> call) {
         String name = member.calls().get(member.calls().size() - 1);
         return name.equals("acquire")
-            ? answerLost().apply(call)
+            ? replyLost().apply(call)
             : slow(Duration.ZERO, Duration.ofMillis(300), quorum.time).apply(call);
       }
     };
   }
 
   @Test
-  @DisplayName("B65: a member at which another holder has the key is no vote")
-  void aMajorityIsNeeded() {
+  void acquireNeedsMajorityWithoutOtherHolder() {
     hold(1, BOB, TTL);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
 
     hold(2, BOB, TTL);
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  @DisplayName("B65: what is left of the ttl counts after all have been asked")
-  void aGrantWhoseTtlIsUsedUpIsRefused() {
+  void grantIsRejectedIfVotingUsedUpTtl() {
     warmUp();
     Duration ttl = Duration.ofMillis(300);
     quorum.member(1).is(down());
     quorum.member(2).is(slow(Duration.ZERO, Duration.ofMillis(295), quorum.time));
 
-    StoreFailure failure = quorum.runLong(store.acquire(A, ALICE, "", ttl, false)).failure();
+    StoreFailure failure =
+        quorum.runForOneSecond(store.acquire(A, ALICE, "", ttl, false)).failure();
 
     assertThat(failure.isTransient()).isTrue();
     assertThat(failure).hasMessageContaining("ttl");
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void busySaysWhenAMajorityCanBeFree() {
+  void busyReportsTimeUntilMajorityIsFree() {
     hold(1, BOB, Duration.ofSeconds(5));
     hold(2, BOB, Duration.ofSeconds(7));
-    assertThat(busy(quorum.runLong(store.acquire(A, ALICE, "", TTL, false))))
+    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false))))
         .contains(Duration.ofSeconds(5));
   }
 
   @Test
-  void ofAttemptsThatSplitTheMembersOneGoesOn() {
+  void attemptWithFirstMemberPersistsAndWinsSplitVote() {
     QuorumLockStore other = quorum.store();
     hold(2, BOB, TTL);
     hold(3, BOB, TTL);
     Result<Grant> mine = quorum.run(store.acquire(A, ALICE, "", TTL, false));
     assertThat(mine.isPending()).isTrue();
 
-    // as the attempt that got the other members gives up
+    // The attempt that got the other members gives up.
     quorum.member(2).memory().release(A, BOB, Duration.ZERO).block();
     quorum.member(3).memory().release(A, BOB, Duration.ZERO).block();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(mine)).isTrue();
     assertThat(((Grant.Granted) mine.value()).fresh()).isTrue();
     assertThat(busy(quorum.acquire(other, BOB))).isPresent();
   }
 
-  /** Otherwise all would give up, again and again. */
+  /** Otherwise all competing attempts would give up in every round. */
   @Test
-  void soDoesOneWhoseFirstMemberHasNoVote() {
+  void splitVoteAttemptPersistsIfFirstMemberHasNoVote() {
     warmUp();
     quorum.member(1).restartEmpty();
     hold(2, BOB, TTL);
@@ -707,13 +705,13 @@ class QuorumMajorityTest {
     assertThat(mine.isPending()).isTrue();
 
     quorum.member(2).memory().release(A, BOB, Duration.ZERO).block();
-    quorum.pass(Duration.ofMillis(1));
+    quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(mine)).isTrue();
   }
 
   @Test
-  void anAttemptWithoutTheFirstMemberGivesUpAtOnce() {
+  void attemptWithoutFirstMemberGivesUpImmediately() {
     hold(1, BOB, TTL);
     hold(2, BOB, TTL);
 
@@ -722,75 +720,75 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void aReleaseThatAMemberMissedIsRepeatedUntilItIsBack() {
+  void missedReleaseIsRepeatedUntilMemberRecovers() {
     quorum.acquire(store, ALICE);
     quorum.member(3).is(down());
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
-    assertThat(quorum.having(ALICE)).containsExactly(3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(3);
 
-    quorum.pass(SECOND);
-    quorum.member(3).isBack();
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
+    quorum.member(3).recover();
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
   }
 
   @Test
-  void aReleaseWithoutAMajorityIsRepeatedUntilTheMembersAreBack() {
+  void releaseWithoutMajorityIsRepeatedUntilMembersRecover() {
     quorum.acquire(store, ALICE);
     quorum.member(2).is(down());
     quorum.member(3).is(down());
     quorum.run(store.release(A, ALICE, Duration.ZERO)).failure();
-    assertThat(quorum.having(ALICE)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
 
-    quorum.member(2).isBack();
-    quorum.member(3).isBack();
-    quorum.pass(SECOND);
+    quorum.member(2).recover();
+    quorum.member(3).recover();
+    quorum.advanceTime(SECOND);
 
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void releasesAreRepeatedUntilTheTtlIsOverOnly() {
+  void repeatedReleasesStopWhenTtlExpires() {
     QuorumLockStore store = quorum.store(Duration.ofMinutes(2), builder -> builder);
     quorum.acquire(store, ALICE);
     quorum.member(3).is(down());
     quorum.run(store.release(A, ALICE, Duration.ZERO));
 
-    quorum.pass(Duration.ofSeconds(119));
-    assertThat(VirtualQuorum.unconfirmed(store)).isEqualTo(1);
-    quorum.pass(Duration.ofSeconds(2));
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    quorum.advanceTime(Duration.ofSeconds(119));
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isEqualTo(1);
+    quorum.advanceTime(Duration.ofSeconds(2));
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
 
     long releases = quorum.member(3).count("release");
-    quorum.pass(Duration.ofMinutes(10));
+    quorum.advanceTime(Duration.ofMinutes(10));
     assertThat(quorum.member(3).count("release")).isEqualTo(releases);
   }
 
   @Test
-  void whileAMemberFailsOneReleaseIsTriedForAll() {
+  void failingMemberIsProbedWithOneOfManyPendingReleases() {
     for (int i = 0; i < 100; i++) {
       quorum.run(store.acquire(A, "Crowd-Crowd-Crowd-C" + (100 + i), "", TTL, false));
       quorum.member(3).is(down());
       quorum.run(store.release(A, "Crowd-Crowd-Crowd-C" + (100 + i), Duration.ZERO));
-      quorum.member(3).isBack();
+      quorum.member(3).recover();
       quorum.member(3).memory().forceRelease("a").block();
       quorum.member(3).is(down());
     }
-    assertThat(VirtualQuorum.unconfirmed(store)).isEqualTo(100);
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isEqualTo(100);
     long before = quorum.member(3).count("release");
 
-    quorum.pass(SECOND.multipliedBy(5));
+    quorum.advanceTime(SECOND.multipliedBy(5));
 
     assertThat(quorum.member(3).count("release") - before).isLessThan(15);
-    quorum.member(3).isBack();
-    quorum.pass(SECOND.multipliedBy(2));
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    quorum.member(3).recover();
+    quorum.advanceTime(SECOND.multipliedBy(2));
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
   }
 
   @Test
-  void aReleaseThatCouldNotBeDecidedIsTrueWhenTheMembersAreBack() {
+  void undecidedReleaseSucceedsWhenMajorityRecovers() {
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(quorum.time).publishOn(Schedulers.immediate()).build();
     Lock lock = quorum.run(locker.acquire("a", LockOptions.of(TTL))).value();
@@ -798,108 +796,110 @@ class QuorumMajorityTest {
     quorum.member(2).is(down());
     quorum.member(3).is(fails(Reason.PERMISSION, false));
     Result<Boolean> release = quorum.run(lock.release());
-    assertThat(quorum.having(token)).containsExactly(2, 3);
+    assertThat(quorum.membersHolding(token)).containsExactly(2, 3);
 
-    quorum.member(2).isBack();
-    quorum.pass(SECOND);
+    quorum.member(2).recover();
+    quorum.advanceTime(SECOND);
 
     assertThat(release.value()).isTrue();
-    assertThat(quorum.having(token)).containsExactly(3);
+    assertThat(quorum.membersHolding(token)).containsExactly(3);
   }
 
   @Test
-  void aGrantThatTheElectionDidNotNeedIsReleasedWhenItComes() {
+  void grantArrivingAfterReleaseIsReleased() {
     warmUp();
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
 
-    quorum.pass(SECOND.plusMillis(1));
-    assertThat(quorum.having(ALICE)).containsExactly(3);
-    quorum.pass(SECOND.multipliedBy(3));
+    quorum.advanceTime(SECOND.plusMillis(1));
+    assertThat(quorum.membersHolding(ALICE)).containsExactly(3);
+    quorum.advanceTime(SECOND.multipliedBy(3));
 
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
-    assertThat(VirtualQuorum.unconfirmed(store)).isZero();
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+    assertThat(VirtualQuorum.unconfirmedReleases(store)).isZero();
     assertThat(store.leases.size()).isZero();
   }
 
   @Test
-  void anAcquisitionInDoubtThatTakesEffectAfterTheReleaseIsReleasedAgain() {
+  void inDoubtAcquireTakingEffectAfterReleaseIsReleasedAgain() {
     warmUp();
     quorum.member(1).is(down());
     quorum.member(3).is(fails(Reason.UNKNOWN_OUTCOME, true));
     quorum.acquire(store, ALICE).failure();
-    quorum.member(3).isBack();
-    quorum.pass(SECOND.dividedBy(10));
+    quorum.member(3).recover();
+    quorum.advanceTime(SECOND.dividedBy(10));
     hold(3, ALICE, TTL);
 
-    quorum.pass(SECOND.multipliedBy(2));
+    quorum.advanceTime(SECOND.multipliedBy(2));
 
-    assertThat(quorum.having(ALICE)).isEmpty();
-    quorum.pass(TTL);
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
+    quorum.advanceTime(TTL);
     assertThat(store.leases.size()).isZero();
   }
 
   @Test
-  void aCallThatWaitsForItsTurnTooLongIsNeverSent() {
+  void callQueuedBeyondTimeoutIsNeverSent() {
     quorum.acquire(store, ALICE);
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
     quorum.run(store.extend(A, ALICE, TTL));
     quorum.run(store.extend(A, ALICE, TTL));
     quorum.run(store.extend(A, ALICE, TTL.dividedBy(2)));
 
-    quorum.pass(SECOND.multipliedBy(5));
+    quorum.advanceTime(SECOND.multipliedBy(5));
 
     assertThat(quorum.member(3).count("extend")).isEqualTo(1);
   }
 
   @Test
-  void aCallThatWaitsForItsTurnIsNotSentAfterARelease() {
+  void queuedAcquireIsNotSentAfterRelease() {
     warmUp();
-    Duration way = SECOND.dividedBy(10);
-    quorum.member(3).is(slow(way, way, quorum.time));
+    Duration oneWayDelay = SECOND.dividedBy(10);
+    quorum.member(3).is(slow(oneWayDelay, oneWayDelay, quorum.time));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
 
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
     assertThat(quorum.member(3).count("acquire")).isEqualTo(2);
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void whatIsReleasedMeanwhileIsNotWrittenAgainWhereItWasLost() {
+  void repairDoesNotRestoreKeyThatWasReleasedMeanwhile() {
     warmUp();
     quorum.acquire(store, ALICE);
     quorum.member(3).memory().forceRelease("a").block();
-    Duration way = SECOND.dividedBy(10);
-    quorum.member(1).is(slow(way, way, quorum.time));
-    quorum.member(2).is(slow(way, way, quorum.time));
+    Duration oneWayDelay = SECOND.dividedBy(10);
+    quorum.member(1).is(slow(oneWayDelay, oneWayDelay, quorum.time));
+    quorum.member(2).is(slow(oneWayDelay, oneWayDelay, quorum.time));
     Result<Boolean> extended = quorum.run(store.extend(A, ALICE, TTL));
-    quorum.pass(way.multipliedBy(3)); // now a member was asked what to write
+    quorum.advanceTime(
+        oneWayDelay.multipliedBy(
+            3)); // By now the repair has queried a member for the value to restore.
     assertThat(extended.value()).isTrue();
-    quorum.member(1).isBack();
-    quorum.member(2).isBack();
+    quorum.member(1).recover();
+    quorum.member(2).recover();
 
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
-    quorum.pass(SECOND.dividedBy(2));
+    quorum.advanceTime(SECOND.dividedBy(2));
 
-    assertThat(quorum.having(ALICE)).isEmpty();
+    assertThat(quorum.membersHolding(ALICE)).isEmpty();
   }
 
   @Test
-  void aReleaseOfWhatNoMajorityHasIsFalse() {
+  void releaseReturnsFalseIfOnlyMinorityHasKey() {
     quorum.acquire(store, ALICE);
     quorum.member(1).memory().forceRelease("a").block();
     quorum.member(2).memory().forceRelease("a").block();
 
     assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isFalse();
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void remainingIsTheTimeForWhichAMajorityHoldsTheKeys() {
+  void remainingIsTimeForWhichMajorityHoldsKeys() {
     hold(1, ALICE, Duration.ofSeconds(3));
     hold(2, ALICE, Duration.ofSeconds(5));
     hold(3, BOB, Duration.ofSeconds(5));
@@ -909,16 +909,16 @@ class QuorumMajorityTest {
   }
 
   @Test
-  void aKeyThatOnlyAMinorityHasIsShownAsFreeAndCanBeFreed() {
+  void minorityKeyIsInspectedAsFreeAndCanBeForceReleased() {
     hold(2, BOB, TTL);
 
     assertThat(quorum.run(store.inspect("a")).values).isEmpty();
     assertThat(quorum.run(store.forceRelease("a")).value()).isTrue();
-    assertThat(quorum.free()).containsExactly(1, 2, 3);
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test
-  void fiveMembersSurviveTheLossOfTwo() {
+  void fiveMembersTolerateTwoFailuresButNotThree() {
     VirtualQuorum five = new VirtualQuorum(5);
     QuorumLockStore store = five.store();
     five.member(1).is(down());

@@ -23,48 +23,48 @@ class QuorumWakeUpsTest {
 
   private final VirtualQuorum quorum = new VirtualQuorum();
 
-  /** Draws that a majority wakes at once. */
+  /** The fixed random source makes a majority wake the waiter without delay. */
   private final QuorumLockStore store = quorum.store(TTL, builder -> builder.random(() -> 0));
 
   private final List<LockKeys> wakeUps = new ArrayList<>();
   private final Disposable waiting = store.wakeUps(A).subscribe(wakeUps::add);
 
   @Test
-  void anyMemberWakes() {
+  void anyMemberWakesWaiter() {
     for (TestMember member : quorum.members) {
       member.wake(A);
-      quorum.pass(SOON);
+      quorum.advanceTime(SOON);
     }
 
     assertThat(wakeUps).containsExactly(A, A, A);
   }
 
   @Test
-  void wakeUpsAtTheSameTimeWakeOnce() {
+  void simultaneousWakeUpsAreCoalesced() {
     quorum.members.forEach(member -> member.wake(A));
     quorum.members.forEach(member -> member.wake(B));
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(wakeUps).containsExactly(A);
   }
 
-  /** Who released the keys and wants them again would otherwise always come first. */
+  /** Otherwise a process that releases the keys and acquires them again would always win. */
   @Test
-  void aMajorityWakesAtOnceAndTheOthersDoNotWakeAgain() {
+  void majorityWakesImmediatelyAndRemainingMemberIsIgnored() {
     quorum.member(1).wake(A);
     assertThat(wakeUps).isEmpty();
     quorum.member(3).wake(A);
     assertThat(wakeUps).containsExactly(A);
 
     quorum.member(2).wake(A);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(wakeUps).containsExactly(A);
   }
 
-  /** They would take the members from each other. */
+  /** Waiters that are woken at the same time would split the vote. */
   @Test
-  void mostWaitersAreNotWokenAtTheSameTime() {
+  void mostWaitersAreWokenAfterRandomDelay() {
     QuorumLockStore another = quorum.store(TTL, builder -> builder.random(new Random(1)));
     List<LockKeys> early = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
@@ -74,56 +74,56 @@ class QuorumWakeUpsTest {
     quorum.members.forEach(member -> member.wake(A));
 
     assertThat(early).hasSizeBetween(1, 30);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
     assertThat(early).hasSize(100);
   }
 
   @Test
-  void whatIsFreedAgainMeanwhileWakesAgain() {
+  void secondReleaseDuringDelayWakesWaiterAgain() {
     quorum.members.forEach(member -> member.wake(A));
     quorum.member(3).wake(A);
     assertThat(wakeUps).containsExactly(A);
 
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(wakeUps).containsExactly(A, A);
   }
 
   @Test
-  void aMemberWhoseWakeUpsFailDoesNotEndThoseOfTheOthers() {
+  void wakeUpErrorOfOneMemberDoesNotAffectOthers() {
     quorum.member(1).failWakeUps();
     quorum.member(2).wake(A);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
 
     assertThat(wakeUps).containsExactly(A);
     assertThat(waiting.isDisposed()).isFalse();
   }
 
-  /** Otherwise a waiter would wake itself again and again. */
+  /** Otherwise a waiter would keep waking itself. */
   @Test
-  void releasesOfAnAttemptInVainWakeNoWaiter() {
+  void rollbackOfFailedAttemptWakesNoWaiter() {
     quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
     quorum.member(2).memory().acquire(A, BOB, "", TTL, false).block();
     quorum.acquire(store, ALICE);
 
     quorum.member(3).wake(A);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
     assertThat(wakeUps).isEmpty();
 
     quorum.member(2).wake(A);
-    quorum.pass(SOON);
+    quorum.advanceTime(SOON);
     assertThat(wakeUps).containsExactly(A);
   }
 
   @Test
-  void waitersThatHaveGoneLeaveNothing() {
+  void departedWaitersLeaveNoStateBehind() {
     Disposable another = store.wakeUps(A).subscribe();
-    assertThat(VirtualQuorum.underWay(store)).isEqualTo(1);
+    assertThat(VirtualQuorum.activeEntries(store)).isEqualTo(1);
     another.dispose();
-    assertThat(VirtualQuorum.underWay(store)).isEqualTo(1);
+    assertThat(VirtualQuorum.activeEntries(store)).isEqualTo(1);
     waiting.dispose();
 
-    assertThat(VirtualQuorum.underWay(store)).isZero();
+    assertThat(VirtualQuorum.activeEntries(store)).isZero();
     assertThat(quorum.members).allMatch(member -> member.subscribers() == 0);
   }
 }

@@ -14,7 +14,7 @@ import reactor.core.scheduler.Scheduler;
 
 /**
  * A store behind a link with a fixed latency. As with Redis client tracking, each attempt of a
- * waiter earns one wake-up, for the next change of the key.
+ * waiter causes one wake-up, on the next change of the key.
  */
 final class RemoteMember extends DelegatingLockStore {
 

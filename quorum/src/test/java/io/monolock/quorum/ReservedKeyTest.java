@@ -11,8 +11,8 @@ import io.monolock.test.RedisMasters;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** The key where a member keeps since when it has forgotten nothing is no key for a lock. */
-class ReservedKeyTest extends OnQuorum {
+/** The marker key, in which a member records its last possible data loss, cannot be locked. */
+class ReservedKeyTest extends QuorumTestBase {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(30)).waitAtMost(LIMIT);
@@ -22,7 +22,7 @@ class ReservedKeyTest extends OnQuorum {
   }
 
   @Test
-  void theKeyOfTheMembersIsRefused() {
+  void markerKeyIsRejectedAsLockKey() {
     ReactiveLocker locker = locker();
     get(locker.acquire("order:1", OPTIONS).flatMap(Lock::release));
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
 
-/** The code that documents and javadoc of this module show, run. */
+/** Runs the code that the manual and this module's Javadoc show. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 

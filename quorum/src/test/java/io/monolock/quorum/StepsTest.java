@@ -13,7 +13,7 @@ class StepsTest {
   private final List<String> done = new ArrayList<>();
 
   @Test
-  void aStepWithinAnotherOneRunsAfterIt() {
+  void nestedStepRunsAfterOuterStep() {
     steps.execute(
         () -> {
           steps.execute(() -> done.add("inner"));
@@ -24,7 +24,7 @@ class StepsTest {
   }
 
   @Test
-  void oneThatThrowsStopsNoOther() {
+  void throwingStepDoesNotStopLaterSteps() {
     steps.execute(
         () -> {
           throw new AssertionError("by test");

@@ -23,10 +23,13 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Scheduler;
 
-/** A member in memory that can be down, silent, slow, mute or emptied, as a test says. */
+/**
+ * An in-memory member that a test can make fail, drop requests or replies, respond slowly or lose
+ * its data.
+ */
 final class TestMember implements LockStore {
 
-  /** What becomes of a call. */
+  /** Determines what happens to a call. */
   interface Behavior {
     <T> Mono<T> apply(Mono<T> call);
   }
@@ -35,7 +38,7 @@ final class TestMember implements LockStore {
   private final List<String> calls = Collections.synchronizedList(new ArrayList<>());
   private final Sinks.Many<LockKeys> wakeUps = Sinks.many().multicast().directBestEffort();
   private volatile InMemoryLockStore memory;
-  private volatile Behavior behavior = works();
+  private volatile Behavior behavior = healthy();
   private volatile int subscribers;
   private volatile String server;
 
@@ -44,7 +47,7 @@ final class TestMember implements LockStore {
     this.memory = InMemoryLockStore.create(clock);
   }
 
-  static Behavior works() {
+  static Behavior healthy() {
     return new Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
@@ -67,7 +70,7 @@ final class TestMember implements LockStore {
     return fails(Reason.UNAVAILABLE, true);
   }
 
-  /** Is neither executed nor answered. */
+  /** The call is not executed and gets no reply. */
   static Behavior silent() {
     return new Behavior() {
       @Override
@@ -77,8 +80,8 @@ final class TestMember implements LockStore {
     };
   }
 
-  /** Is executed, but the answer never comes. */
-  static Behavior mute() {
+  /** The call is executed, but its reply never arrives. */
+  static Behavior dropsReplies() {
     return new Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
@@ -87,8 +90,8 @@ final class TestMember implements LockStore {
     };
   }
 
-  /** Is executed, but fails as when the connection breaks. */
-  static Behavior answerLost() {
+  /** The call is executed, but fails as if the connection had broken. */
+  static Behavior replyLost() {
     return new Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
@@ -97,12 +100,12 @@ final class TestMember implements LockStore {
     };
   }
 
-  /** Is executed after a while, and answered after another while. */
-  static Behavior slow(Duration there, Duration back, Scheduler timer) {
+  /** The call is executed after one delay, and its reply arrives after another. */
+  static Behavior slow(Duration requestDelay, Duration replyDelay, Scheduler timer) {
     return new Behavior() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
-        return call.delaySubscription(there, timer).delayElement(back, timer);
+        return call.delaySubscription(requestDelay, timer).delayElement(replyDelay, timer);
       }
     };
   }
@@ -112,17 +115,17 @@ final class TestMember implements LockStore {
     return this;
   }
 
-  TestMember isBack() {
-    return is(works());
+  TestMember recover() {
+    return is(healthy());
   }
 
-  /** Restarts without what it had kept. */
+  /** Restarts without its data. */
   void restartEmpty() {
     memory = InMemoryLockStore.create(clock);
     memory.becomeMember();
   }
 
-  /** Reports this server in its incarnation. */
+  /** Sets the server identity that grants report in their incarnation. */
   void reportServer(String server) {
     this.server = server;
   }
@@ -135,7 +138,7 @@ final class TestMember implements LockStore {
     return memory.inspect(key.asList().get(0)).blockOptional().isEmpty();
   }
 
-  /** The store behind this member, which works whatever the behavior. */
+  /** Returns the underlying store, which is not affected by the behavior. */
   InMemoryLockStore memory() {
     return memory;
   }
@@ -160,7 +163,7 @@ final class TestMember implements LockStore {
     return subscribers;
   }
 
-  /** In another mode, only acquisitions do what a test says. */
+  /** In other modes, the behavior applies only to acquisitions. */
   @Override
   public LockStore in(Mode mode) {
     return new DelegatingLockStore(memory.in(mode)) {

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** A quorum in virtual time over members that do what a test says. */
+/** A quorum in virtual time, whose members a test controls. */
 final class VirtualQuorum {
 
   static final String ALICE = "Alice-Alice-Alice-Alic";
@@ -37,7 +37,7 @@ final class VirtualQuorum {
     members.forEach(member -> member.memory().declareNew().block());
   }
 
-  /** A store whose largest ttl is {@link #TTL}. */
+  /** Creates a store whose largest TTL is {@link #TTL}. */
   QuorumLockStore store() {
     return store(TTL, builder -> builder);
   }
@@ -50,17 +50,17 @@ final class VirtualQuorum {
     return members.get(number - 1);
   }
 
-  void pass(Duration duration) {
+  void advanceTime(Duration duration) {
     time.advanceTimeBy(duration);
   }
 
-  /** Which members hold the key for the token. */
-  List<Integer> having(String token) {
+  /** Returns the numbers of the members that hold key {@link #A} for the token. */
+  List<Integer> membersHolding(String token) {
     return numbers().filter(number -> member(number).has(A, token)).toList();
   }
 
-  /** Which members know of no holder of the key. */
-  List<Integer> free() {
+  /** Returns the numbers of the members on which key {@link #A} is free. */
+  List<Integer> freeMembers() {
     return numbers().filter(number -> member(number).isFree(A)).toList();
   }
 
@@ -68,7 +68,7 @@ final class VirtualQuorum {
     return IntStream.rangeClosed(1, members.size()).boxed();
   }
 
-  /** What has come of a call. */
+  /** The outcome of a call so far. */
   static final class Result<T> {
     final List<T> values = new ArrayList<>();
     Throwable error;
@@ -92,7 +92,7 @@ final class VirtualQuorum {
     }
   }
 
-  /** Subscribes, and does what is due now. */
+  /** Subscribes and runs the tasks that are due now. */
   <T> Result<T> run(Mono<T> call) {
     Result<T> result = new Result<>();
     call.subscribe(result.values::add, e -> result.error = e, () -> result.completed = true);
@@ -100,10 +100,10 @@ final class VirtualQuorum {
     return result;
   }
 
-  /** Subscribes, and lets a second pass. */
-  <T> Result<T> runLong(Mono<T> call) {
+  /** Subscribes and advances the time by one second. */
+  <T> Result<T> runForOneSecond(Mono<T> call) {
     Result<T> result = run(call);
-    pass(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
     return result;
   }
 
@@ -111,14 +111,14 @@ final class VirtualQuorum {
     return run(store.acquire(A, token, "", TTL, false));
   }
 
-  /** How many sets of keys have waiters, and how many tokens have calls under way. */
-  static int underWay(QuorumLockStore store) {
+  /** Counts the key sets that have waiters plus the tokens that have calls in flight. */
+  static int activeEntries(QuorumLockStore store) {
     return store.quorum.wakeUps.awaited.size()
         + (int) store.leases.leases.values().stream().filter(QuorumLease::isBusy).count();
   }
 
-  /** How many releases members have not confirmed. */
-  static int unconfirmed(QuorumLockStore store) {
+  /** Counts the releases that members have not confirmed. */
+  static int unconfirmedReleases(QuorumLockStore store) {
     return store.leases.leases.values().stream()
         .flatMap(lease -> store.quorum.members.stream().map(lease::at))
         .mapToInt(MemberLease::owed)
@@ -134,7 +134,7 @@ final class VirtualQuorum {
     return ((Grant.Busy) result.value()).remaining();
   }
 
-  static long number(Result<Grant> result) {
+  static long fencingToken(Result<Grant> result) {
     return ((Grant.Granted) result.value()).fencingToken().orElseThrow();
   }
 }

@@ -17,10 +17,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What makes a server count as one that may have forgotten locks: all that may lose some, and what
- * Redis does not tell from that.
+ * The events after which a server counts as having lost data: every event that can lose locks, and
+ * events that Redis does not distinguish from those.
  */
-class ForgottenOrNotTest {
+class DataLossDetectionTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final Duration TTL = Duration.ofMinutes(1);
@@ -50,61 +50,61 @@ class ForgottenOrNotTest {
 
   private void declareNew() {
     member.declareNew().block(LIMIT);
-    assertThat(hasForgotten()).isFalse();
+    assertThat(mayHaveLostData()).isFalse();
   }
 
-  private boolean hasForgotten() {
+  private boolean mayHaveLostData() {
     return age().compareTo(Duration.ofHours(1)) < 0;
   }
 
-  /** For how long it has forgotten nothing, as the next grant says. */
+  /** Returns the time since the last possible data loss, as reported by the next grant. */
   private Duration age() {
     Grant grant = member.acquire(A, ALICE, "", TTL, false).retry(20).block(LIMIT);
     return ((Grant.Granted) grant).incarnation().orElseThrow().age();
   }
 
-  private static boolean tells(RedisServer server, String info) {
+  private static boolean infoContains(RedisServer server, String info) {
     return server.commandAsString("INFO").contains(info);
   }
 
   private static void follow(RedisServer replica, RedisServer primary) {
     replica.command("REPLICAOF", primary.host(), "" + primary.port());
-    await().atMost(LIMIT).until(() -> tells(replica, "master_link_status:up"));
+    await().atMost(LIMIT).until(() -> infoContains(replica, "master_link_status:up"));
   }
 
   private static void promote(RedisServer replica) {
     replica.command("REPLICAOF", "NO", "ONE");
   }
 
-  /** As {@code redis-cli --rdb} does, too. */
+  /** Triggers a full sync, as {@code redis-cli --rdb} also does. */
   private void copyToReplica() {
     follow(other, server);
     promote(other);
-    await().atMost(LIMIT).until(() -> tells(server, "connected_slaves:0"));
+    await().atMost(LIMIT).until(() -> infoContains(server, "connected_slaves:0"));
   }
 
   @Test
-  void aRestartWithItsDataCounts() {
+  void restartWithPersistedDataCountsAsDataLoss() {
     declareNew();
 
     server.restart();
 
-    assertThat(hasForgotten()).isTrue();
+    assertThat(mayHaveLostData()).isTrue();
   }
 
   @Test
-  void beingEmptiedCounts() {
+  void flushCountsAsDataLoss() {
     declareNew();
 
     server.command("FLUSHDB");
 
-    assertThat(hasForgotten()).isTrue();
+    assertThat(mayHaveLostData()).isTrue();
   }
 
-  /** The reason why a new replication id always counts: Redis forgets where it is from. */
+  /** A new replication ID always counts, because Redis eventually discards the previous ID. */
   @Test
   @Tag("thorough")
-  void havingBeenAReplicaCountsEvenWhenRedisNoLongerTells() {
+  void timeAsReplicaCountsAsDataLossAfterBacklogExpired() {
     server.configure("repl-backlog-ttl", "1");
     declareNew();
 
@@ -112,47 +112,47 @@ class ForgottenOrNotTest {
     promote(other);
     follow(server, other);
     promote(server);
-    assertThat(tells(server, "second_repl_offset:-1")).isFalse();
-    await().atMost(LIMIT).until(() -> tells(server, "second_repl_offset:-1"));
+    assertThat(infoContains(server, "second_repl_offset:-1")).isFalse();
+    await().atMost(LIMIT).until(() -> infoContains(server, "second_repl_offset:-1"));
 
-    assertThat(hasForgotten()).isTrue();
+    assertThat(mayHaveLostData()).isTrue();
   }
 
   @Test
-  void theFirstReplicaCountsThoughNothingIsLost() {
+  void firstReplicaSyncCountsAsDataLoss() {
     declareNew();
 
     copyToReplica();
 
-    assertThat(hasForgotten()).isTrue();
+    assertThat(mayHaveLostData()).isTrue();
   }
 
   @Test
   @Tag("thorough")
-  void aLaterReplicaDoesNotWhileRedisKeepsItsBacklog() {
+  void laterReplicaSyncIsNoDataLossWhileBacklogIsKept() {
     server.configure("repl-backlog-ttl", "0");
     copyToReplica();
     declareNew();
 
     copyToReplica();
 
-    assertThat(hasForgotten()).isFalse();
+    assertThat(mayHaveLostData()).isFalse();
   }
 
   @Test
-  void aBackupThatTheServerWritesItselfDoesNot() {
+  void saveAndBgsaveAreNoDataLoss() {
     declareNew();
 
     server.command("SAVE");
     server.command("BGSAVE");
-    await().atMost(LIMIT).until(() -> tells(server, "rdb_bgsave_in_progress:0"));
+    await().atMost(LIMIT).until(() -> infoContains(server, "rdb_bgsave_in_progress:0"));
 
-    assertThat(hasForgotten()).isFalse();
+    assertThat(mayHaveLostData()).isFalse();
   }
 
-  /** As of a host that starts with its local time for UTC. */
+  /** For example, a host that boots with its local time as UTC. */
   @Test
-  void aClockThatWasAheadAtFirstBarsItNoLongerOnceItIsPutRight() {
+  void memberStartsAgingAfterClockIsSetBack() {
     age();
     String key = "monolock:beginning";
     String begun = server.commandAsString("GET", key);

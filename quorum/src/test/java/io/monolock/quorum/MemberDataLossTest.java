@@ -18,15 +18,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.util.retry.Retry;
 
-/** A member that may have forgotten a lock must not help to grant it to another holder. */
-class ForgetfulMemberTest extends OnQuorum {
+/** A member that may have lost a lock must not help to grant it to another holder. */
+class MemberDataLossTest extends QuorumTestBase {
 
   private static final LockOptions SHORT =
       LockOptions.of(Duration.ofSeconds(1)).waitAtMost(Duration.ofSeconds(15));
   private static final LockOptions ONCE =
       LockOptions.of(Duration.ofHours(1)).waitAtMost(Duration.ZERO);
 
-  ForgetfulMemberTest(RedisMasters masters) {
+  MemberDataLossTest(RedisMasters masters) {
     super(masters);
   }
 
@@ -34,7 +34,7 @@ class ForgetfulMemberTest extends OnQuorum {
     get(locker.acquire(key, options).flatMap(Lock::release));
   }
 
-  /** Short locks come and go for longer than their ttl. */
+  /** Acquires and releases short locks for longer than their TTL. */
   private static void lockForAWhile(ReactiveLocker locker) {
     await()
         .pollInterval(Duration.ofMillis(250))
@@ -49,7 +49,7 @@ class ForgetfulMemberTest extends OnQuorum {
 
   @Test
   @Tag("thorough")
-  void aVoteForShortLocksDoesNotCountForALongOneThatTheMemberForgot() {
+  void memberThatLostLongLockCannotVoteAfterShortTtlsPass() {
     Process one = process();
     Process two = process();
     lockAndRelease(one.locker(), "short", SHORT);
@@ -65,11 +65,11 @@ class ForgetfulMemberTest extends OnQuorum {
 
   @Test
   @Tag("thorough")
-  void aMemberThatForgotAKeptLockDoesNotVoteWhileTheOthersKeepIt() {
+  void memberThatLostHoldAtLeastLockCannotVoteToGrantItAgain() {
     LockOptions daily = SHORT.holdAtLeast(Duration.ofHours(20)).waitAtMost(Duration.ZERO);
     ReactiveLocker locker = process().locker();
     lockAndRelease(locker, "short", SHORT);
-    // another process had asked for it at the same time, and given up
+    // Another process made an attempt at the same time and gave up.
     server(3).command("SET", "daily", "contender-contender-co", "PX", "300");
     lockAndRelease(locker, "daily", daily);
     await().atMost(LIMIT).until(() -> locksAt(3).isEmpty());
@@ -82,8 +82,8 @@ class ForgetfulMemberTest extends OnQuorum {
   }
 
   @Test
-  void membersThatAreAskedForTheFirstTimeAreNoNewQuorum() {
-    restartEmpty(3); // it has nothing to forget, and is not asked yet
+  void emptyMajorityIsNotMistakenForNewQuorum() {
+    restartEmpty(3); // it has no data to lose and has not been contacted yet
     Process one = process();
     one.cut(3);
     Lock held = get(one.locker().acquire("nightly", ONCE));
@@ -97,12 +97,12 @@ class ForgetfulMemberTest extends OnQuorum {
 
   @Test
   @Tag("thorough")
-  void aMemberThatForgetsWhileAnAttemptIsOnItsWayDoesNotVoteForIt() throws Exception {
+  void memberFlushedWhileAttemptIsInFlightCannotVoteForIt() throws Exception {
     LockOptions nightly =
         LockOptions.of(Duration.ofMinutes(10))
             .waitAtMost(LIMIT)
             .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(500)));
-    try (SlowAttempts attempts = new SlowAttempts(server(2), "nightly")) {
+    try (AttemptBlockingProxy attempts = new AttemptBlockingProxy(server(2), "nightly")) {
       ReactiveLocker two = locker(store(List.of(server(1).uri(), attempts.uri(), server(3).uri())));
       lockAndRelease(two, "short", SHORT);
       Process one = process();
@@ -113,7 +113,7 @@ class ForgetfulMemberTest extends OnQuorum {
 
       attempts.awaitHeld();
       server(2).command("FLUSHALL");
-      attempts.goOn();
+      attempts.resume();
 
       assertThatExceptionOfType(TimeoutException.class)
           .as("granted to a second process")

@@ -16,8 +16,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Calls of one token are made one after the other, however many wait. */
-class ManyKeysOfATokenTest {
+/** The calls of one token are sent sequentially, however many are queued. */
+class ManyCallsPerTokenTest {
 
   private static final Duration SECOND = Duration.ofSeconds(1);
 
@@ -27,30 +27,30 @@ class ManyKeysOfATokenTest {
       IntStream.range(0, 2_000).mapToObj(number -> LockKeys.of("order:" + number)).toList();
 
   private List<Result<Grant>> acquireAll() {
-    return keys.stream().map(one -> quorum.run(store.acquire(one, ALICE, "", TTL, false))).toList();
+    return keys.stream().map(key -> quorum.run(store.acquire(key, ALICE, "", TTL, false))).toList();
   }
 
   @Test
-  void allReleasesThatWaitedForASlowCallAreMade() {
+  void allReleasesQueuedBehindSlowCallAreSent() {
     assertThat(acquireAll()).allMatch(VirtualQuorum::isGranted);
     TestMember slow = quorum.member(3).is(slow(SECOND, Duration.ZERO, quorum.time));
     assertThat(quorum.run(store.extend(keys.get(0), ALICE, TTL)).value()).isTrue();
-    slow.isBack();
-    keys.forEach(one -> quorum.run(store.release(one, ALICE, Duration.ZERO)));
+    slow.recover();
+    keys.forEach(key -> quorum.run(store.release(key, ALICE, Duration.ZERO)));
 
-    quorum.pass(SECOND);
+    quorum.advanceTime(SECOND);
 
     assertThat(keys).allMatch(slow::isFree);
     assertThat(store.leases.size()).isZero();
   }
 
   @Test
-  void allAttemptsThatWaitedForOneWithoutAnAnswerEnd() {
+  void allAttemptsQueuedBehindCallWithoutReplyTerminate() {
     quorum.members.forEach(member -> member.is(silent()));
     List<Result<Grant>> attempts = acquireAll();
-    quorum.members.forEach(TestMember::isBack);
+    quorum.members.forEach(TestMember::recover);
 
-    quorum.pass(TTL);
+    quorum.advanceTime(TTL);
 
     assertThat(attempts).noneMatch(Result::isPending);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();

@@ -19,16 +19,16 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The contract of a store, over three real servers. */
-class QuorumOfRedisTest implements LockStoreContract, SharingContract {
+/** Runs the store contracts on a quorum of three real servers. */
+class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
 
-  private static ThreeRedis redis;
+  private static QuorumServers redis;
 
   private QuorumLockStore store;
 
   @BeforeAll
   static void start() {
-    redis = new ThreeRedis();
+    redis = new QuorumServers();
   }
 
   @AfterAll
@@ -40,7 +40,8 @@ class QuorumOfRedisTest implements LockStoreContract, SharingContract {
   void createStore() {
     redis.reset();
     store = redis.store();
-    // opens the connections, which takes longer than the shortest ttl, and at first than a limit
+    // Opens the connections. That takes longer than the shortest TTL, and at first may exceed a
+    // timeout.
     store.inspect("some key").retry(20).block(Duration.ofSeconds(10));
   }
 
@@ -55,7 +56,7 @@ class QuorumOfRedisTest implements LockStoreContract, SharingContract {
   }
 
   @Test
-  void dataOfAnApplicationIsNoLock() {
+  void applicationDataIsNotReportedAsLock() {
     for (RedisServer server : redis.servers) {
       server.command("RPUSH", "data", "order", "42");
       server.command("PEXPIRE", "data", "60000");
@@ -79,7 +80,7 @@ class QuorumOfRedisTest implements LockStoreContract, SharingContract {
     assertThatIllegalArgumentException().isThrownBy(() -> store.list(""));
   }
 
-  /** A member that is not needed for the answer may still be about to extend the keys. */
+  /** A member outside the majority may still be about to extend the keys. */
   @Override
   public void whenExtended(Runnable check) {
     await().untilAsserted(check::run);

@@ -19,23 +19,23 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What was released is free at all members, also at one that the election did not need. */
-class KeysLeftAtMembersTest extends OnQuorum {
+/** Released keys are free on all members, including members that the majority did not need. */
+class MemberCleanupTest extends QuorumTestBase {
 
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofMinutes(10)).waitAtMost(LIMIT);
 
-  KeysLeftAtMembersTest(RedisMasters masters) {
+  MemberCleanupTest(RedisMasters masters) {
     super(masters);
   }
 
-  /** Takes and frees each of the keys. */
-  private static void lockAndRelease(Flux<String> keys, int atOnce, ReactiveLocker locker) {
-    keys.flatMap(key -> locker.withLock(key, OPTIONS, lock -> Mono.just("done")), atOnce)
+  /** Acquires and releases each key. */
+  private static void lockAndRelease(Flux<String> keys, int concurrency, ReactiveLocker locker) {
+    keys.flatMap(key -> locker.withLock(key, OPTIONS, lock -> Mono.just("done")), concurrency)
         .blockLast(Duration.ofSeconds(60));
   }
 
-  private void assertAllIsFreeSoon() {
+  private void awaitNoKeysOnAnyMember() {
     await()
         .atMost(LIMIT)
         .untilAsserted(
@@ -46,10 +46,10 @@ class KeysLeftAtMembersTest extends OnQuorum {
   }
 
   @Test
-  void aMemberWhoseConnectionsBreakKeepsNothing() {
+  void memberWithBrokenConnectionsKeepsNoKeys() {
     ReactiveLocker locker = locker();
     lockAndRelease(Flux.range(0, 100).map(i -> "warm-up:" + i), 20, locker);
-    assertAllIsFreeSoon();
+    awaitNoKeysOnAnyMember();
 
     for (int round = 0; round < 5; round++) {
       String name = "round:" + round + ":";
@@ -57,19 +57,19 @@ class KeysLeftAtMembersTest extends OnQuorum {
       lockAndRelease(Flux.range(0, 100).map(i -> name + i), 10, locker);
     }
 
-    assertAllIsFreeSoon();
+    awaitNoKeysOnAnyMember();
   }
 
   @Test
-  void locksThatAreNotWaitedForLeaveNothing() {
+  void uncontendedLocksLeaveNoKeys() {
     lockAndRelease(Flux.range(0, 200).map(i -> "order:" + i), 20, locker());
 
-    assertAllIsFreeSoon();
+    awaitNoKeysOnAnyMember();
   }
 
   @Test
-  void aMemberThatGrantsAfterTheReleaseIsFreed() throws Exception {
-    try (SlowAttempts attempts = new SlowAttempts(server(3), "order:1")) {
+  void grantArrivingAfterReleaseIsReleased() throws Exception {
+    try (AttemptBlockingProxy attempts = new AttemptBlockingProxy(server(3), "order:1")) {
       ReactiveLocker other =
           locker(store(List.of(server(1).uri(), server(2).uri(), attempts.uri())));
       Lock held = get(locker().acquire("order:1", OPTIONS));
@@ -81,16 +81,16 @@ class KeysLeftAtMembersTest extends OnQuorum {
       Lock granted = waiter.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
       attempts.awaitHeld();
       assertThat(get(granted.release())).isTrue();
-      attempts.goOn();
+      attempts.resume();
 
-      assertAllIsFreeSoon();
+      awaitNoKeysOnAnyMember();
     }
   }
 
   @Test
-  void anExtensionOfSomeKeysLeavesNothingBehindTheReleaseOfAll() {
+  void keyRestoredByPartialExtendIsReleasedWithAllKeys() {
     QuorumLockStore store = store(List.of(server(1).uri(), server(2).uri(), server(3).uri()));
-    ReactiveLocker locker = locker(store); // which closes it
+    ReactiveLocker locker = locker(store); // also closes the store
     LockKeys both = LockKeys.of(List.of("a", "b"));
     String token = "Alice-Alice-Alice-Alic";
     Duration ttl = Duration.ofMinutes(5);
@@ -105,7 +105,7 @@ class KeysLeftAtMembersTest extends OnQuorum {
 
     assertThat(get(store.release(both, token, Duration.ZERO))).isTrue();
 
-    assertAllIsFreeSoon();
+    awaitNoKeysOnAnyMember();
     assertThat(get(locker.tryAcquire("b", OPTIONS).hasElement())).isTrue();
   }
 }

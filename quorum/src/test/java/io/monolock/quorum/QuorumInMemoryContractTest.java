@@ -8,8 +8,8 @@ import io.monolock.store.SharingContract;
 import java.time.Duration;
 import java.util.List;
 
-/** The contract of a store, over three stores in memory. */
-class QuorumOfMemoryTest implements LockStoreContract, SharingContract {
+/** Runs the store contracts on a quorum of three in-memory stores. */
+class QuorumInMemoryContractTest implements LockStoreContract, SharingContract {
 
   private final QuorumLockStore store =
       QuorumLockStore.builder(
@@ -18,10 +18,10 @@ class QuorumOfMemoryTest implements LockStoreContract, SharingContract {
                   InMemoryLockStore.create(),
                   InMemoryLockStore.create()),
               Duration.ofDays(365))
-          .memberTimeout(ThreeRedis.MEMBER_TIMEOUT)
+          .memberTimeout(QuorumServers.MEMBER_TIMEOUT)
           .build();
 
-  QuorumOfMemoryTest() {
+  QuorumInMemoryContractTest() {
     store.declareNew().block();
   }
 

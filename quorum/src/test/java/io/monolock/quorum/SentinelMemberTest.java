@@ -17,30 +17,30 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A quorum of two servers and a primary that Sentinels replace. */
+/** A quorum of two standalone servers and one primary managed by Sentinel. */
 @Tag("thorough")
-class MemberBehindSentinelsTest extends OnQuorum {
+class SentinelMemberTest extends QuorumTestBase {
 
   private static final LockOptions ONCE =
       LockOptions.of(Duration.ofHours(1)).waitAtMost(Duration.ZERO);
 
   private final RedisSentinels sentinels;
-  private FaultProxy wayToSecond;
+  private FaultProxy proxyToSecond;
 
-  /** It does not reach the second server once that is cut. */
+  /** Cannot reach the second server after {@link #cutSecond}. */
   private ReactiveLocker one;
 
   private ReactiveLocker two;
 
-  MemberBehindSentinelsTest(RedisMasters masters, RedisSentinels sentinels) {
+  SentinelMemberTest(RedisMasters masters, RedisSentinels sentinels) {
     super(masters);
     this.sentinels = sentinels;
   }
 
   @BeforeEach
   void openLockers() {
-    wayToSecond = FaultProxy.before(server(2));
-    QuorumLockStore store = store(List.of(server(1).uri(), wayToSecond.uri(), sentinels.uri()));
+    proxyToSecond = FaultProxy.before(server(2));
+    QuorumLockStore store = store(List.of(server(1).uri(), proxyToSecond.uri(), sentinels.uri()));
     get(store.declareNew().retry(20));
     one = locker(store);
     two = locker(store(List.of(server(1).uri(), server(2).uri(), sentinels.uri())));
@@ -50,20 +50,20 @@ class MemberBehindSentinelsTest extends OnQuorum {
   @AfterEach
   void recover() {
     sentinels.recover();
-    wayToSecond.close();
+    proxyToSecond.close();
   }
 
   private void cutSecond() {
-    wayToSecond.refuse();
-    wayToSecond.cut();
+    proxyToSecond.refuse();
+    proxyToSecond.cut();
   }
 
   @Test
-  void aGrantThatAFailOverHasLostIsNotGrantedAgain() {
+  void lockLostInFailoverIsNotGrantedAgain() {
     cutSecond();
     Lock held = get(one.acquire("nightly", ONCE));
     ServerNode former = sentinels.killMaster();
-    sentinels.awaitNewMaster(former).server().command("DEL", "nightly"); // as if it never came
+    sentinels.awaitNewMaster(former).server().command("DEL", "nightly"); // as if never replicated
 
     assertThat(get(two.tryAcquire("nightly", ONCE).hasElement()))
         .as("granted to a second process")
@@ -72,7 +72,7 @@ class MemberBehindSentinelsTest extends OnQuorum {
   }
 
   @Test
-  void locksAreHeldAndGrantedWhileAMemberFailsOver() {
+  void locksAreHeldAndGrantedWhileMemberFailsOver() {
     Lock held = get(one.acquire("nightly", ONCE));
     ServerNode former = sentinels.killMaster();
 

@@ -13,7 +13,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /** Three servers, each behind a proxy, for the tests of a class. */
-final class ThreeRedis implements AutoCloseable {
+final class QuorumServers implements AutoCloseable {
 
   private static final Duration LARGEST_TTL = Duration.ofDays(365);
 
@@ -25,7 +25,7 @@ final class ThreeRedis implements AutoCloseable {
   private final RedisClient client = RedisClient.create();
   private final List<QuorumLockStore> stores = new ArrayList<>();
 
-  /** Heals and empties all servers, whatever a test has done to them. */
+  /** Restores and flushes all servers, whatever a test has done to them. */
   void reset() {
     for (RedisServer server : servers) {
       if (!server.isRunning()) {
@@ -48,7 +48,7 @@ final class ThreeRedis implements AutoCloseable {
     return store(LARGEST_TTL, builder -> builder);
   }
 
-  /** A store that reaches the servers through the proxies, as one process does. */
+  /** Creates a store that reaches the servers through the proxies and stands for one process. */
   QuorumLockStore store(Duration largestTtl, UnaryOperator<QuorumLockStore.Builder> settings) {
     List<RedisLockStore> members =
         proxies.stream()
@@ -70,8 +70,8 @@ final class ThreeRedis implements AutoCloseable {
     return proxies.get(number - 1);
   }
 
-  /** Which servers have the key, such as {@code [1, 2]}. */
-  List<Integer> having(String key) {
+  /** Returns the numbers of the servers that have the key, such as {@code [1, 2]}. */
+  List<Integer> serversWithKey(String key) {
     return Stream.of(1, 2, 3)
         .filter(number -> server(number).isRunning())
         .filter(number -> server(number).commandAsLong("EXISTS", key) == 1)

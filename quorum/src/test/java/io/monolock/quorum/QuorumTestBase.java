@@ -20,24 +20,24 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
 
-/** What tests of a quorum have in common: three servers, and processes that use them as members. */
+/** Base class for quorum tests: three servers, and lockers that use them as members. */
 @ExtendWith(RedisExtension.class)
-abstract class OnQuorum {
+abstract class QuorumTestBase {
 
   static final Duration LARGEST_TTL = Duration.ofDays(1);
   static final Duration LIMIT = Duration.ofSeconds(30);
 
-  /** Opening a connection counts as well, and takes long where all processors are busy. */
-  private static final Duration COMMAND = Duration.ofSeconds(10);
+  /** Includes opening a connection, which is slow when all processors are busy. */
+  private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(10);
 
-  private static final Duration MEMBER = Duration.ofSeconds(3);
+  private static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(3);
 
   private final RedisMasters masters;
   private final RedisClient client = RedisClient.create();
   private final List<ReactiveLocker> lockers = new ArrayList<>();
   private final List<FaultProxy> proxies = new ArrayList<>();
 
-  OnQuorum(RedisMasters masters) {
+  QuorumTestBase(RedisMasters masters) {
     this.masters = masters;
   }
 
@@ -47,16 +47,16 @@ abstract class OnQuorum {
     get(store.declareNew().then(store.close()));
   }
 
-  /** A locker, and its own way to each of the members. */
-  record Process(ReactiveLocker locker, List<FaultProxy> ways) {
+  /** A locker with its own proxy to each member. */
+  record Process(ReactiveLocker locker, List<FaultProxy> links) {
 
-    /** Makes a member, counted from 1, unreachable for this process and no other. */
+    /** Makes a member, counted from 1, unreachable for this process only. */
     void cut(int member) {
-      ways.get(member - 1).refuse();
-      ways.get(member - 1).cut();
+      links.get(member - 1).refuse();
+      links.get(member - 1).cut();
     }
 
-    /** One attempt; false also when it fails. */
+    /** Makes a single attempt, and returns false if it is refused or fails. */
     boolean canLock(String key, LockOptions options) {
       return Boolean.TRUE.equals(
           locker
@@ -67,26 +67,26 @@ abstract class OnQuorum {
     }
   }
 
-  /** A locker that reaches the members over proxies of its own. */
+  /** Creates a locker that reaches the members through its own proxies. */
   Process process() {
-    return process(MEMBER);
+    return process(MEMBER_TIMEOUT);
   }
 
   Process process(Duration memberTimeout) {
-    List<FaultProxy> ways =
+    List<FaultProxy> links =
         Stream.of(1, 2, 3).map(number -> FaultProxy.before(server(number))).toList();
-    proxies.addAll(ways);
-    List<String> uris = ways.stream().map(FaultProxy::uri).toList();
-    return new Process(locker(store(uris, memberTimeout)), ways);
+    proxies.addAll(links);
+    List<String> uris = links.stream().map(FaultProxy::uri).toList();
+    return new Process(locker(store(uris, memberTimeout)), links);
   }
 
-  /** A locker that reaches the members without proxies. */
+  /** Creates a locker that reaches the members directly. */
   ReactiveLocker locker() {
     return locker(store(masters.uris()));
   }
 
   QuorumLockStore store(List<String> uris) {
-    return store(uris, MEMBER);
+    return store(uris, MEMBER_TIMEOUT);
   }
 
   private QuorumLockStore store(List<String> uris, Duration memberTimeout) {
@@ -96,7 +96,7 @@ abstract class OnQuorum {
   }
 
   ReactiveLocker locker(QuorumLockStore store) {
-    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(COMMAND).build();
+    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(COMMAND_TIMEOUT).build();
     lockers.add(locker);
     return locker;
   }
@@ -105,13 +105,13 @@ abstract class OnQuorum {
     return masters.node(number - 1).server();
   }
 
-  /** As a crash of a server does that stores nothing. */
+  /** Simulates a crash of a server without persistence. */
   void restartEmpty(int number) {
     server(number).kill();
     server(number).restartEmpty();
   }
 
-  /** All keys at a member but its own. */
+  /** Returns all keys on a member except its marker key. */
   List<String> locksAt(int number) {
     return ((List<?>) server(number).command("KEYS", "*"))
         .stream()

@@ -11,56 +11,56 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * The way to a member on which the attempts of a waiter can be held up, and nothing else is: they
- * go over a connection of their own, which is tracked.
+ * A proxy to a member that can block a waiter's attempts without delaying other commands. This
+ * works because attempts use a separate, tracked connection.
  */
-final class SlowAttempts implements AutoCloseable {
+final class AttemptBlockingProxy implements AutoCloseable {
 
-  private static final int PATIENCE_SECONDS = 30;
+  private static final int TIMEOUT_SECONDS = 30;
 
   private final String key;
   private final CountDownLatch passed = new CountDownLatch(1);
   private final CountDownLatch held = new CountDownLatch(1);
-  private final CountDownLatch goOn = new CountDownLatch(1);
+  private final CountDownLatch resume = new CountDownLatch(1);
   private final CommandProxy proxy;
   private volatile boolean holding;
 
-  SlowAttempts(RedisServer member, String key) {
+  AttemptBlockingProxy(RedisServer member, String key) {
     this.key = key;
-    this.proxy = CommandProxy.before(member, this::overOneConnection);
+    this.proxy = CommandProxy.before(member, this::ruleForConnection);
   }
 
   String uri() {
     return proxy.uri();
   }
 
-  /** Waits until an attempt has gone through, as all do at first. */
+  /** Waits until an attempt has passed through, as all do initially. */
   void awaitPassed() {
     await(passed, "an attempt that passes");
   }
 
-  /** Holds up all further attempts. */
+  /** Blocks all further attempts. */
   void hold() {
     holding = true;
   }
 
-  /** Waits until an attempt is held up. */
+  /** Waits until an attempt is blocked. */
   void awaitHeld() {
-    await(held, "an attempt that is held up");
+    await(held, "a blocked attempt");
   }
 
-  /** Lets all attempts arrive. */
-  void goOn() {
-    goOn.countDown();
+  /** Lets all attempts through. */
+  void resume() {
+    resume.countDown();
   }
 
   @Override
   public void close() {
-    goOn();
+    resume();
     proxy.close();
   }
 
-  private CommandProxy.Rule overOneConnection() {
+  private CommandProxy.Rule ruleForConnection() {
     AtomicBoolean isTracked = new AtomicBoolean();
     return command -> {
       if (command.contains("TRACKING")) {
@@ -75,15 +75,15 @@ final class SlowAttempts implements AutoCloseable {
   private void attempt() {
     if (holding) {
       held.countDown();
-      await(goOn, "that attempts go on");
+      await(resume, "the call of resume()");
     } else {
       passed.countDown();
     }
   }
 
-  private static void await(CountDownLatch latch, String what) {
+  private static void await(CountDownLatch latch, String description) {
     try {
-      assertThat(latch.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).as(what).isTrue();
+      assertThat(latch.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as(description).isTrue();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
