@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class CertificatesTest {
 
   @Test
-  void aServerWithTlsTakesCommandsAsAnyOther() {
+  void mutualTlsServerAcceptsCommandsAndRestarts() {
     try (RedisServer server = RedisServer.builder().mutualTls().start()) {
       assertThat(server.uri()).isEqualTo("rediss://127.0.0.1:" + server.port());
       assertThat(server.command("SET", "key", "value")).isEqualTo("OK");
@@ -23,14 +23,14 @@ class CertificatesTest {
   }
 
   @Test
-  void aServerWithTlsIsOfAnyVersion() {
+  void tlsWorksWithOldestVersion() {
     try (RedisServer server = RedisServer.builder().version("6.2").tls().start()) {
       assertThat(server.command("PING")).isEqualTo("PONG");
     }
   }
 
   @Test
-  void otherCertificatesAreNotTrusted() {
+  void serverIsNotTrustedByOtherAuthority() {
     Certificates others = Certificates.create();
     assertThat(others.authority()).isNotEqualTo(Certificates.ofServers().authority());
     try (RedisServer server = RedisServer.builder().tls().start()) {
@@ -38,14 +38,14 @@ class CertificatesTest {
     }
   }
 
-  private static void handshake(Certificates known, RedisServer server) throws IOException {
-    try (Socket socket = known.sockets().createSocket(server.host(), server.port())) {
+  private static void handshake(Certificates trusted, RedisServer server) throws IOException {
+    try (Socket socket = trusted.sockets().createSocket(server.host(), server.port())) {
       socket.getOutputStream().write('\n');
     }
   }
 
   @Test
-  void keysAreInFilesOfTheirOwn() {
+  void clientCertificateAndKeyAreSeparatePemFiles() {
     assertThat(Certificates.ofServers().client()).content().startsWith("-----BEGIN CERTIFICATE--");
     assertThat(Certificates.ofServers().clientKey())
         .content()

@@ -56,14 +56,14 @@ class ClientJvmTest {
 
   @Test
   @Tag("thorough")
-  void itIsStartedWithOptions() {
+  void jvmOptionsArePassed() {
     try (ClientJvm other = ClientJvm.start(List.of("-Dword=wide"), Options.class)) {
       assertThat(other.readLine()).isEqualTo("wide");
     }
   }
 
   @Test
-  void linesGoInAndOutUntilItEnds() {
+  void linesAreExchangedUntilJvmExits() {
     assertThat(jvm.readLine()).isEqualTo("2");
     jvm.send("one");
     jvm.send("two");
@@ -79,7 +79,7 @@ class ClientJvmTest {
   }
 
   @Test
-  void aPausedJvmPrintsNothingUntilItIsResumed() {
+  void pausedJvmPrintsNothingUntilResumed() {
     assertThat(jvm.readLine()).isEqualTo("2");
     jvm.pause();
     jvm.send("one");
@@ -96,7 +96,7 @@ class ClientJvmTest {
 
   @Test
   @Tag("thorough")
-  void aPausedJvmCanBeKilled() {
+  void pausedJvmCanBeKilled() {
     assertThat(jvm.readLine()).isEqualTo("2");
     jvm.pause();
     jvm.kill();

@@ -20,19 +20,19 @@ class ClusterViewTest {
           """);
 
   @Test
-  void slotsAreReadAloneAndInRanges() {
+  void singleSlotsAndRangesAreParsed() {
     assertThat(VIEW.self().slots().stream()).containsExactly(0, 1, 2, 7);
     assertThat(VIEW.line("b").orElseThrow().slots().stream()).containsExactly(5, 8, 9);
     assertThat(VIEW.owned()).containsOnlyKeys("a", "b");
   }
 
   @Test
-  void slotsThatMigrateAreKnown() {
+  void migratingSlotsAreParsed() {
     assertThat(VIEW.self().movingSlots()).isEqualTo(List.of(7, 9));
   }
 
   @Test
-  void onlyNodesWithoutProblemsAreWell() {
+  void onlyNodesWithoutFailureFlagsAreHealthy() {
     assertThat(VIEW.lines().values().stream().filter(NodeLine::isWell).map(NodeLine::id))
         .containsExactlyInAnyOrder("a", "c");
     assertThat(VIEW.line("b").orElseThrow().isFailed()).isTrue();
@@ -40,7 +40,7 @@ class ClusterViewTest {
   }
 
   @Test
-  void aReplicaKnowsItsMaster() {
+  void replicaLineNamesItsPrimary() {
     assertThat(VIEW.line("c").map(NodeLine::master)).contains("b");
     assertThat(VIEW.line("c").orElseThrow().isMaster()).isFalse();
     assertThat(VIEW.self().isMaster()).isTrue();

@@ -27,7 +27,7 @@ class CommandProxyTest {
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
   private final RedisServer server;
-  private final CountDownLatch goOn = new CountDownLatch(1);
+  private final CountDownLatch unblock = new CountDownLatch(1);
   private CommandProxy proxy;
   private RedisClient client;
 
@@ -43,7 +43,7 @@ class CommandProxyTest {
 
   @AfterEach
   void close() {
-    goOn.countDown();
+    unblock.countDown();
     client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
     proxy.close();
   }
@@ -51,7 +51,7 @@ class CommandProxyTest {
   private Optional<String> reply(List<String> command) {
     if (command.equals(List.of("GET", "slow"))) {
       try {
-        assertThat(goOn.await(LIMIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+        assertThat(unblock.await(LIMIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
       } catch (InterruptedException e) {
         throw new AssertionError(e);
       }
@@ -60,7 +60,7 @@ class CommandProxyTest {
   }
 
   @Test
-  void commandsAreAnsweredInTheirOrderByTheServerOrTheProxy() {
+  void repliesOfServerAndProxyKeepCommandOrder() {
     RedisAsyncCommands<String, String> commands = client.connect().async();
     String large = "x\r\n".repeat(100_000);
 
@@ -75,7 +75,7 @@ class CommandProxyTest {
   }
 
   @Test
-  void aRuleThatBlocksHoldsUpItsConnectionOnly() {
+  void blockingRuleDelaysOnlyItsConnection() {
     RedisAsyncCommands<String, String> held = client.connect().async();
     CompletableFuture<String> slow = held.get("slow").toCompletableFuture();
     CompletableFuture<String> behind = held.ping().toCompletableFuture();
@@ -86,13 +86,13 @@ class CommandProxyTest {
     assertThat(slow).isNotDone();
     assertThat(behind).isNotDone();
 
-    goOn.countDown();
+    unblock.countDown();
     assertThat(slow).succeedsWithin(LIMIT).isNull();
     assertThat(behind).succeedsWithin(LIMIT).isEqualTo("PONG");
   }
 
   @Test
-  void pushMessagesPass() throws InterruptedException {
+  void pushMessagesAreForwarded() throws InterruptedException {
     LinkedBlockingQueue<String> types = new LinkedBlockingQueue<>();
     StatefulRedisConnection<String, String> connection = client.connect();
     connection.addListener(message -> types.add(message.getType()));
@@ -106,7 +106,7 @@ class CommandProxyTest {
   }
 
   @Test
-  void aClosedProxyIsGone() {
+  void closedProxyRefusesConnections() {
     client.connect();
 
     proxy.close();

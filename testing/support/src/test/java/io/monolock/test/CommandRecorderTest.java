@@ -41,19 +41,19 @@ class CommandRecorderTest {
   }
 
   @RepeatedTest(20)
-  void whatWasExecutedIsThereAtOnce() throws IOException {
+  void executedCommandIsVisibleImmediately() throws IOException {
     for (int i = 0; i < 20; i++) {
-      client.ask("INCR count");
+      client.request("INCR count");
       assertThat(recorder.commands("incr")).hasSize(i + 1);
     }
   }
 
   @Test
-  void aCommandHasItsTimeAndConnection() throws IOException {
+  void recordedCommandHasTimeAndConnection() throws IOException {
     Instant before = Instant.now().minusSeconds(1);
-    client.ask("SET a 1");
+    client.request("SET a 1");
     try (PlainClient other = new PlainClient(server.port())) {
-      other.ask("SET b 2");
+      other.request("SET b 2");
     }
     List<RecordedCommand> sets = recorder.commands("SET");
     assertThat(words(sets)).containsExactly(List.of("SET", "a", "1"), List.of("SET", "b", "2"));
@@ -65,7 +65,7 @@ class CommandRecorderTest {
 
   @Test
   void commandsOfScriptsAreMarked() throws IOException {
-    client.ask("EVAL \"return redis.call('INCR', KEYS[1])\" 1 key");
+    client.request("EVAL \"return redis.call('INCR', KEYS[1])\" 1 key");
     assertThat(recorder.commands())
         .extracting(RecordedCommand::name)
         .containsExactly("eval", "incr");
@@ -75,18 +75,18 @@ class CommandRecorderTest {
   }
 
   @Test
-  void commandsOfTheTestItselfAreLeftOut() {
+  void commandsSentThroughRedisServerAreOmitted() {
     server.command("SET", "key", "value");
     assertThat(recorder.commands()).isEmpty();
   }
 
   @Test
-  void aMarkSeparatesBeforeAndAfter() throws IOException {
-    client.ask("SET a 1");
+  void sinceReturnsOnlyCommandsAfterMark() throws IOException {
+    client.request("SET a 1");
     CommandRecorder.Mark mark = recorder.mark();
     assertThat(recorder.since(mark)).isEmpty();
-    client.ask("GET a");
-    client.ask("SET a 2");
+    client.request("GET a");
+    client.request("SET a 2");
     assertThat(words(recorder.since(mark)))
         .containsExactly(List.of("GET", "a"), List.of("SET", "a", "2"));
     assertThat(words(recorder.since(mark, "set"))).containsExactly(List.of("SET", "a", "2"));
@@ -94,8 +94,8 @@ class CommandRecorderTest {
   }
 
   @Test
-  void whatWasRecordedOutlivesTheServerAndTheRecorder() throws IOException {
-    client.ask("SET a 1");
+  void recordingSurvivesServerKillAndClose() throws IOException {
+    client.request("SET a 1");
     assertThat(recorder.commands()).hasSize(1);
     server.kill();
     assertThat(recorder.commands()).hasSize(1);
@@ -104,7 +104,7 @@ class CommandRecorderTest {
   }
 
   @Test
-  void anyBytesAreReadAsTheyAre() {
+  void escapedCharactersAreDecoded() {
     String words = "a \"quoted\" \\ back\n\r\t\u0007\b wörd [0 lua]";
     try (PlainConnection plain = PlainConnection.to(server)) {
       plain.send("ECHO", words);
@@ -114,14 +114,14 @@ class CommandRecorderTest {
   }
 
   @Test
-  void anEmptyWordIsAWord() throws IOException {
-    client.ask("SET a \"\"");
+  void emptyArgumentIsPreserved() throws IOException {
+    client.request("SET a \"\"");
     assertThat(words(recorder.commands("set"))).containsExactly(List.of("SET", "a", ""));
   }
 
   @Test
-  void theWaitForAllEndsIfTheServerIsBusy() throws IOException {
-    client.ask("SET a 1");
+  void readingCommandsDoesNotHangWhileServerIsBusy() throws IOException {
+    client.request("SET a 1");
     assertThat(recorder.commands()).hasSize(1);
     try (BusyScript script = server.keepBusy()) {
       long start = System.nanoTime();

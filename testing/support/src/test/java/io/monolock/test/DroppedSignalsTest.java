@@ -20,7 +20,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Operators;
 import reactor.util.context.Context;
 
-/** The effect of the extension on tests, seen by running other classes. */
+/** Tests the extension by running fixture classes that use it. */
 class DroppedSignalsTest {
 
   private static Events run(Class<?> tests) {
@@ -42,7 +42,7 @@ class DroppedSignalsTest {
   }
 
   @Test
-  void aDroppedErrorFailsItsTestAndNoOther() {
+  void droppedErrorFailsOnlyItsOwnTest() {
     Events events = run(DropsAnError.class);
     events.assertStatistics(statistics -> statistics.succeeded(1).failed(1));
     events
@@ -58,7 +58,7 @@ class DroppedSignalsTest {
   }
 
   @Test
-  void aDroppedValueFailsTheTest() {
+  void droppedValueFailsTest() {
     run(DropsAValue.class)
         .failed()
         .assertThatEvents()
@@ -67,8 +67,8 @@ class DroppedSignalsTest {
   }
 
   @Test
-  void whatIsDroppedInBeforeEachAndAfterEachCounts() {
-    run(DropsAround.class)
+  void signalsDroppedInBeforeEachAndAfterEachFailTest() {
+    run(DropsInLifecycleMethods.class)
         .failed()
         .assertThatEvents()
         .haveExactly(
@@ -77,19 +77,20 @@ class DroppedSignalsTest {
 
   @Test
   void allowedSignalsFailNoTestAndCanBeRead() {
-    run(Allows.class).assertStatistics(statistics -> statistics.succeeded(1).failed(0));
+    run(AllowsDroppedSignals.class)
+        .assertStatistics(statistics -> statistics.succeeded(1).failed(0));
   }
 
   @ExtendWith(DroppedSignals.class)
   @TestMethodOrder(MethodOrderer.MethodName.class)
   static class DropsAnError {
     @Test
-    void aDropsAnError() {
+    void step1DropsError() {
       dropAnError();
     }
 
     @Test
-    void bDropsNothing() {}
+    void step2DropsNothing() {}
   }
 
   @ExtendWith(DroppedSignals.class)
@@ -101,7 +102,7 @@ class DroppedSignalsTest {
   }
 
   @ExtendWith(DroppedSignals.class)
-  static class DropsAround {
+  static class DropsInLifecycleMethods {
     @BeforeEach
     void before() {
       dropAValue();
@@ -117,9 +118,9 @@ class DroppedSignalsTest {
   }
 
   @ExtendWith(DroppedSignals.class)
-  static class Allows {
+  static class AllowsDroppedSignals {
     @Test
-    void dropsWhatItExpects(DroppedSignals dropped) {
+    void dropsExpectedSignals(DroppedSignals dropped) {
       dropped.allow();
       dropAnError();
       dropAValue();

@@ -37,7 +37,7 @@ class FaultProxyTest {
   void connect() throws IOException {
     proxy = FaultProxy.before(server);
     client = new PlainClient(proxy.port());
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
   }
 
   @AfterEach
@@ -53,25 +53,25 @@ class FaultProxyTest {
   }
 
   @Test
-  void withoutFaultsItIsTheServer() throws IOException {
+  void commandsAreForwardedWithoutFaults() throws IOException {
     assertThat(proxy.uri()).isEqualTo("redis://127.0.0.1:" + proxy.port());
-    assertThat(client.ask("SET key value")).isEqualTo("+OK");
+    assertThat(client.request("SET key value")).isEqualTo("+OK");
     assertThat(server.command("GET", "key")).isEqualTo("value");
   }
 
   @Test
-  void largeRepliesPassWhole() throws IOException {
+  void largeRepliesAreForwardedCompletely() throws IOException {
     String large = "x".repeat(1 << 20);
     server.command("SET", "key", large);
-    assertThat(client.ask("GET key")).isEqualTo("$" + large.length());
+    assertThat(client.request("GET key")).isEqualTo("$" + large.length());
     assertThat(client.readLine()).isEqualTo(large);
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
   }
 
   @Test
   void connectionsAreCounted() throws IOException {
     try (PlainClient second = new PlainClient(proxy.port())) {
-      assertThat(second.ask("PING")).isEqualTo("+PONG");
+      assertThat(second.request("PING")).isEqualTo("+PONG");
       assertThat(proxy.connections()).isEqualTo(2);
       assertThat(proxy.accepted()).isEqualTo(2);
     }
@@ -80,7 +80,7 @@ class FaultProxyTest {
   }
 
   @Test
-  void whatAClientSentBeforeItClosedReachesTheServer() throws IOException {
+  void delayedRequestReachesServerAfterClientCloses() throws IOException {
     proxy.delayRequests(DELAY);
     client.send("SET key value");
     client.close();
@@ -89,7 +89,7 @@ class FaultProxyTest {
   }
 
   @Test
-  void whatAServerSentBeforeItClosedReachesTheClient() throws IOException {
+  void delayedRepliesReachClientAfterServerCloses() throws IOException {
     proxy.delayReplies(DELAY);
     client.send("PING");
     client.send("QUIT");
@@ -105,77 +105,77 @@ class FaultProxyTest {
     assertThat(proxy.connections()).isZero();
     assertThat(client.readLine()).isNull();
     await().until(() -> clientsOfServer() == 1);
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
   }
 
   @RepeatedTest(20)
-  void refusedAreOnlyNewConnectionsAndThePortStays() throws IOException {
+  void refuseAffectsOnlyNewConnectionsAndKeepsPort() throws IOException {
     int port = proxy.port();
     proxy.refuse();
     proxy.refuse();
     assertThatThrownBy(() -> new PlainClient(port)).isInstanceOf(ConnectException.class);
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
     proxy.accept();
     proxy.accept();
     assertThat(proxy.port()).isEqualTo(port);
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
   }
 
   @Test
-  void withDroppedRepliesTheServerExecutesCommands() throws IOException {
+  void serverExecutesCommandsWhileRepliesAreDropped() throws IOException {
     proxy.dropReplies(true);
     client.send("SET key value");
     await().until(() -> "value".equals(server.command("GET", "key")));
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
   }
 
   @Test
-  void withDroppedRequestsTheServerReceivesNothing() throws IOException {
+  void serverReceivesNothingWhileRequestsAreDropped() throws IOException {
     proxy.dropRequests(true);
     client.send("SET key value");
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     assertThat(server.command("GET", "key")).isNull();
     proxy.dropRequests(false);
     assertThat(client.readLine()).isNull();
-    assertThat(reconnect().ask("GET key")).isEqualTo("$-1");
+    assertThat(reconnect().request("GET key")).isEqualTo("$-1");
   }
 
   @Test
-  void aConnectionThatLostRepliesIsCutAtTheEndAndAnotherIsNot() throws IOException {
+  void endingReplyDropCutsOnlyConnectionsThatLostReplies() throws IOException {
     try (PlainClient idle = new PlainClient(proxy.port())) {
-      assertThat(idle.ask("PING")).isEqualTo("+PONG");
+      assertThat(idle.request("PING")).isEqualTo("+PONG");
       proxy.dropReplies(true);
       client.send("INCR count");
       await().until(() -> "1".equals(server.command("GET", "count")));
-      assertThat(client.hearsNothingFor(SHORT)).isTrue();
+      assertThat(client.receivesNothingFor(SHORT)).isTrue();
       proxy.dropReplies(false);
       assertThat(client.readLine()).isNull();
-      assertThat(idle.ask("INCR count")).isEqualTo(":2");
+      assertThat(idle.request("INCR count")).isEqualTo(":2");
     }
   }
 
   @Test
-  void theBlackHoleSwallowsBothWaysAndClosesNothing() throws IOException {
+  void blackHoleDropsTrafficAndKeepsConnectionsOpen() throws IOException {
     proxy.blackHole(true);
     client.send("SET key value");
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     assertThat(server.command("GET", "key")).isNull();
     assertThat(proxy.connections()).isEqualTo(1);
   }
 
   @Test
-  void theBlackHoleHidesTheEndOfTheServer() throws IOException {
+  void blackHoleHidesServerDisconnect() throws IOException {
     proxy.blackHole(true);
     server.kill();
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     server.restart();
     proxy.blackHole(false);
     assertThat(client.readLine()).isNull();
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
   }
 
   @Test
-  void theBlackHoleHidesTheEndOfTheClient() throws IOException {
+  void blackHoleHidesClientDisconnect() throws IOException {
     proxy.blackHole(true);
     client.close();
     await().until(() -> proxy.connections() == 0);
@@ -185,45 +185,45 @@ class FaultProxyTest {
   }
 
   @Test
-  void newConnectionsHangInTheBlackHole() throws IOException {
+  void newConnectionsHangDuringBlackHole() throws IOException {
     proxy.blackHole(true);
     reconnect().send("PING");
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     proxy.blackHole(false);
     assertThat(client.readLine()).isNull();
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
   }
 
   @Test
-  void anIdleConnectionSurvivesTheBlackHole() throws IOException {
+  void idleConnectionSurvivesBlackHole() throws IOException {
     proxy.blackHole(true);
     proxy.blackHole(false);
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
   }
 
   @Test
   void requestsAndRepliesAreDelayed() throws IOException {
     proxy.delayRequests(DELAY);
     long start = System.nanoTime();
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
     assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(DELAY.toNanos());
     proxy.delayReplies(DELAY);
     start = System.nanoTime();
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
     assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(2 * DELAY.toNanos());
     proxy.delayRequests(Duration.ZERO);
     proxy.delayReplies(Duration.ZERO);
-    assertThat(client.ask("PING")).isEqualTo("+PONG");
+    assertThat(client.request("PING")).isEqualTo("+PONG");
   }
 
   @Test
-  void aNegativeDelayIsRefused() {
+  void negativeDelayIsRejected() {
     assertThatThrownBy(() -> proxy.delayReplies(Duration.ofMillis(-1)))
         .hasMessage("delay must be zero or more, was PT-0.001S");
   }
 
   @RepeatedTest(20)
-  void theOrderIsKeptWhenDelaysChange() throws IOException {
+  void orderIsKeptWhenDelaysChange() throws IOException {
     List<String> expected = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
       proxy.delayRequests(Duration.ofMillis((i * 7) % 5));
@@ -247,17 +247,17 @@ class FaultProxyTest {
     client.send("INCR count");
     await().until(held::isHolding);
     await().until(() -> "2".equals(server.command("GET", "count")));
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     held.release();
     held.release();
     assertThat(held.isHolding()).isFalse();
     assertThat(client.readLine()).isEqualTo(":1");
     assertThat(client.readLine()).isEqualTo(":2");
-    assertThat(client.ask("INCR count")).isEqualTo(":3");
+    assertThat(client.request("INCR count")).isEqualTo(":3");
   }
 
   @Test
-  void theThirdReplyAndWhatFollowsIsHeld() throws IOException {
+  void holdReplyHoldsNthAndLaterReplies() throws IOException {
     try (HeldReplies held = proxy.holdReply(3);
         PlainClient other = new PlainClient(proxy.port())) {
       for (int i = 0; i < 4; i++) {
@@ -266,9 +266,9 @@ class FaultProxyTest {
       assertThat(client.readLine()).isEqualTo(":1");
       assertThat(client.readLine()).isEqualTo(":2");
       await().until(held::isHolding);
-      assertThat(client.hearsNothingFor(SHORT)).isTrue();
+      assertThat(client.receivesNothingFor(SHORT)).isTrue();
       await().until(() -> "4".equals(server.command("GET", "count")));
-      assertThat(other.ask("GET count")).isEqualTo("$1");
+      assertThat(other.request("GET count")).isEqualTo("$1");
       held.release();
       assertThat(client.readLine()).isEqualTo(":3");
       assertThat(client.readLine()).isEqualTo(":4");
@@ -286,7 +286,7 @@ class FaultProxyTest {
     first.release();
     assertThat(client.readLine()).isEqualTo(":1");
     await().until(second::isHolding);
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     second.release();
     assertThat(client.readLine()).isEqualTo(":2");
     assertThat(client.readLine()).isEqualTo(":3");
@@ -311,19 +311,19 @@ class FaultProxyTest {
   }
 
   @Test
-  void aHeldReplyIsStillDeliveredAfterTheServerClosed() throws IOException {
+  void heldReplyIsDeliveredAfterServerCloses() throws IOException {
     HeldReplies held = proxy.holdReplies();
     client.send("PING");
     await().until(held::isHolding);
     server.kill();
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     held.release();
     assertThat(client.readLine()).isEqualTo("+PONG");
     assertThat(client.readLine()).isNull();
   }
 
   @Test
-  void aReplyNumberBelowOneIsRefused() {
+  void replyNumberBelowOneIsRejected() {
     assertThatThrownBy(() -> proxy.holdReply(0)).hasMessage("number must be 1 or more, was 0");
   }
 
@@ -337,19 +337,19 @@ class FaultProxyTest {
     proxy.reset();
     assertThat(client.readLine()).isEqualTo("+PONG");
     assertThat(held.isHolding()).isFalse();
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
     proxy.dropReplies(true);
     proxy.dropRequests(true);
     proxy.blackHole(true);
     client.send("PING");
-    assertThat(client.hearsNothingFor(SHORT)).isTrue();
+    assertThat(client.receivesNothingFor(SHORT)).isTrue();
     proxy.reset();
     assertThat(client.readLine()).isNull();
-    assertThat(reconnect().ask("PING")).isEqualTo("+PONG");
+    assertThat(reconnect().request("PING")).isEqualTo("+PONG");
   }
 
   @Test
-  void withoutAServerTheConnectionEndsAtOnce() throws IOException {
+  void connectionIsClosedImmediatelyIfServerIsDown() throws IOException {
     server.kill();
     assertThat(reconnect().readLine()).isNull();
   }
@@ -360,19 +360,19 @@ class FaultProxyTest {
         PlainClient other = new PlainClient(second.port())) {
       proxy.blackHole(true);
       proxy.cut();
-      assertThat(other.ask("PING")).isEqualTo("+PONG");
+      assertThat(other.request("PING")).isEqualTo("+PONG");
     }
   }
 
   @Test
-  void newConnectionsLeadWhereItSaysAndOldOnesStay() throws IOException {
+  void leadToRedirectsOnlyNewConnections() throws IOException {
     try (RedisServer other = RedisServer.start()) {
       proxy.leadTo(other);
 
       try (PlainClient second = new PlainClient(proxy.port())) {
-        assertThat(second.ask("SET key new")).isEqualTo("+OK");
+        assertThat(second.request("SET key new")).isEqualTo("+OK");
       }
-      assertThat(client.ask("SET key old")).isEqualTo("+OK");
+      assertThat(client.request("SET key old")).isEqualTo("+OK");
       assertThat(other.command("GET", "key")).isEqualTo("new");
       assertThat(server.command("GET", "key")).isEqualTo("old");
     }
@@ -397,7 +397,7 @@ class FaultProxyTest {
   }
 
   @Test
-  void itsThreadsAreDaemonsWithNamesOfTheirOwn() {
+  void proxyThreadsAreNamedDaemons() {
     assertThat(Thread.getAllStackTraces().keySet())
         .filteredOn(thread -> thread.getName().startsWith("monolock-fault-proxy-"))
         .isNotEmpty()
@@ -406,11 +406,11 @@ class FaultProxyTest {
 
   private void readUntil(String last) throws IOException {
     while (!last.equals(client.readLine())) {
-      // an irrelevant part of the reply
+      // Skip this part of the reply.
     }
   }
 
-  /** Counts the control connection of the test, too. */
+  /** Includes the test's control connection. */
   private long clientsOfServer() {
     return ((String) server.command("CLIENT", "LIST")).lines().count();
   }

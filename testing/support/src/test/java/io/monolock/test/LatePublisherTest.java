@@ -44,7 +44,7 @@ class LatePublisherTest {
   }
 
   @Test
-  void signalsArriveAlsoAfterACancellation() {
+  void valuesAndCompletionAreDeliveredAfterCancel() {
     subscription.request(2);
     publisher.next("one");
     subscription.cancel();
@@ -57,14 +57,14 @@ class LatePublisherTest {
   }
 
   @Test
-  void anErrorArrivesAlsoAfterACancellation() {
+  void errorIsDeliveredAfterCancel() {
     subscription.cancel();
     publisher.error(new IllegalStateException("late"));
     assertThat(signals).containsExactly("late");
   }
 
   @Test
-  void aValueThatWasNotRequestedIsRefused() {
+  void valueWithoutDemandIsRejected() {
     assertThat(publisher.cancellations()).isZero();
     assertThatThrownBy(() -> publisher.next("one")).hasMessageContaining("has requested no value");
     subscription.request(1);
@@ -78,7 +78,7 @@ class LatePublisherTest {
   }
 
   @Test
-  void nothingFollowsTheLastSignal() {
+  void signalAfterTerminationIsRejected() {
     subscription.request(1);
     publisher.complete();
     assertThatThrownBy(publisher::complete).hasMessageContaining("already terminated");

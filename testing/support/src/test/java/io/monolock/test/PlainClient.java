@@ -9,26 +9,26 @@ import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
-/**
- * A client that sends lines and reads lines, and shows every byte and every end of a connection.
- */
+/** A line-based socket client that hides neither bytes nor the closing of a connection. */
 final class PlainClient implements AutoCloseable {
 
-  private static final int PATIENCE_MILLIS = 5_000;
+  private static final int TIMEOUT_MILLIS = 5_000;
 
   private final Socket socket = new Socket();
 
   PlainClient(int port) throws IOException {
     socket.setTcpNoDelay(true);
-    socket.connect(new InetSocketAddress("127.0.0.1", port), PATIENCE_MILLIS);
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.connect(new InetSocketAddress("127.0.0.1", port), TIMEOUT_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
   }
 
   void send(String line) throws IOException {
     socket.getOutputStream().write((line + "\r\n").getBytes(StandardCharsets.UTF_8));
   }
 
-  /** The next line without its end; null once the other side has closed the connection. */
+  /**
+   * Returns the next line without its terminator, or null once the peer has closed the connection.
+   */
   String readLine() throws IOException {
     StringBuilder line = new StringBuilder();
     try {
@@ -47,13 +47,13 @@ final class PlainClient implements AutoCloseable {
     }
   }
 
-  String ask(String line) throws IOException {
+  String request(String line) throws IOException {
     send(line);
     return readLine();
   }
 
-  /** Whether nothing arrives, not even an end, for that time. */
-  boolean hearsNothingFor(Duration time) throws IOException {
+  /** Returns whether neither data nor end-of-stream arrives within the time. */
+  boolean receivesNothingFor(Duration time) throws IOException {
     socket.setSoTimeout((int) time.toMillis());
     try {
       socket.getInputStream().read();
@@ -61,7 +61,7 @@ final class PlainClient implements AutoCloseable {
     } catch (SocketTimeoutException e) {
       return true;
     } finally {
-      socket.setSoTimeout(PATIENCE_MILLIS);
+      socket.setSoTimeout(TIMEOUT_MILLIS);
     }
   }
 

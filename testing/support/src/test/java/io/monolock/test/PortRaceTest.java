@@ -16,16 +16,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Another process takes the port between the choice and the start. */
+/** Another process binds the chosen port before the server starts. */
 class PortRaceTest {
 
-  private RedisServer faster;
+  private RedisServer occupant;
   private ServerFiles files;
   private Launcher launcher;
 
   @BeforeEach
   void start() {
-    faster = RedisServer.start();
+    occupant = RedisServer.start();
     files = ServerFiles.create();
     launcher = new Launcher(RedisBinary.shared(), files, List.of(), List.of(), Transport.PLAIN);
   }
@@ -33,45 +33,45 @@ class PortRaceTest {
   @AfterEach
   void close() {
     files.delete();
-    faster.close();
+    occupant.close();
   }
 
   @Test
-  void theNextPortIsTaken() {
+  void launcherTriesNextPortIfPortIsInUse() {
     int free = Ports.free();
-    PrimitiveIterator.OfInt ports = IntStream.of(faster.port(), faster.port(), free).iterator();
+    PrimitiveIterator.OfInt ports = IntStream.of(occupant.port(), occupant.port(), free).iterator();
     Launcher.Running running = launcher.launchOnOneOf(ports::nextInt);
     assertThat(running.port()).isEqualTo(free);
     running.process().kill();
   }
 
   @Test
-  void aServerOfAnotherProcessIsNotMistakenForTheOwn() {
-    assertThatThrownBy(() -> launcher.launch(faster.port()))
+  void serverOfOtherProcessIsNotMistakenForLaunchedServer() {
+    assertThatThrownBy(() -> launcher.launch(occupant.port()))
         .hasMessageContaining("exited during startup");
   }
 
   @Test
-  void theSearchEnds() {
-    assertThatThrownBy(() -> launcher.launchOnOneOf(faster::port))
-        .hasMessageContaining("Failed listening on port " + faster.port());
+  void launcherGivesUpIfEveryPortIsInUse() {
+    assertThatThrownBy(() -> launcher.launchOnOneOf(occupant::port))
+        .hasMessageContaining("Failed listening on port " + occupant.port());
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"7.0", "6.2"})
-  void aTakenBusIsATakenPort(String version) throws IOException {
+  void busPortInUseFailsWithPortTakenException(String version) throws IOException {
     int port = Ports.freeWithBus();
-    InetAddress here = InetAddress.getLoopbackAddress();
+    InetAddress loopback = InetAddress.getLoopbackAddress();
     RedisServer.Builder node =
         RedisServer.builder().version(version).port(port).config("cluster-enabled", "yes");
-    try (ServerSocket other = new ServerSocket(Ports.ofBus(port), 1, here)) {
+    try (ServerSocket other = new ServerSocket(Ports.ofBus(port), 1, loopback)) {
       assertThat(other.isBound()).isTrue();
       assertThatThrownBy(node::start).isInstanceOf(PortTakenException.class);
     }
   }
 
   @Test
-  void aPortWhoseBusIsTakenIsNotFreeForANode() throws IOException {
+  void portIsNotFreeForNodeWhileBusPortIsInUse() throws IOException {
     int port = Ports.freeWithBus();
     try (ServerSocket other =
         new ServerSocket(Ports.ofBus(port), 1, InetAddress.getLoopbackAddress())) {
@@ -82,7 +82,7 @@ class PortRaceTest {
   }
 
   @Test
-  void aNodeTakesTheNextPort() {
+  void nodeRetriesOnAnotherPort() {
     ServerNode node =
         ServerNode.start(
             RedisServer.builder(),
@@ -94,7 +94,7 @@ class PortRaceTest {
               public void add(RedisServer.Builder builder, int ownPort, int knownPort) {
                 if (isFirst) {
                   isFirst = false;
-                  builder.config("port", "" + faster.port());
+                  builder.config("port", "" + occupant.port());
                 }
               }
             });
@@ -118,7 +118,7 @@ class PortRaceTest {
 
   @Test
   void portOfARefusingProxyStaysReservedUntilItIsClosed() {
-    FaultProxy proxy = FaultProxy.before(faster);
+    FaultProxy proxy = FaultProxy.before(occupant);
     proxy.refuse();
     assertThat(PortReservations.tryReserve(proxy.port())).isFalse();
 

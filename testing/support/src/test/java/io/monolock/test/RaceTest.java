@@ -19,7 +19,7 @@ class RaceTest {
 
   @RepeatedTest(20)
   @Tag("thorough")
-  void eitherActionIsFirstAtTimesAndBothRunInEachRound() {
+  void bothActionsRunEveryRoundAndEitherCanWin() {
     AtomicInteger runs = new AtomicInteger();
     Set<String> first = new HashSet<>();
     Race.run(
@@ -42,7 +42,7 @@ class RaceTest {
   }
 
   @Test
-  void theActionsRunInTwoThreadsThatAreNotTheCallers() {
+  void actionsRunOnTwoThreadsOtherThanCaller() {
     Set<Thread> threads = ConcurrentHashMap.newKeySet();
     Race.run(
         3,
@@ -55,7 +55,7 @@ class RaceTest {
 
   @RepeatedTest(20)
   @Tag("thorough")
-  void aRaceFindsALostUpdate() {
+  void raceDetectsLostUpdate() {
     assertThatThrownBy(
             () ->
                 Race.run(
@@ -65,7 +65,7 @@ class RaceTest {
                       Race.Action increment =
                           () -> {
                             int seen = count.get();
-                            // also on one processor the other may come in between
+                            // Lets the other action interleave even on a single processor.
                             Thread.yield();
                             count.set(seen + 1);
                           };
@@ -78,7 +78,7 @@ class RaceTest {
   }
 
   @Test
-  void aFailureOfAnActionOrOfBothIsReported() {
+  void failuresOfOneOrBothActionsAreReported() {
     Exception one = new Exception("one");
     Exception two = new Exception("two");
     Race.Action fails =
@@ -97,22 +97,22 @@ class RaceTest {
   }
 
   @Test
-  void theSameSeedGivesTheSameOffsets() {
+  void sameSeedGivesSameOffsets() {
     assertThat(offsets(42)).isEqualTo(offsets(42)).isNotEqualTo(offsets(43));
   }
 
   @Test
-  void offsetsAreAboutAMillisecondAtMost() {
+  void offsetsAreAtMostAboutOneMillisecond() {
     assertThat(offsets(7)).allMatch(offset -> Math.abs(offset) <= 1 << 20);
   }
 
   @Test
-  void eitherActionIsTheEarlierOne() {
+  void offsetsHaveBothSigns() {
     assertThat(offsets(7)).anyMatch(offset -> offset > 0).anyMatch(offset -> offset < 0);
   }
 
   @Test
-  void aRaceHasARound() {
+  void zeroRoundsAreRejected() {
     assertThatThrownBy(() -> Race.run(0, () -> Race.between(() -> {}, () -> {})))
         .hasMessage("rounds must be 1 or more, was 0");
   }

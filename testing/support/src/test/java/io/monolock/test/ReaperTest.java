@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Processes and files of a JVM are gone soon after it ends, in any way. */
+/** The processes and files of a JVM are removed soon after it exits, however it exits. */
 @Tag("thorough")
 class ReaperTest {
 
@@ -30,8 +30,8 @@ class ReaperTest {
   private List<Integer> ports;
 
   /**
-   * Runs in the other JVM: two servers, one of them paused, one restarted, and one closed; and
-   * others.
+   * Runs in the other JVM. Starts a closed, a restarted and a paused server, and two groups of
+   * servers.
    */
   public static final class OtherJvm {
 
@@ -78,19 +78,19 @@ class ReaperTest {
   }
 
   @AfterEach
-  void endOtherJvm() throws IOException {
+  void killOtherJvm() throws IOException {
     jvm.destroyForcibly();
     output.close();
   }
 
   @Test
-  void serversEndWhenTheJvmIsKilled() {
+  void serversStopWhenJvmIsKilled() {
     jvm.destroyForcibly();
     awaitNothingLeft();
   }
 
   @Test
-  void serversEndWhenTheTerminalInterruptsAllAndTheJvmIsKilled() throws Exception {
+  void serversStopAfterTerminalSignalsAndJvmKill() throws Exception {
     String shell = shellOf(jvm);
     for (String signal : List.of("INT", "TERM", "HUP", "QUIT")) {
       assertThat(new ProcessBuilder("sh", "-c", "kill -" + signal + " " + shell).start().waitFor())
@@ -101,13 +101,13 @@ class ReaperTest {
   }
 
   @Test
-  void serversEndWhenTheJvmIsTerminated() {
+  void serversStopWhenJvmIsTerminated() {
     jvm.destroy();
     awaitNothingLeft();
   }
 
   @Test
-  void serversHaveEndedWhenTheJvmHasExited() throws Exception {
+  void serversAreStoppedBeforeJvmExitsNormally() throws Exception {
     jvm.getOutputStream().close();
     assertThat(jvm.waitFor()).isZero();
     assertThat(ports).allMatch(ReaperTest::isUnused);

@@ -20,25 +20,25 @@ class RedisBinaryTest {
   @TempDir private Path folder;
 
   @Test
-  void theBinaryIsFoundOnce() {
+  void sharedBinaryIsCached() {
     assertThat(RedisBinary.shared()).isSameAs(RedisBinary.shared());
   }
 
   @Test
-  void theVariableWins() throws IOException {
+  void environmentVariableOverridesBundledBinary() throws IOException {
     Path valkey = script("echo 'Valkey server v=8.1.1 sha=0:0 malloc=libc bits=64'");
-    assertThat(RedisBinary.find(null, named(valkey.toString()), "Plan 9", "mips"))
+    assertThat(RedisBinary.find(null, environment(valkey.toString()), "Plan 9", "mips"))
         .isEqualTo(new RedisBinary(valkey, 8));
   }
 
   @Test
-  void anEmptyVariableCountsAsUnset() {
-    assertThatThrownBy(() -> RedisBinary.find(null, named(" "), "Plan 9", "mips"))
+  void blankVariableCountsAsUnset() {
+    assertThatThrownBy(() -> RedisBinary.find(null, environment(" "), "Plan 9", "mips"))
         .hasMessageStartingWith("No bundled Redis 7.0 is available");
   }
 
   @Test
-  void theErrorOnAPlatformWithoutABinaryNamesTheVariable() {
+  void errorOnUnsupportedPlatformNamesVariable() {
     assertThatThrownBy(() -> RedisBinary.find(null, Map.of(), "Windows 11", "amd64"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage(
@@ -47,23 +47,26 @@ class RedisBinaryTest {
   }
 
   @Test
-  void aPathWithoutAFileIsRefused() {
-    assertThatThrownBy(() -> RedisBinary.find(null, named("/no/such/server"), "Linux", "amd64"))
+  void missingFileIsRejected() {
+    assertThatThrownBy(
+            () -> RedisBinary.find(null, environment("/no/such/server"), "Linux", "amd64"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage(
             "MONOLOCK_REDIS_SERVER must be the path of an executable file, was /no/such/server");
   }
 
   @Test
-  void aFolderIsRefused() {
-    assertThatThrownBy(() -> RedisBinary.find(null, named(folder.toString()), "Linux", "amd64"))
+  void directoryIsRejected() {
+    assertThatThrownBy(
+            () -> RedisBinary.find(null, environment(folder.toString()), "Linux", "amd64"))
         .hasMessageContaining("must be the path of an executable file");
   }
 
   @Test
-  void aProgramThatIsNoServerIsRefused() throws IOException {
+  void programThatIsNotServerIsRejected() throws IOException {
     Path other = script("echo hello");
-    assertThatThrownBy(() -> RedisBinary.find(null, named(other.toString()), "Linux", "amd64"))
+    assertThatThrownBy(
+            () -> RedisBinary.find(null, environment(other.toString()), "Linux", "amd64"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage(
             "MONOLOCK_REDIS_SERVER must be the path of a redis-server or valkey-server, was "
@@ -72,26 +75,26 @@ class RedisBinaryTest {
   }
 
   @Test
-  void aVersionWinsOverTheVariable() {
-    RedisBinary old = RedisBinary.find("6.2", named("/no/such/server"), "Linux", "amd64");
+  void explicitVersionOverridesVariable() {
+    RedisBinary old = RedisBinary.find("6.2", environment("/no/such/server"), "Linux", "amd64");
     assertThat(old.majorVersion()).isEqualTo(6);
   }
 
   @Test
-  void anEmptyVersionCountsAsNone() throws IOException {
+  void blankVersionCountsAsUnset() throws IOException {
     Path valkey = script("echo 'Valkey server v=8.1.1 sha=0:0 malloc=libc bits=64'");
-    assertThat(RedisBinary.find(" ", named(valkey.toString()), "Linux", "amd64").path())
+    assertThat(RedisBinary.find(" ", environment(valkey.toString()), "Linux", "amd64").path())
         .isEqualTo(valkey);
   }
 
   @Test
-  void theBinaryOfAVersionIsFoundOnce() {
+  void binaryOfVersionIsCached() {
     assertThat(RedisBinary.ofVersion("6.2")).isSameAs(RedisBinary.ofVersion("6.2"));
     assertThat(RedisBinary.ofVersion("7.0").majorVersion()).isEqualTo(7);
   }
 
   @Test
-  void aVersionThatDoesNotComeAlongIsRefused() {
+  void versionThatIsNotBundledIsRejected() {
     assertThatThrownBy(() -> RedisServer.builder().version("5.0"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("version must be one of 7.0, 6.2, was 5.0");
@@ -102,7 +105,7 @@ class RedisBinaryTest {
     "7.0, 7.0.",
     "6.2, 6.2.",
   })
-  void aServerIsOfTheVersionThatWasChosen(String version, String reported) {
+  void serverRunsRequestedVersion(String version, String reported) {
     try (RedisServer server = RedisServer.builder().version(version).start()) {
       assertThat(server.version()).startsWith(reported);
     }
@@ -123,7 +126,7 @@ class RedisBinaryTest {
             file -> assertThat(RedisBinary.class.getResource("/redis-server-" + file)).isNotNull());
   }
 
-  private static Map<String, String> named(String path) {
+  private static Map<String, String> environment(String path) {
     return Map.of("MONOLOCK_REDIS_SERVER", path);
   }
 

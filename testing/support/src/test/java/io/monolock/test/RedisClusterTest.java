@@ -34,18 +34,18 @@ class RedisClusterTest {
     cluster.reset();
   }
 
-  private static ServerNode other(ServerNode master) {
-    return cluster.masters().stream().filter(each -> each != master).findFirst().orElseThrow();
+  private static ServerNode otherPrimary(ServerNode primary) {
+    return cluster.masters().stream().filter(each -> each != primary).findFirst().orElseThrow();
   }
 
-  private static ServerNode replicaOf(ServerNode master) {
-    List<ServerNode> replicas = cluster.replicasOf(master);
+  private static ServerNode replicaOf(ServerNode primary) {
+    List<ServerNode> replicas = cluster.replicasOf(primary);
     assertThat(replicas).hasSize(1);
     return replicas.get(0);
   }
 
   @Test
-  void threeMastersHaveAReplicaEach() {
+  void clusterHasThreePrimariesWithOneReplicaEach() {
     assertThat(cluster.nodes()).hasSize(6);
     assertThat(cluster.uris()).hasSize(6).doesNotHaveDuplicates();
     assertThat(cluster.masters()).hasSize(3);
@@ -56,45 +56,45 @@ class RedisClusterTest {
   }
 
   @Test
-  void theOwnerServesItsSlotAndOthersRedirectToIt() {
+  void ownerServesSlotAndOtherNodesRedirect() {
     ServerNode owner = cluster.ownerOf("key");
     assertThat(cluster.slotOf("key")).isEqualTo(12539);
     assertThat(cluster.ownerOf(12539)).isSameAs(owner);
     assertThat(owner.server().command("SET", "key", "value")).isEqualTo("OK");
-    assertThatThrownBy(() -> other(owner).server().command("GET", "key"))
+    assertThatThrownBy(() -> otherPrimary(owner).server().command("GET", "key"))
         .hasMessage("MOVED 12539 127.0.0.1:" + owner.port());
   }
 
   @Test
-  void aReplicaTakesOverFromAKilledMasterWhichComesBackAsItsReplica() {
-    ServerNode master = cluster.ownerOf("key");
-    ServerNode replica = replicaOf(master);
-    master.server().kill();
-    assertThat(cluster.ownerOf("key")).isSameAs(master);
+  void killedPrimaryIsReplacedAndRejoinsAsReplica() {
+    ServerNode primary = cluster.ownerOf("key");
+    ServerNode replica = replicaOf(primary);
+    primary.server().kill();
+    assertThat(cluster.ownerOf("key")).isSameAs(primary);
     cluster.awaitSettled();
     assertThat(cluster.ownerOf("key")).isSameAs(replica);
     assertThat(replica.server().command("SET", "key", "value")).isEqualTo("OK");
-    cluster.restart(master);
-    assertThat(cluster.replicasOf(replica)).containsExactly(master);
+    cluster.restart(primary);
+    assertThat(cluster.replicasOf(replica)).containsExactly(primary);
   }
 
   @Test
-  void anOrderlyFailOverKeepsTheData() {
-    ServerNode master = cluster.ownerOf("key");
-    ServerNode replica = replicaOf(master);
-    master.server().command("SET", "key", "value");
-    long pid = master.server().pid();
+  void manualFailoverKeepsData() {
+    ServerNode primary = cluster.ownerOf("key");
+    ServerNode replica = replicaOf(primary);
+    primary.server().command("SET", "key", "value");
+    long pid = primary.server().pid();
     cluster.failOver(replica);
     assertThat(cluster.ownerOf("key")).isSameAs(replica);
     assertThat(replica.server().command("GET", "key")).isEqualTo("value");
-    assertThat(cluster.replicasOf(replica)).containsExactly(master);
-    assertThat(master.server().pid()).isEqualTo(pid);
+    assertThat(cluster.replicasOf(replica)).containsExactly(primary);
+    assertThat(primary.server().pid()).isEqualTo(pid);
   }
 
   @Test
-  void aReplicaTakesOverWhileMostMastersAreGone() {
+  void takeOverWorksWhileMostPrimariesAreDown() {
     ServerNode first = cluster.ownerOf("key");
-    ServerNode second = other(first);
+    ServerNode second = otherPrimary(first);
     ServerNode replicaOfFirst = replicaOf(first);
     ServerNode replicaOfSecond = replicaOf(second);
     first.server().kill();
@@ -111,17 +111,17 @@ class RedisClusterTest {
   }
 
   @Test
-  void aMasterCannotTakeOver() {
-    ServerNode master = cluster.masters().get(0);
-    assertThatThrownBy(() -> cluster.takeOver(master))
+  void takeOverByPrimaryIsRejected() {
+    ServerNode primary = cluster.masters().get(0);
+    assertThatThrownBy(() -> cluster.takeOver(primary))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessage(master + " cannot be promoted: it is already a primary");
+        .hasMessage(primary + " cannot be promoted: it is already a primary");
   }
 
   @Test
-  void aMigrationCanStopAfterEachStep() {
+  void migrationCanPauseAfterEachStep() {
     ServerNode source = cluster.ownerOf("{key}1");
-    ServerNode target = other(source);
+    ServerNode target = otherPrimary(source);
     source.server().command("MSET", "{key}1", "one", "{key}2", "two", "{key}3", "three");
     source.server().command("PEXPIRE", "{key}1", "100000");
     int slot = cluster.slotOf("{key}1");
@@ -138,7 +138,7 @@ class RedisClusterTest {
 
     migration.moveKey("{key}1");
     assertThat(migration.keysLeft()).containsExactly("{key}2", "{key}3");
-    // before version 7 it is the target that says TRYAGAIN
+    // Before Redis 7, the target replies TRYAGAIN instead of the source.
     assertThatThrownBy(() -> source.server().command("MGET", "{key}1", "{key}2"))
         .hasMessageMatching(source.server().version().startsWith("6") ? "ASK .*" : "TRYAGAIN.*");
 
@@ -157,19 +157,20 @@ class RedisClusterTest {
   }
 
   @Test
-  void aResetEndsAMigrationThatWasLeft() {
+  void resetEndsUnfinishedMigration() {
     ServerNode source = cluster.ownerOf("{key}1");
     source.server().command("SET", "{key}1", "one");
-    SlotMigration left = cluster.beginMigration(cluster.slotOf("{key}1"), other(source));
-    left.moveKeys();
+    SlotMigration unfinished =
+        cluster.beginMigration(cluster.slotOf("{key}1"), otherPrimary(source));
+    unfinished.moveKeys();
     cluster.reset();
     assertThat(source.server().command("GET", "{key}1")).isNull();
-    cluster.migrate(cluster.slotOf("{key}1"), other(source));
+    cluster.migrate(cluster.slotOf("{key}1"), otherPrimary(source));
     assertThat(cluster.ownerOf("{key}1")).isNotSameAs(source);
   }
 
   @Test
-  void whatDoesNotFitIsRefused() {
+  void invalidSlotTargetOrKeyIsRejected() {
     ServerNode owner = cluster.ownerOf("key");
     assertThatThrownBy(() -> cluster.ownerOf(16_384))
         .isInstanceOf(IllegalArgumentException.class)
@@ -177,20 +178,20 @@ class RedisClusterTest {
     assertThatThrownBy(() -> cluster.migrate(cluster.slotOf("key"), owner))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("target must not own the slot yet, was " + owner);
-    SlotMigration migration = cluster.beginMigration(cluster.slotOf("key"), other(owner));
+    SlotMigration migration = cluster.beginMigration(cluster.slotOf("key"), otherPrimary(owner));
     assertThatThrownBy(() -> migration.moveKey("other"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageStartingWith("key must be in slot 12539, was other in slot ");
   }
 
   @Test
-  void clientsOfAClusterBehindProxiesSeeOnlyTheProxies() {
-    try (RedisCluster hidden = RedisCluster.startBehindProxies()) {
-      ServerNode owner = hidden.ownerOf("key");
-      ServerNode replica = hidden.replicasOf(owner).get(0);
+  void clusterBehindProxiesAnnouncesOnlyProxyAddresses() {
+    try (RedisCluster proxied = RedisCluster.startBehindProxies()) {
+      ServerNode owner = proxied.ownerOf("key");
+      ServerNode replica = proxied.replicasOf(owner).get(0);
       List<String> proxies =
-          hidden.nodes().stream().map(node -> "127.0.0.1:" + node.proxy().port()).toList();
-      for (ServerNode node : hidden.nodes()) {
+          proxied.nodes().stream().map(node -> "127.0.0.1:" + node.proxy().port()).toList();
+      for (ServerNode node : proxied.nodes()) {
         assertThat(node.server().commandAsString("CLUSTER", "NODES").lines())
             .extracting(line -> line.split("[ @]")[1])
             .containsExactlyInAnyOrderElementsOf(proxies);
@@ -198,12 +199,12 @@ class RedisClusterTest {
             .contains("127.0.0.1, " + owner.proxy().port())
             .doesNotContain("127.0.0.1, " + owner.server().port());
       }
-      hidden.failOver(replica);
-      assertThat(hidden.ownerOf("key")).isSameAs(replica);
+      proxied.failOver(replica);
+      assertThat(proxied.ownerOf("key")).isSameAs(replica);
       replica.server().kill();
-      hidden.awaitSettled();
-      hidden.restart(replica);
-      hidden.migrate(hidden.slotOf("key"), hidden.masters().get(0));
+      proxied.awaitSettled();
+      proxied.restart(replica);
+      proxied.migrate(proxied.slotOf("key"), proxied.masters().get(0));
       assertThat(replica.server().commandAsString("CLUSTER", "NODES").lines())
           .extracting(line -> line.split("[ @]")[1])
           .containsExactlyInAnyOrderElementsOf(proxies);
@@ -211,23 +212,23 @@ class RedisClusterTest {
   }
 
   @Test
-  void aMasterWhoseProxyIsCutStaysMaster() {
-    try (RedisCluster hidden = RedisCluster.startBehindProxies()) {
-      ServerNode owner = hidden.ownerOf("key");
-      ServerNode replica = hidden.replicasOf(owner).get(0);
+  void isolatedPrimaryAcceptsWritesAndLaterRejoinsAsReplica() {
+    try (RedisCluster proxied = RedisCluster.startBehindProxies()) {
+      ServerNode owner = proxied.ownerOf("key");
+      ServerNode replica = proxied.replicasOf(owner).get(0);
       owner.proxy().refuse();
       owner.proxy().cut();
       owner.server().command("SET", "key", "value");
-      hidden.takeOver(replica);
+      proxied.takeOver(replica);
       assertThat(replica.server().command("GET", "key")).isNull();
       owner.proxy().accept();
-      hidden.awaitSettled();
-      assertThat(hidden.replicasOf(replica)).containsExactly(owner);
+      proxied.awaitSettled();
+      assertThat(proxied.replicasOf(replica)).containsExactly(owner);
     }
   }
 
   @Test
-  void closeEndsAll() {
+  void closeStopsAllNodesAndDeletesFiles() {
     RedisCluster closed = RedisCluster.start(RedisServer.builder().version("6.2"));
     closed.close();
     closed.close();

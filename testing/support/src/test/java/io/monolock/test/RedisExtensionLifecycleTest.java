@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
-/** The extension at the end of a test and of a class, seen by running other classes. */
+/** Tests what the extension does after a test and after a class, by running fixture classes. */
 class RedisExtensionLifecycleTest {
 
   private static RedisServer used;
@@ -39,7 +39,7 @@ class RedisExtensionLifecycleTest {
   }
 
   @Test
-  void aFailedTestShowsAndKeepsTheLog() {
+  void failedTestPrintsAndKeepsLog() {
     run(Failing.class);
     Path kept = used.logFile();
     assertThat(kept).content().contains("Ready to accept connections");
@@ -49,19 +49,19 @@ class RedisExtensionLifecycleTest {
   }
 
   @Test
-  void theServerOfAFailedTestIsClosed() {
+  void serverOfFailedTestIsClosed() {
     run(Failing.class);
     assertThat(used.isRunning()).isFalse();
   }
 
   @Test
-  void aFailureInBeforeAllShowsTheLog() {
+  void failureInBeforeAllPrintsLog() {
     run(FailingEarly.class);
     assertThat(printed.toString(StandardCharsets.UTF_8)).contains("FailingEarly failed.");
   }
 
   @Test
-  void aPassedTestShowsAndKeepsNothing() {
+  void passedTestPrintsAndKeepsNothing() {
     run(Passing.class);
     assertThat(printed.toString(StandardCharsets.UTF_8)).isEmpty();
     assertThat(used.logFile()).doesNotExist();
@@ -69,7 +69,7 @@ class RedisExtensionLifecycleTest {
   }
 
   @Test
-  void anAbortedTestShowsNothing() {
+  void abortedTestPrintsNothing() {
     run(Aborted.class);
     assertThat(printed.toString(StandardCharsets.UTF_8)).isEmpty();
   }

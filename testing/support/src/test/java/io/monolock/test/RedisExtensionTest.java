@@ -20,17 +20,17 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(RedisExtension.class)
 class RedisExtensionTest {
 
-  private static RedisServer ofClass;
+  private static RedisServer classServer;
 
-  private final RedisServer ofConstructor;
+  private final RedisServer constructorServer;
 
   RedisExtensionTest(RedisServer server) {
-    ofConstructor = server;
+    constructorServer = server;
   }
 
   @BeforeAll
   static void rememberServer(RedisServer server) {
-    ofClass = server;
+    classServer = server;
   }
 
   @BeforeEach
@@ -40,17 +40,17 @@ class RedisExtensionTest {
   }
 
   @AfterEach
-  void serverIsStillThere(RedisServer server) {
-    assertThat(server).isSameAs(ofClass);
+  void assertSameServerAfterEach(RedisServer server) {
+    assertThat(server).isSameAs(classServer);
   }
 
   @Test
-  void allMembersShareOneServer(RedisServer server) {
-    assertThat(server).isSameAs(ofClass).isSameAs(ofConstructor);
+  void constructorAndMethodsShareOneServer(RedisServer server) {
+    assertThat(server).isSameAs(classServer).isSameAs(constructorServer);
   }
 
   @Test
-  void whatBeforeEachWroteIsThere(RedisServer server) {
+  void dataWrittenInBeforeEachIsKept(RedisServer server) {
     assertThat(server.command("GET", "prepared")).isEqualTo("yes");
   }
 
@@ -93,11 +93,11 @@ class RedisExtensionTest {
   }
 
   @Nested
-  class InANestedClass {
+  class NestedClass {
 
     @Test
-    void theServerIsTheSame(RedisServer server) {
-      assertThat(server).isSameAs(ofClass);
+    void serverIsSharedWithOuterClass(RedisServer server) {
+      assertThat(server).isSameAs(classServer);
     }
 
     @RepeatedTest(2)
@@ -109,17 +109,17 @@ class RedisExtensionTest {
 
   @Nested
   @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-  class InANestedClassWithOneInstance {
+  class NestedClassWithPerClassLifecycle {
 
     private final RedisServer own;
 
-    InANestedClassWithOneInstance(RedisServer server) {
+    NestedClassWithPerClassLifecycle(RedisServer server) {
       own = server;
     }
 
     @Test
-    void theServerIsTheSame() {
-      assertThat(own).isSameAs(ofClass);
+    void serverIsSharedWithOuterClass() {
+      assertThat(own).isSameAs(classServer);
     }
   }
 }

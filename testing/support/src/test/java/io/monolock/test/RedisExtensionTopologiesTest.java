@@ -16,33 +16,34 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
-/** Several servers that belong together, as parameters. */
+/** Injection of multi-server topologies as parameters. */
 @Tag("thorough")
 class RedisExtensionTopologiesTest {
 
   @Nested
   @ExtendWith(RedisExtension.class)
-  class WithAllOfThem {
+  class AllTopologies {
 
     private final RedisCluster cluster;
     private final RedisSentinels sentinels;
     private final RedisMasters masters;
 
-    WithAllOfThem(RedisCluster cluster, RedisSentinels sentinels, RedisMasters masters) {
+    AllTopologies(RedisCluster cluster, RedisSentinels sentinels, RedisMasters masters) {
       this.cluster = cluster;
       this.sentinels = sentinels;
       this.masters = masters;
     }
 
     @Test
-    void allMembersShareThem(RedisCluster same, RedisSentinels equally, RedisMasters likewise) {
-      assertThat(same).isSameAs(cluster);
-      assertThat(equally).isSameAs(sentinels);
-      assertThat(likewise).isSameAs(masters);
+    void constructorAndMethodsShareTopologies(
+        RedisCluster sameCluster, RedisSentinels sameSentinels, RedisMasters sameMasters) {
+      assertThat(sameCluster).isSameAs(cluster);
+      assertThat(sameSentinels).isSameAs(sentinels);
+      assertThat(sameMasters).isSameAs(masters);
     }
 
     @Test
-    void thereAreThreeMastersByDefault() {
+    void redisMastersHasThreeServersByDefault() {
       assertThat(masters.nodes()).hasSize(3);
     }
 
@@ -55,7 +56,7 @@ class RedisExtensionTopologiesTest {
     }
 
     @RepeatedTest(2)
-    void eachTestStartsWithAClusterOfWhichAllNodesRun() {
+    void eachTestStartsWithAllClusterNodesRunning() {
       assertThat(cluster.nodes()).allMatch(node -> node.server().isAwake());
       ServerNode owner = cluster.ownerOf("key");
       assertThat(cluster.replicasOf(owner)).hasSize(1);
@@ -64,17 +65,17 @@ class RedisExtensionTopologiesTest {
     }
 
     @RepeatedTest(2)
-    void eachTestStartsWithAnEmptyMasterAndItsReplicas() {
+    void eachTestStartsWithEmptyRunningSentinelGroup() {
       assertThat(sentinels.nodes()).allMatch(node -> node.server().isAwake());
-      RedisServer master = sentinels.master().server();
-      assertThat(master.command("GET", "key")).isNull();
-      master.command("SET", "key", "value");
+      RedisServer primary = sentinels.master().server();
+      assertThat(primary.command("GET", "key")).isNull();
+      primary.command("SET", "key", "value");
       sentinels.replicas().get(0).server().kill();
       sentinels.sentinels().get(0).server().kill();
     }
 
     @RepeatedTest(2)
-    void eachTestStartsWithEmptyMastersThatRun() {
+    void eachTestStartsWithEmptyRunningPrimaries() {
       for (ServerNode node : masters.nodes()) {
         assertThat(node.server().command("GET", "key")).isNull();
         node.server().command("SET", "key", "value");
@@ -88,12 +89,12 @@ class RedisExtensionTopologiesTest {
   interface OldServersBehindProxies {}
 
   @Nested
-  class WithAnotherSetup {
+  class CustomSetup {
 
     @Test
-    void theServersAreOfThatKind() {
+    void redisSetupAnnotationIsApplied() {
       EngineTestKit.engine("junit-jupiter")
-          .selectors(selectClass(OfAnotherKind.class))
+          .selectors(selectClass(WithInheritedSetup.class))
           .execute()
           .testEvents()
           .assertStatistics(statistics -> statistics.succeeded(3).failed(0));
@@ -101,20 +102,20 @@ class RedisExtensionTopologiesTest {
   }
 
   @ExtendWith(RedisExtension.class)
-  static class OfAnotherKind implements OldServersBehindProxies {
+  static class WithInheritedSetup implements OldServersBehindProxies {
 
     @Test
-    void aSingleServer(RedisServer server) {
+    void singleServerHasConfiguredVersion(RedisServer server) {
       assertThat(server.version()).startsWith("6.2.");
     }
 
     @RepeatedTest(2)
-    void servers(RedisMasters masters) throws Exception {
+    void serversHaveConfiguredCountVersionAndProxies(RedisMasters masters) throws Exception {
       assertThat(masters.nodes()).hasSize(2);
       ServerNode node = masters.node(0);
       assertThat(node.server().version()).startsWith("6.2.");
       try (PlainClient client = new PlainClient(node.proxy().port())) {
-        assertThat(client.ask("PING")).isEqualTo("+PONG");
+        assertThat(client.request("PING")).isEqualTo("+PONG");
       }
       node.proxy().refuse();
     }
@@ -123,7 +124,7 @@ class RedisExtensionTopologiesTest {
   private static RedisMasters failed;
 
   @Test
-  void aFailedTestShowsAndKeepsAllLogs() throws Exception {
+  void failedTestPrintsAndKeepsAllLogs() throws Exception {
     PrintStream original = System.err;
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     System.setErr(new PrintStream(printed, true, StandardCharsets.UTF_8));

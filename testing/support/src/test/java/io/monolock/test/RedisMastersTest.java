@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class RedisMastersTest {
 
   @Test
-  void eachServerIsOnItsOwn() {
+  void serversAreIndependent() {
     try (RedisMasters masters = RedisMasters.start(3)) {
       assertThat(masters.nodes()).hasSize(3);
       for (ServerNode node : masters.nodes()) {
@@ -24,7 +24,7 @@ class RedisMastersTest {
   }
 
   @Test
-  void theAddressesAreThoseOfTheServers() {
+  void urisAreServerUris() {
     try (RedisMasters masters = RedisMasters.start(2)) {
       assertThat(masters.uris())
           .containsExactly(masters.node(0).server().uri(), masters.node(1).server().uri());
@@ -32,7 +32,7 @@ class RedisMastersTest {
   }
 
   @Test
-  void serversWithoutProxiesHaveNone() {
+  void proxyAccessFailsIfStartedWithoutProxies() {
     try (RedisMasters masters = RedisMasters.start(1)) {
       assertThatThrownBy(() -> masters.node(0).proxy())
           .isInstanceOf(IllegalStateException.class)
@@ -41,7 +41,7 @@ class RedisMastersTest {
   }
 
   @Test
-  void clientsOfServersBehindProxiesSeeTheProxies() throws Exception {
+  void urisAreProxyUrisIfStartedBehindProxies() throws Exception {
     try (RedisMasters masters = RedisMasters.startBehindProxies(2)) {
       ServerNode cut = masters.node(0);
       assertThat(masters.uris()).containsExactly(cut.proxy().uri(), masters.node(1).proxy().uri());
@@ -49,13 +49,13 @@ class RedisMastersTest {
       cut.proxy().cut();
       assertThatThrownBy(() -> new PlainClient(cut.port())).hasMessageContaining("refused");
       try (PlainClient client = new PlainClient(masters.node(1).port())) {
-        assertThat(client.ask("PING")).isEqualTo("+PONG");
+        assertThat(client.request("PING")).isEqualTo("+PONG");
       }
     }
   }
 
   @Test
-  void theServersHaveTheSettingsOfTheBuilder() {
+  void builderSettingsApplyToAllServers() {
     try (RedisMasters masters =
         RedisMasters.start(2, RedisServer.builder().version("6.2").config("maxmemory", "5mb"))) {
       for (ServerNode node : masters.nodes()) {
@@ -67,7 +67,7 @@ class RedisMastersTest {
   }
 
   @Test
-  void closeEndsAll() {
+  void closeStopsAllServersAndDeletesFiles() {
     RedisMasters masters = RedisMasters.startBehindProxies(2);
     masters.close();
     masters.close();
@@ -79,14 +79,14 @@ class RedisMastersTest {
   }
 
   @Test
-  void noServersIsRefused() {
+  void zeroServersAreRejected() {
     assertThatThrownBy(() -> RedisMasters.start(0))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("count must be 1 or more, was 0");
   }
 
   @Test
-  void aServerThatDoesNotStartIsReported() {
+  void startupFailureIsReported() {
     assertThatThrownBy(
             () -> RedisMasters.start(2, RedisServer.builder().config("no-such-setting", "1")))
         .isInstanceOf(IllegalStateException.class)

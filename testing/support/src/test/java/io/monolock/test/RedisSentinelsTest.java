@@ -34,22 +34,22 @@ class RedisSentinelsTest {
   }
 
   @Test
-  void sentinelsKnowTheMasterAndItsReplicas() {
-    ServerNode master = sentinels.master();
-    assertThat(sentinels.nodes()).hasSize(3).contains(master);
-    assertThat(sentinels.replicas()).hasSize(2).doesNotContain(master);
-    assertThat(sentinels.uris()).hasSize(3).contains(master.uri());
+  void sentinelsKnowPrimaryAndReplicas() {
+    ServerNode primary = sentinels.master();
+    assertThat(sentinels.nodes()).hasSize(3).contains(primary);
+    assertThat(sentinels.replicas()).hasSize(2).doesNotContain(primary);
+    assertThat(sentinels.uris()).hasSize(3).contains(primary.uri());
     for (ServerNode sentinel : sentinels.sentinels()) {
       assertThat(
               sentinel
                   .server()
                   .command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels.masterName()))
-          .isEqualTo(List.of("127.0.0.1", "" + master.port()));
+          .isEqualTo(List.of("127.0.0.1", "" + primary.port()));
     }
   }
 
   @Test
-  void theUriNamesTheSentinelsAndTheMaster() {
+  void uriNamesSentinelsAndPrimary() {
     List<ServerNode> nodes = sentinels.sentinels();
     assertThat(sentinels.uri())
         .isEqualTo(
@@ -58,7 +58,7 @@ class RedisSentinelsTest {
   }
 
   @Test
-  void replicasFollowTheMaster() {
+  void replicasFollowPrimary() {
     sentinels.master().server().command("SET", "key", "value");
     for (ServerNode replica : sentinels.replicas()) {
       assertThat(sentinels.master().server().commandAsLong("WAIT", "2", "5000")).isEqualTo(2);
@@ -70,22 +70,22 @@ class RedisSentinelsTest {
 
   @Test
   @Tag("thorough")
-  void aReplicaIsPromotedWhenTheMasterIsKilledWhichComesBackAsAReplica() {
+  void killedPrimaryIsReplacedAndRejoinsAsReplica() {
     ServerNode former = sentinels.killMaster();
     assertThat(former.server().isRunning()).isFalse();
     assertThat(sentinels.master()).isSameAs(former);
     sentinels.awaitSettled();
-    ServerNode master = sentinels.master();
-    assertThat(master).isNotSameAs(former);
-    assertThat(master.server().command("SET", "key", "value")).isEqualTo("OK");
+    ServerNode primary = sentinels.master();
+    assertThat(primary).isNotSameAs(former);
+    assertThat(primary.server().command("SET", "key", "value")).isEqualTo("OK");
     sentinels.restart(former);
-    assertThat(sentinels.master()).isSameAs(master);
+    assertThat(sentinels.master()).isSameAs(primary);
     assertThat(former.server().command("GET", "key")).isEqualTo("value");
   }
 
   @Test
   @Tag("thorough")
-  void aForcedFailOverKeepsAllRunning() {
+  void manualFailoverKeepsDataAndDemotesFormerPrimary() {
     ServerNode former = sentinels.master();
     former.server().command("SET", "key", "value");
     assertThat(former.server().commandAsLong("WAIT", "2", "5000")).isEqualTo(2);
@@ -99,7 +99,7 @@ class RedisSentinelsTest {
   }
 
   @Test
-  void aReplicaThatComesBackStillFollows() {
+  void restartedReplicaStaysReplica() {
     ServerNode replica = sentinels.replicas().get(0);
     replica.server().kill();
     sentinels.awaitSettled();
@@ -110,7 +110,7 @@ class RedisSentinelsTest {
   }
 
   @Test
-  void aSentinelThatComesBackKnowsTheMaster() {
+  void restartedSentinelLearnsNewPrimary() {
     ServerNode sentinel = sentinels.sentinels().get(0);
     sentinel.server().kill();
     sentinels.failOver();
@@ -124,10 +124,10 @@ class RedisSentinelsTest {
 
   @Test
   @Tag("thorough")
-  void oneSentinelAlonePromotesNoReplica() {
+  void groupHasNoPrimaryWithoutSentinelMajority() {
     sentinels.sentinels().get(0).server().pause();
     sentinels.sentinels().get(1).server().kill();
-    ServerNode master = sentinels.nodes().get(0);
+    ServerNode primary = sentinels.nodes().get(0);
     assertThatThrownBy(() -> sentinels.master())
         .isInstanceOf(IllegalStateException.class)
         .hasMessageStartingWith("Two sentinels must agree on a master, say ");
@@ -137,38 +137,38 @@ class RedisSentinelsTest {
         .hasMessageMatching(
             "The servers and their sentinels must be settled within PT2S, but the master .* does"
                 + " not run.*");
-    assertThat(master.server().isRunning()).isTrue();
+    assertThat(primary.server().isRunning()).isTrue();
   }
 
   @Test
   @Tag("thorough")
-  void clientsAndSentinelsOfServersBehindProxiesSeeOnlyTheProxies() {
-    try (RedisSentinels hidden =
+  void clientsAndSentinelsUseOnlyProxyAddresses() {
+    try (RedisSentinels proxied =
         RedisSentinels.startBehindProxies(RedisServer.builder().config("requirepass", "secret"))) {
-      ServerNode former = hidden.master();
-      assertThat(hidden.uri()).contains(":" + hidden.sentinels().get(0).proxy().port());
-      assertThat(hidden.uris().get(0)).isEqualTo(hidden.nodes().get(0).proxy().uri());
+      ServerNode former = proxied.master();
+      assertThat(proxied.uri()).contains(":" + proxied.sentinels().get(0).proxy().port());
+      assertThat(proxied.uris().get(0)).isEqualTo(proxied.nodes().get(0).proxy().uri());
       former.proxy().refuse();
       former.proxy().cut();
-      hidden.awaitNewMaster(former);
-      ServerNode master = hidden.master();
+      proxied.awaitNewMaster(former);
+      ServerNode primary = proxied.master();
       assertThat(
-              hidden
+              proxied
                   .sentinels()
                   .get(0)
                   .server()
-                  .command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", hidden.masterName()))
-          .isEqualTo(List.of("127.0.0.1", "" + master.proxy().port()));
+                  .command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", proxied.masterName()))
+          .isEqualTo(List.of("127.0.0.1", "" + primary.proxy().port()));
       assertThat(former.server().command("SET", "key", "value")).isEqualTo("OK");
       former.proxy().accept();
-      hidden.awaitSettled();
+      proxied.awaitSettled();
       assertThatThrownBy(() -> former.server().command("SET", "key", "value"))
           .hasMessageStartingWith("READONLY");
     }
   }
 
   @Test
-  void closeEndsAll() {
+  void closeStopsAllServersAndDeletesFiles() {
     RedisSentinels closed = RedisSentinels.start(RedisServer.builder().version("6.2"));
     closed.close();
     closed.close();

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Servers that run and refuse or delay commands. */
+/** Running servers that reject or delay commands. */
 @ExtendWith(RedisExtension.class)
 class RedisServerStatesTest {
 
@@ -33,7 +33,7 @@ class RedisServerStatesTest {
   }
 
   @RepeatedTest(2)
-  void eachTestStartsWithTheFirstSettings() {
+  void eachTestStartsWithOriginalSettings() {
     assertThat(server.command("CONFIG", "GET", "maxmemory")).isEqualTo(List.of("maxmemory", "0"));
     server.configure("maxmemory", "2");
     server.configure("maxmemory", "1");
@@ -42,7 +42,7 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void restoredSettingsAreTheFirstOnes() {
+  void restoreSettingsRestoresOriginalValues() {
     server.configure("min-replicas-to-write", "1");
     server.configure("min-replicas-to-write", "2");
     assertThat(errorOf("SET", "key", "value")).startsWith("NOREPLICAS");
@@ -52,7 +52,7 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void aRestartForgetsWhatThereIsToRestore() {
+  void restartClearsSettingsToRestore() {
     server.configure("maxmemory", "1");
     server.restart();
     server.command("CONFIG", "SET", "maxmemory", "5mb");
@@ -63,38 +63,38 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void aSettingThatDoesNotExistIsRefused() {
+  void unknownSettingIsRejected() {
     assertThatThrownBy(() -> server.configure("no-such", "1"))
         .hasMessage("directive must be a Redis configuration parameter, was no-such");
   }
 
   @Test
-  void commandsWorkWhateverThePasswordIs() throws Exception {
+  void commandsWorkRegardlessOfPassword() throws Exception {
     server.configure("requirepass", "secret");
     server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
     try (PlainClient client = new PlainClient(server.port())) {
-      assertThat(client.ask("PING")).startsWith("-NOAUTH");
-      assertThat(client.ask("AUTH secret")).isEqualTo("+OK");
+      assertThat(client.request("PING")).startsWith("-NOAUTH");
+      assertThat(client.request("AUTH secret")).isEqualTo("+OK");
     }
     server.stop();
     server.restart();
     server.command("ACL", "SETUSER", "default", "off");
     try (PlainClient client = new PlainClient(server.port())) {
-      assertThat(client.ask("PING")).startsWith("-NOAUTH");
+      assertThat(client.request("PING")).startsWith("-NOAUTH");
     }
     assertThat(server.command("ACL", "WHOAMI")).isEqualTo(ControlConnection.USER);
     server.restart();
   }
 
   @Test
-  void aServerCanStartWithAPassword() {
-    try (RedisServer closed = RedisServer.builder().config("requirepass", "secret").start()) {
-      assertThat(closed.command("PING")).isEqualTo("PONG");
+  void serverCanStartWithPassword() {
+    try (RedisServer secured = RedisServer.builder().config("requirepass", "secret").start()) {
+      assertThat(secured.command("PING")).isEqualTo("PONG");
     }
   }
 
   @Test
-  void aBusyServerIsBusyUntilTheScriptIsEnded() {
+  void serverIsBusyUntilScriptIsEnded() {
     String threshold = server.command("CONFIG", "GET", "lua-time-limit").toString();
     try (BusyScript script = server.keepBusy()) {
       assertThat(errorOf("GET", "key")).startsWith("BUSY");
@@ -106,7 +106,7 @@ class RedisServerStatesTest {
 
   @Test
   @Tag("thorough")
-  void aServerIsBusyForATime() {
+  void serverIsBusyForGivenTime() {
     Duration time = Duration.ofSeconds(2);
     long start = System.nanoTime();
     try (BusyScript script = server.keepBusy(time)) {
@@ -118,7 +118,7 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void aBusyServerCanBeKilled() {
+  void busyServerCanBeKilled() {
     try (BusyScript script = server.keepBusy()) {
       assertThat(script).isNotNull();
       server.kill();
@@ -128,7 +128,7 @@ class RedisServerStatesTest {
 
   @Test
   @Tag("thorough")
-  void aLoadingServerAnswersLoadingForATimeAndThenHasItsData() {
+  void serverRepliesLoadingForGivenTimeAndKeepsData() {
     int port = server.port();
     server.command("SET", "key", "value");
     long start = System.nanoTime();
@@ -144,7 +144,7 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void aServerThatIsStillLoadingCanBeRestarted() {
+  void loadingServerCanBeRestarted() {
     server.restartLoading(Duration.ofSeconds(20));
     assertThat(errorOf("GET", "key")).startsWith("LOADING");
     server.restart();
@@ -158,7 +158,7 @@ class RedisServerStatesTest {
   }
 
   @Test
-  void aPersistentServerDoesNotLoadSlowly() {
+  void restartLoadingIsRejectedForPersistentServer() {
     try (RedisServer persistent = RedisServer.builder().persistent().start()) {
       assertThatThrownBy(() -> persistent.restartLoading(Duration.ofMillis(100)))
           .hasMessageStartingWith("A persistent server");

@@ -41,17 +41,18 @@ class RedisServerTest {
 
   @Test
   @Tag("thorough")
-  void answersInWellUnderFiveSeconds() {
+  void serverStartsWithinFiveSeconds() {
     long start = System.nanoTime();
     try (RedisServer second = RedisServer.start()) {
       Duration time = Duration.ofNanos(System.nanoTime() - start);
-      System.out.println("Redis " + second.version() + " answers after " + time.toMillis() + " ms");
+      System.out.println(
+          "Redis " + second.version() + " is ready after " + time.toMillis() + " ms");
       assertThat(time).isLessThan(Duration.ofSeconds(5));
     }
   }
 
   @Test
-  void addressAndVersionAreThoseOfTheProcess() {
+  void addressAndVersionMatchProcess() {
     assertThat(server.host()).isEqualTo("127.0.0.1");
     assertThat(server.uri()).isEqualTo("redis://127.0.0.1:" + server.port());
     assertThat((String) server.command("INFO", "server"))
@@ -59,7 +60,7 @@ class RedisServerTest {
   }
 
   @Test
-  void repliesAreTextsIntegersListsAndNull() {
+  void stringIntegerListAndNilRepliesAreDecoded() {
     assertThat(server.command("SET", "key", "wörd")).isEqualTo("OK");
     assertThat(server.command("GET", "key")).isEqualTo("wörd");
     assertThat(server.command("PTTL", "key")).isEqualTo(-1L);
@@ -68,27 +69,27 @@ class RedisServerTest {
   }
 
   @Test
-  void repliesCanBeListsInLists() {
+  void nestedListRepliesAreDecoded() {
     String script = "return {1, {}, {'two', {3}}, false, 'four'}";
     assertThat(server.command("EVAL", script, "0"))
         .isEqualTo(Arrays.asList(1L, List.of(), List.of("two", List.of(3L)), null, "four"));
   }
 
   @Test
-  void aListCanBeEmptyOrNil() {
+  void emptyAndNilListsAreDecoded() {
     assertThat(server.command("LRANGE", "nothing", "0", "-1")).isEqualTo(List.of());
     assertThat(server.command("BLPOP", "nothing", "0.01")).isNull();
   }
 
   @Test
-  void integersAndTextsComeWithoutCasts() {
+  void typedCommandsReturnLongAndString() {
     assertThat(server.commandAsLong("INCR", "count")).isEqualTo(1);
     assertThat(server.commandAsString("GET", "count")).isEqualTo("1");
     assertThat(server.commandAsString("GET", "nothing")).isNull();
   }
 
   @Test
-  void aReplyOfAnotherKindIsAnError() {
+  void typedCommandFailsOnOtherReplyType() {
     assertThatThrownBy(() -> server.commandAsLong("GET", "nothing"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("GET nothing must be answered with an integer, was null");
@@ -98,14 +99,14 @@ class RedisServerTest {
   }
 
   @Test
-  void anErrorOfRedisIsThrownWithItsText() {
+  void errorReplyIsThrownWithItsText() {
     assertThatThrownBy(() -> server.command("EVALSHA", "f".repeat(40), "0"))
         .isInstanceOf(RedisCommandExecutionException.class)
         .hasMessageStartingWith("NOSCRIPT No matching script");
   }
 
   @Test
-  void aCommandWithoutWordsIsRefused() {
+  void emptyCommandIsRejected() {
     assertThatThrownBy(() -> server.command()).isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -137,7 +138,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aBuilderCanStartSeveralServers() {
+  void builderCanStartSeveralServers() {
     RedisServer.Builder builder = RedisServer.builder();
     try (RedisServer first = builder.start();
         RedisServer second = builder.start()) {
@@ -148,7 +149,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aGivenPortIsTaken() {
+  void requestedPortIsUsed() {
     int port = Ports.free();
     try (RedisServer fixed = RedisServer.builder().port(port).start()) {
       assertThat(fixed.port()).isEqualTo(port);
@@ -157,7 +158,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aGivenPortThatIsInUseFailsWithTheLog() throws IOException {
+  void requestedPortInUseFailsWithLog() throws IOException {
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
       RedisServer.Builder builder = RedisServer.builder().port(other.getLocalPort());
       assertThatThrownBy(builder::start).hasMessageContaining("Failed listening on port");
@@ -165,14 +166,14 @@ class RedisServerTest {
   }
 
   @Test
-  void aPortOutOfRangeIsRefused() {
+  void portOutOfRangeIsRejected() {
     assertThatThrownBy(() -> RedisServer.builder().port(65_536))
         .hasMessage("port must be between 0 and 65535, was 65536");
   }
 
   @Test
   @Tag("thorough")
-  void manyServersStartAtOnce() {
+  void manyServersStartConcurrently() {
     List<CompletableFuture<RedisServer>> starts =
         IntStream.range(0, 12)
             .mapToObj(i -> CompletableFuture.supplyAsync(RedisServer::start))
@@ -187,14 +188,14 @@ class RedisServerTest {
   }
 
   @Test
-  void stopEndsTheServerInAnOrderlyWay() {
+  void stopShutsDownGracefully() {
     server.stop();
     assertThat(server.isRunning()).isFalse();
     assertThat(server.log()).contains("bye bye");
   }
 
   @Test
-  void killEndsTheServerAtOnce() {
+  void killSkipsGracefulShutdown() {
     server.kill();
     assertThat(server.isRunning()).isFalse();
     assertThat(server.log()).doesNotContain("bye bye");
@@ -209,13 +210,13 @@ class RedisServerTest {
   }
 
   @Test
-  void aCommandToADeadServerFails() {
+  void commandToKilledServerFails() {
     server.kill();
     assertThatThrownBy(() -> server.command("PING")).isInstanceOf(RedisException.class);
   }
 
   @Test
-  void aPausedServerAnswersAfterItIsResumed() {
+  void pausedServerRepliesAfterResume() {
     server.pause();
     CompletableFuture<Object> reply = CompletableFuture.supplyAsync(() -> server.command("PING"));
     await().during(Duration.ofMillis(200)).until(() -> !reply.isDone());
@@ -231,27 +232,27 @@ class RedisServerTest {
   }
 
   @Test
-  void aServerThatIsNotRunningCannotBePaused() {
+  void killedServerCannotBePaused() {
     server.kill();
     assertThatThrownBy(server::pause).hasMessageContaining("is not running");
   }
 
   @Test
-  void aPausedServerCanBeStopped() {
+  void pausedServerCanBeStopped() {
     server.pause();
     server.stop();
     assertThat(server.isRunning()).isFalse();
   }
 
   @Test
-  void aPausedServerCanBeClosed() {
+  void pausedServerCanBeClosed() {
     server.pause();
     server.close();
     assertThat(server.isRunning()).isFalse();
   }
 
   @Test
-  void aRestartKeepsThePortAndLosesTheData() {
+  void restartKeepsPortAndLosesData() {
     int port = server.port();
     long pid = server.pid();
     server.command("SET", "key", "value");
@@ -262,7 +263,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aPersistentServerKeepsItsDataOverAKill() {
+  void persistentServerKeepsDataAfterKill() {
     try (RedisServer persistent = RedisServer.builder().persistent().start()) {
       persistent.command("SET", "key", "value");
       persistent.kill();
@@ -272,7 +273,7 @@ class RedisServerTest {
   }
 
   @Test
-  void anEmptyRestartLosesAlsoPersistentData() {
+  void restartEmptyDiscardsPersistentData() {
     try (RedisServer persistent = RedisServer.builder().persistent().start()) {
       int port = persistent.port();
       persistent.command("SET", "key", "value");
@@ -283,7 +284,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aPausedServerCanBeRestarted() {
+  void pausedServerCanBeRestarted() {
     server.pause();
     server.restart();
     assertThat(server.command("PING")).isEqualTo("PONG");
@@ -300,14 +301,14 @@ class RedisServerTest {
   }
 
   @Test
-  void aClosedServerCannotBeRestarted() {
+  void closedServerCannotBeRestarted() {
     server.close();
     assertThatThrownBy(server::restart).hasMessageContaining("is closed");
     assertThatThrownBy(server::restartEmpty).hasMessageContaining("is closed");
   }
 
   @Test
-  void aKeptLogOutlivesTheServer() throws IOException {
+  void keptLogOutlivesServer() throws IOException {
     Path kept = server.keepLog();
     try {
       server.close();
@@ -319,7 +320,7 @@ class RedisServerTest {
   }
 
   @Test
-  void aKeptLogGoesOnAfterARestart() throws IOException {
+  void keptLogContinuesAfterRestart() throws IOException {
     Path kept = server.keepLog();
     try {
       server.restart();
@@ -330,7 +331,7 @@ class RedisServerTest {
   }
 
   @Test
-  void theProcessIsGoneAfterClose() {
+  void closeTerminatesProcess() {
     Optional<ProcessHandle> process = ProcessHandle.of(server.pid());
     server.close();
     assertThat(process).get().matches(gone -> !gone.isAlive());

@@ -21,7 +21,7 @@ class ReplicaPairTest {
   }
 
   @Test
-  void theReplicaFollowsAndRefusesWrites() {
+  void replicaFollowsPrimaryAndRejectsWrites() {
     first.command("SET", "key", "value");
     pair.awaitInSync();
     assertThat(second.command("GET", "key")).isEqualTo("value");
@@ -31,7 +31,7 @@ class ReplicaPairTest {
 
   @Test
   @Tag("thorough")
-  void aCutLinkKeepsWritesFromTheReplicaUntilItIsMended() {
+  void writesAreNotReplicatedUntilLinkIsRestored() {
     pair.cutReplication();
     first.command("SET", "key", "value");
     assertThat(second.command("GET", "key")).isNull();
@@ -41,7 +41,7 @@ class ReplicaPairTest {
 
   @Test
   @Tag("thorough")
-  void aPromotedReplicaLacksWhatItNeverGotAndTheFormerPrimaryLosesIt() {
+  void promotionAndRejoinLoseUnreplicatedWrites() {
     pair.cutReplication();
     first.command("SET", "key", "old");
     pair.promote();
@@ -57,7 +57,7 @@ class ReplicaPairTest {
 
   @Test
   @Tag("thorough")
-  void aFailoverLosesNothingAndCanGoBackAndTheLinkCanStillBeCut() {
+  void failoverAndFailbackKeepDataAndLinkCanStillBeCut() {
     first.command("SET", "key", "value");
     pair.failOver();
     assertThat(pair.primary()).isSameAs(second);

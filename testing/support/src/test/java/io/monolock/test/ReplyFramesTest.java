@@ -38,33 +38,33 @@ class ReplyFramesTest {
         "|1\r\n+ttl\r\n:3600\r\n*2\r\n:1\r\n:2\r\n",
         "*2\r\n|1\r\n+ttl\r\n:3600\r\n:1\r\n:2\r\n",
       })
-  void oneReplyOfEachKind(String reply) {
-    assertThat(begins(reply + NEXT)).containsExactly(0, reply.length());
+  void endOfEveryReplyTypeIsDetected(String reply) {
+    assertThat(replyOffsets(reply + NEXT)).containsExactly(0, reply.length());
   }
 
   @Test
-  void aPushMessageIsNoReply() {
+  void pushMessageIsNotCountedAsReply() {
     String push = ">3\r\n+message\r\n+channel\r\n$2\r\nhi\r\n";
-    assertThat(begins(push + NEXT + push + NEXT))
+    assertThat(replyOffsets(push + NEXT + push + NEXT))
         .containsExactly(push.length(), 2 * push.length() + NEXT.length());
   }
 
   @Test
-  void aStreamThatIsNotRespHasNoReplies() {
-    assertThat(begins("\u0016\u0003\u0001" + NEXT)).isEmpty();
-    assertThat(begins("$x\r\n" + NEXT)).containsExactly(0);
+  void parsingStopsAtInvalidResp() {
+    assertThat(replyOffsets("\u0016\u0003\u0001" + NEXT)).isEmpty();
+    assertThat(replyOffsets("$x\r\n" + NEXT)).containsExactly(0);
   }
 
-  private static List<Integer> begins(String stream) {
+  private static List<Integer> replyOffsets(String stream) {
     ReplyFrames frames = new ReplyFrames();
     byte[] bytes = stream.getBytes(StandardCharsets.UTF_8);
-    List<Integer> begins = new ArrayList<>();
+    List<Integer> replyOffsets = new ArrayList<>();
     for (int i = 0; i < bytes.length; i++) {
       if (frames.beginsReply(bytes[i])) {
-        begins.add(i);
+        replyOffsets.add(i);
       }
       frames.accept(bytes[i]);
     }
-    return begins;
+    return replyOffsets;
   }
 }

@@ -11,22 +11,22 @@ import org.junit.jupiter.api.Test;
 class StrangerTest {
 
   @Test
-  void itKeepsWhatItIsSentAndSaysNothing() throws IOException {
-    try (Stranger stranger = Stranger.silent();
-        PlainClient client = new PlainClient(stranger.port())) {
+  void silentServerRecordsWhatItReceives() throws IOException {
+    try (Stranger stub = Stranger.silent();
+        PlainClient client = new PlainClient(stub.port())) {
       client.send("AUTH secret");
 
-      await().until(() -> stranger.received().contains("AUTH secret"));
+      await().until(() -> stub.received().contains("AUTH secret"));
     }
   }
 
   @Test
-  void itSaysTheSameToEachAndHangsUp() throws IOException {
-    byte[] answer = "-ERR no\r\n".getBytes(StandardCharsets.US_ASCII);
-    try (Stranger stranger = Stranger.answering(answer)) {
+  void everyConnectionGetsFixedReplyAndIsClosed() throws IOException {
+    byte[] reply = "-ERR no\r\n".getBytes(StandardCharsets.US_ASCII);
+    try (Stranger stub = Stranger.answering(reply)) {
       for (int i = 0; i < 2; i++) {
-        try (PlainClient client = new PlainClient(stranger.port())) {
-          assertThat(client.ask("PING")).isEqualTo("-ERR no");
+        try (PlainClient client = new PlainClient(stub.port())) {
+          assertThat(client.request("PING")).isEqualTo("-ERR no");
           assertThat(client.readLine()).isNull();
         }
       }

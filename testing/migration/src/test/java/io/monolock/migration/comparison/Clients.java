@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.migration.comparison;
 
-import static io.monolock.migration.comparison.Timing.PATIENCE;
+import static io.monolock.migration.comparison.Timing.TIMEOUT;
 import static io.monolock.migration.comparison.Timing.await;
 
 import io.lettuce.core.RedisClient;
@@ -81,7 +81,7 @@ final class Clients {
         .useSingleServer()
         .setAddress("redis://" + HOST + ":" + port)
         .setConnectionMinimumIdleSize(1)
-        .setTimeout((int) PATIENCE.toMillis())
+        .setTimeout((int) TIMEOUT.toMillis())
         .setRetryAttempts((int) retryTime.dividedBy(RETRY_DELAY))
         .setRetryDelay(new ConstantDelay(RETRY_DELAY))
         .setReconnectionDelay(new ConstantDelay(RETRY_DELAY));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.migration.comparison;
 
-import static io.monolock.migration.comparison.Timing.PATIENCE;
+import static io.monolock.migration.comparison.Timing.TIMEOUT;
 import static io.monolock.migration.comparison.Timing.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,8 +27,8 @@ final class Deployment implements AutoCloseable {
   private final Deque<Runnable> cleanups = new ArrayDeque<>();
   private final boolean usesMonolock;
   private final RedisServer redis;
-  private Duration commandTimeout = PATIENCE;
-  private Duration retryTime = PATIENCE;
+  private Duration commandTimeout = TIMEOUT;
+  private Duration retryTime = TIMEOUT;
 
   private Deployment(boolean usesMonolock) {
     this.usesMonolock = usesMonolock;
@@ -99,7 +99,7 @@ final class Deployment implements AutoCloseable {
             .closeTimeout(Duration.ofMillis(200))
             .build();
     onClose(() -> locker.close().block());
-    locker.inspect(KEY).retry().block(PATIENCE);
+    locker.inspect(KEY).retry().block(TIMEOUT);
     return locker;
   }
 

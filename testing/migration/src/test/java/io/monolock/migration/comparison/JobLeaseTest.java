@@ -4,8 +4,8 @@ package io.monolock.migration.comparison;
 import static io.monolock.migration.comparison.Comparison.compare;
 import static io.monolock.migration.comparison.Timing.EXPIRING_LEASE;
 import static io.monolock.migration.comparison.Timing.LONG_LEASE;
-import static io.monolock.migration.comparison.Timing.PATIENCE;
 import static io.monolock.migration.comparison.Timing.REFRESHED_LEASE;
+import static io.monolock.migration.comparison.Timing.TIMEOUT;
 import static org.junit.jupiter.api.parallel.ExecutionMode.CONCURRENT;
 
 import java.time.Duration;
@@ -30,8 +30,8 @@ class JobLeaseTest {
                   .trigger(atMost, Duration.ZERO)
                   .expect("runs");
               return List.of(
-                  deployment.ttlExceeds(atMost.minus(PATIENCE)),
-                  deployment.ttlExceeds(atMost.plus(PATIENCE)));
+                  deployment.ttlExceeds(atMost.minus(TIMEOUT)),
+                  deployment.ttlExceeds(atMost.plus(TIMEOUT)));
             })
         .assertBoth("TTL: longer", "TTL: not longer");
   }

@@ -48,7 +48,7 @@ class JobThreadsTest {
     compare(
             deployment -> {
               Job job = JobInstance.start(deployment).runningJob();
-              // Lettuce ignores the flag if the reply arrives first.
+              // Lettuce ignores the interrupt flag if the reply arrives first.
               deployment.redis().pause();
               Worker.Call finish = job.withInterruptFlag().finish().awaitBlocked();
               deployment.redis().resume();

@@ -143,7 +143,7 @@ class LockOutageTest {
     compare(
             deployment -> {
               deployment.shortenCommandTimeout();
-              deployment.retryFor(deployment.usesMonolock() ? Duration.ZERO : Timing.PATIENCE);
+              deployment.retryFor(deployment.usesMonolock() ? Duration.ZERO : Timing.TIMEOUT);
               LockUser user = REDISSON.user(deployment, "user");
               Outage.RESTART.begin(deployment.redis());
               Worker.Call call = user.tryLock().awaitBlocked();
@@ -158,7 +158,7 @@ class LockOutageTest {
   }
 
   @Test
-  void onlyMonolockAnswersOwnershipCheckFromLeaseInLongOutage() throws Exception {
+  void onlyMonolockChecksOwnershipFromLeaseInLongOutage() throws Exception {
     compare(
             deployment -> {
               deployment.shortenCommandTimeout();

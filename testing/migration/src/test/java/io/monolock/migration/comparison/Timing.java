@@ -9,7 +9,7 @@ import org.awaitility.Awaitility;
 final class Timing {
 
   /** The limit for anything that is expected to happen. */
-  static final Duration PATIENCE = Duration.ofSeconds(40);
+  static final Duration TIMEOUT = Duration.ofSeconds(40);
 
   /** A lease that is neither refreshed nor expires during a scenario. */
   static final Duration LONG_LEASE = Duration.ofHours(1);
@@ -24,11 +24,11 @@ final class Timing {
 
   static void await(String description, Callable<Boolean> condition) {
     Awaitility.await(description)
-        .dontCatchUncaughtExceptions() // They may belong to a concurrent scenario.
+        .dontCatchUncaughtExceptions() // Uncaught exceptions may belong to a concurrent scenario.
         .pollInSameThread()
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(50))
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .until(condition);
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.migration.comparison;
 
-import static io.monolock.migration.comparison.Timing.PATIENCE;
+import static io.monolock.migration.comparison.Timing.TIMEOUT;
 import static io.monolock.migration.comparison.Timing.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -90,7 +90,7 @@ final class Worker {
     }
 
     String result() throws Exception {
-      return report.get(PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+      return report.get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Checks a step that only prepares the scenario. */

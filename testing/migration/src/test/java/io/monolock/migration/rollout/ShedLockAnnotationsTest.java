@@ -137,8 +137,8 @@ class ShedLockAnnotationsTest {
         });
   }
 
-  private void assertLease(Consumer<Runnable> method, Duration least, Duration most) {
-    Runnable work = () -> assertThat(instances.ttl(Jobs.REPORT_KEY)).isBetween(least, most);
+  private void assertLease(Consumer<Runnable> method, Duration min, Duration max) {
+    Runnable work = () -> assertThat(instances.ttl(Jobs.REPORT_KEY)).isBetween(min, max);
     assertThat(runs(method, work)).isTrue();
   }
 
@@ -146,7 +146,7 @@ class ShedLockAnnotationsTest {
   void blockingJobKeepsRunningWithoutItsLockAfterMaxHold() {
     Runnable overrun = () -> eventually().until(() -> trigger(old, "report").isPresent());
 
-    // On a slow machine, so short a lease can end before it is granted.
+    // On a slow machine, a lease this short can expire before it is granted.
     deploy(
         reports ->
             eventually()

@@ -80,7 +80,7 @@ class ShedLockProviderTest {
 
   @Test
   void jobLongerThanLockAtMostForRunsTwiceWithoutKeepAlive() {
-    // On a slow machine, so short a lease can end before it is granted.
+    // On a slow machine, a lease this short can expire before it is granted.
     eventually()
         .ignoreException(LockStoreException.class)
         .until(() -> next.lock(job("report", Duration.ofMillis(500))).isPresent());

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-class RedisExtensionOnAnInterfaceTest implements Contract {
+class RedisExtensionOnInterfaceTest implements Contract {
 
   private final RedisServer server;
 
-  RedisExtensionOnAnInterfaceTest(RedisServer server) {
+  RedisExtensionOnInterfaceTest(RedisServer server) {
     this.server = server;
   }
 
@@ -26,7 +26,7 @@ interface Contract {
   RedisServer server();
 
   @Test
-  default void aTestOfTheInterfaceGetsTheServerOfTheClass(RedisServer server) {
+  default void inheritedTestReceivesServerOfClass(RedisServer server) {
     assertThat(server).isSameAs(server());
   }
 }
