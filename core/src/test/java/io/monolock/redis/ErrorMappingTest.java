@@ -472,7 +472,7 @@ class ErrorMappingTest {
 
   @ParameterizedTest
   @MethodSource("errorsWithSecret")
-  void secretEchoedByServerIsRedacted(Throwable error) {
+  void passwordEchoedByServerIsRedacted(Throwable error) {
     for (StoreFailure failure :
         List.of(ErrorMapping.ofConnecting(error), ErrorMapping.ofCall(error))) {
       StringWriter trace = new StringWriter();
