@@ -46,9 +46,9 @@ class MemberCleanupTest extends QuorumTestBase {
   }
 
   @Test
-  void memberWithBrokenConnectionsKeepsNoKeys() {
+  void locksLeaveNoKeysEvenIfConnectionsToMemberBreak() {
     ReactiveLocker locker = locker();
-    lockAndRelease(Flux.range(0, 100).map(i -> "warm-up:" + i), 20, locker);
+    lockAndRelease(Flux.range(0, 200).map(i -> "order:" + i), 20, locker);
     awaitNoKeysOnAnyMember();
 
     for (int round = 0; round < 5; round++) {
@@ -56,13 +56,6 @@ class MemberCleanupTest extends QuorumTestBase {
       server(3).command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
       lockAndRelease(Flux.range(0, 100).map(i -> name + i), 10, locker);
     }
-
-    awaitNoKeysOnAnyMember();
-  }
-
-  @Test
-  void uncontendedLocksLeaveNoKeys() {
-    lockAndRelease(Flux.range(0, 200).map(i -> "order:" + i), 20, locker());
 
     awaitNoKeysOnAnyMember();
   }
