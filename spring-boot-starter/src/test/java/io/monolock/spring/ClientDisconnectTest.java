@@ -30,12 +30,12 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** Locks of requests whose client disconnects in the middle. */
+/** Locks of requests whose client disconnects before the response is complete. */
 @ExtendWith(RedisExtension.class)
 class ClientDisconnectTest {
 
   private static final Duration TTL = Duration.ofHours(1);
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @SpringBootConfiguration
   @EnableAutoConfiguration
@@ -136,29 +136,28 @@ class ClientDisconnectTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/annotated", "/annotated/stream", "/functional"})
-  void aClientThatDisconnectsFreesTheLockBeforeItsTtlEnds(String path, RedisServer server)
+  void clientDisconnectReleasesLockBeforeItExpires(String path, RedisServer server)
       throws IOException {
     Socket client = app.request(path);
-    await().atMost(LIMIT).until(() -> isHeld(server));
+    await().atMost(TIMEOUT).until(() -> isHeld(server));
     if (path.endsWith("/stream")) {
       // WebFlux can lose the cancellation if the client leaves just before the first element.
       assertThat(client.getInputStream().read()).isPositive();
     }
     client.close();
-    await().atMost(LIMIT).until(() -> !isHeld(server));
+    await().atMost(TIMEOUT).until(() -> !isHeld(server));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"/annotated/finish", "/functional/finish"})
-  void withFinishOnCancelTheLockIsFreedWhenTheWorkHasEnded(String path, RedisServer server)
-      throws IOException {
+  void finishOnCancelKeepsLockUntilWorkEnds(String path, RedisServer server) throws IOException {
     Sinks.One<String> done = Sinks.one();
     EndlessWork.done = done;
     Socket client = app.request(path);
-    await().atMost(LIMIT).until(() -> done.currentSubscriberCount() == 1);
+    await().atMost(TIMEOUT).until(() -> done.currentSubscriberCount() == 1);
     client.close();
     await().during(Duration.ofMillis(700)).until(() -> isHeld(server));
     done.tryEmitValue("done");
-    await().atMost(LIMIT).until(() -> !isHeld(server));
+    await().atMost(TIMEOUT).until(() -> !isHeld(server));
   }
 }

@@ -61,7 +61,10 @@ class DrainAtShutdownTest {
     }
   }
 
-  /** Holds handles until its destruction, from the closing thread, an ended one and an idle one. */
+  /**
+   * Holds handles until it is destroyed. They were acquired by the closing thread, a terminated
+   * thread and an idle thread.
+   */
   static class Leader implements AutoCloseable {
     private final ExecutorService pool = Executors.newSingleThreadExecutor();
     private final List<BlockingLock> locks;
@@ -81,7 +84,7 @@ class DrainAtShutdownTest {
     }
   }
 
-  /** Any needless wait outlasts the test's time limit. */
+  /** The timeouts are so long that any unnecessary wait times out the test. */
   private static ConfigurableApplicationContext start(RedisServer redis, Class<?> bean) {
     return new SpringApplicationBuilder(Application.class, bean)
         .properties(

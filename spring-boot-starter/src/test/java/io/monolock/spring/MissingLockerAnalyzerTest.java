@@ -53,7 +53,7 @@ class MissingLockerAnalyzerTest {
     }
   }
 
-  private static void failToStart(Class<?> application) {
+  private static void assertStartupFails(Class<?> application) {
     assertThatThrownBy(
         () ->
             new SpringApplicationBuilder(application)
@@ -65,8 +65,8 @@ class MissingLockerAnalyzerTest {
   }
 
   @Test
-  void withoutRedisTheStartSaysWhatToSet(CapturedOutput output) {
-    failToStart(Injected.class);
+  void missingRedisIsExplainedForInjectedLocker(CapturedOutput output) {
+    assertStartupFails(Injected.class);
 
     assertThat(output)
         .contains("method orders in", "needs a ReactiveLocker, but there is none: no Redis")
@@ -74,8 +74,8 @@ class MissingLockerAnalyzerTest {
   }
 
   @Test
-  void soItDoesForAnAnnotatedMethod(CapturedOutput output) {
-    failToStart(Annotated.class);
+  void missingRedisIsExplainedForLockedMethod(CapturedOutput output) {
+    assertStartupFails(Annotated.class);
 
     assertThat(output)
         .contains("Annotated.report() needs a ReactiveLocker bean, but there is none: no Redis")
@@ -83,8 +83,8 @@ class MissingLockerAnalyzerTest {
   }
 
   @Test
-  void aLockerThatIsMissedForAnotherReasonIsLeftToSpringBoot(CapturedOutput output) {
-    failToStart(WrongName.class);
+  void wrongQualifierIsLeftToSpringBootAnalyzer(CapturedOutput output) {
+    assertStartupFails(WrongName.class);
 
     assertThat(output)
         .contains("@org.springframework.beans.factory.annotation.Qualifier(\"reports\")")

@@ -47,11 +47,11 @@ import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 import reactor.util.context.ContextView;
 
-/** The locker that an application gets, and what it is made of. */
+/** The auto-configured locker and its store, properties, observers and lifecycle. */
 @ExtendWith(RedisExtension.class)
 class MonolockAutoConfigurationTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner bare =
       new ApplicationContextRunner()
@@ -60,47 +60,49 @@ class MonolockAutoConfigurationTest {
       bare.withBean("store", LockStore.class, InMemoryLockStore::create);
 
   @Test
-  void withoutAStoreThereIsNoLocker() {
+  void noLockerIsCreatedWithoutStore() {
     bare.run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(ReactiveLocker.class));
   }
 
   @Test
-  void theLockerKeepsItsLocksInTheStoreOfTheApplication() {
+  void lockerUsesCustomStoreBean() {
     inMemory.run(
         context -> {
-          context.getBean(ReactiveLocker.class).acquire("order:42", LIMIT).block(LIMIT);
-          assertThat(context.getBean(LockStore.class).inspect("order:42").block(LIMIT)).isNotNull();
+          context.getBean(ReactiveLocker.class).acquire("order:42", TIMEOUT).block(TIMEOUT);
+          assertThat(context.getBean(LockStore.class).inspect("order:42").block(TIMEOUT))
+              .isNotNull();
         });
   }
 
   @Test
-  void aLockerOfTheApplicationStandsBesideOurs() {
-    ReactiveLocker own = ReactiveLocker.create(InMemoryLockStore.create());
+  void customLockerCoexistsWithDefaultLocker() {
+    ReactiveLocker custom = ReactiveLocker.create(InMemoryLockStore.create());
     inMemory
-        .withBean("reports", ReactiveLocker.class, () -> own)
+        .withBean("reports", ReactiveLocker.class, () -> custom)
         .run(
             context -> {
               assertThat(context).hasNotFailed();
               assertThat(context.getBeanNamesForType(ReactiveLocker.class))
                   .containsExactlyInAnyOrder("reports", "monolockLocker");
-              ReactiveLocker ours = context.getBean("monolockLocker", ReactiveLocker.class);
-              assertThat(ours).isNotSameAs(own);
-              ours.acquire("order:42", LIMIT).block(LIMIT);
-              assertThat(context.getBean(LockStore.class).inspect("order:42").block(LIMIT))
+              ReactiveLocker defaultLocker =
+                  context.getBean("monolockLocker", ReactiveLocker.class);
+              assertThat(defaultLocker).isNotSameAs(custom);
+              defaultLocker.acquire("order:42", TIMEOUT).block(TIMEOUT);
+              assertThat(context.getBean(LockStore.class).inspect("order:42").block(TIMEOUT))
                   .isNotNull();
             });
   }
 
   @Test
-  void aLockerOfTheApplicationReplacesOursByItsName() {
-    ReactiveLocker own = ReactiveLocker.create(InMemoryLockStore.create());
+  void beanNamedMonolockLockerReplacesDefaultLocker() {
+    ReactiveLocker custom = ReactiveLocker.create(InMemoryLockStore.create());
     inMemory
-        .withBean("monolockLocker", ReactiveLocker.class, () -> own)
-        .run(context -> assertThat(context).getBean(ReactiveLocker.class).isSameAs(own));
+        .withBean("monolockLocker", ReactiveLocker.class, () -> custom)
+        .run(context -> assertThat(context).getBean(ReactiveLocker.class).isSameAs(custom));
   }
 
   @Test
-  void severalStoresOfWhichNoneIsPrimaryFailTheStartWithTheirNames() {
+  void multipleStoresWithoutPrimaryBeanFailAtStartup() {
     inMemory
         .withBean("another", LockStore.class, InMemoryLockStore::create)
         .run(
@@ -113,19 +115,19 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void aStoreThatIsNoDefaultCandidateLeavesOursWhereItIs() {
+  void storeThatIsNotDefaultCandidateIsIgnored() {
     inMemory
         .withBean("another", LockStore.class, InMemoryLockStore::create, noDefaultCandidate())
         .run(
             context -> {
-              context.getBean(ReactiveLocker.class).acquire("order:42", LIMIT).block(LIMIT);
-              LockStore ours = context.getBean("store", LockStore.class);
-              assertThat(ours.inspect("order:42").block(LIMIT)).isNotNull();
+              context.getBean(ReactiveLocker.class).acquire("order:42", TIMEOUT).block(TIMEOUT);
+              LockStore defaultStore = context.getBean("store", LockStore.class);
+              assertThat(defaultStore.inspect("order:42").block(TIMEOUT)).isNotNull();
             });
   }
 
   @Test
-  void aPrefixThatTheStoreOfTheApplicationDoesNotGetFailsTheStart() {
+  void keyPrefixWithCustomStoreFailsAtStartup() {
     inMemory
         .withPropertyValues("monolock.key-prefix=lock:")
         .run(
@@ -138,7 +140,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void thatIsSoAlsoIfBeansAreCreatedWhenTheyAreNeeded() {
+  void keyPrefixWithCustomStoreFailsDespiteLazyInitialization() {
     inMemory
         .withInitializer(
             context ->
@@ -149,12 +151,12 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void aChildContextHasTheLockerOfItsParentWithItsPrefix(RedisServer server) {
-    ApplicationContextRunner either =
+  void childContextWithKeyPrefixUsesParentLocker(RedisServer server) {
+    ApplicationContextRunner runner =
         bare.withPropertyValues("monolock.redis.url=" + server.uri(), "monolock.key-prefix=lock:");
-    either.run(
+    runner.run(
         parent ->
-            either
+            runner
                 .withParent(parent)
                 .run(
                     child ->
@@ -181,32 +183,32 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void theBuilderMakesNamedLockersWithTheSettingsAndTheStoreOfOurs() {
+  void builderBeanCreatesLockersWithSharedSettingsAndStore() {
     List<Long> ids = new CopyOnWriteArrayList<>();
     inMemory
         .withUserConfiguration(NamedLockers.class)
         .withPropertyValues("monolock.ttl=11s")
-        .withBean(LockObserver.class, () -> new Numbers(ids))
+        .withBean(LockObserver.class, () -> new IdRecorder(ids))
         .run(
             context -> {
               assertThat(context).hasNotFailed();
-              ReactiveLocker ours = context.getBean(ReactiveLocker.class);
+              ReactiveLocker defaultLocker = context.getBean(ReactiveLocker.class);
               ReactiveLocker first = context.getBean("first", ReactiveLocker.class);
               ReactiveLocker second = context.getBean("second", ReactiveLocker.class);
-              assertThat(List.of(ours, first, second)).doesNotHaveDuplicates();
+              assertThat(List.of(defaultLocker, first, second)).doesNotHaveDuplicates();
               assertThat(first.defaults().ttl()).isEqualTo(Duration.ofSeconds(1));
               assertThat(second.defaults().ttl()).isEqualTo(Duration.ofSeconds(11));
-              first.acquire("order:42", LIMIT).block(LIMIT);
-              assertThat(second.tryAcquire("order:42", LIMIT).block(LIMIT)).isNull();
-              first.close().block(LIMIT);
-              Lock lock = second.acquire("order:42", LIMIT).block(LIMIT);
-              assertThat(ours.tryAcquire("order:42", LIMIT).block(LIMIT)).isNull();
-              assertThat(lock.release().block(LIMIT)).isTrue();
+              first.acquire("order:42", TIMEOUT).block(TIMEOUT);
+              assertThat(second.tryAcquire("order:42", TIMEOUT).block(TIMEOUT)).isNull();
+              first.close().block(TIMEOUT);
+              Lock lock = second.acquire("order:42", TIMEOUT).block(TIMEOUT);
+              assertThat(defaultLocker.tryAcquire("order:42", TIMEOUT).block(TIMEOUT)).isNull();
+              assertThat(lock.release().block(TIMEOUT)).isTrue();
               await().untilAsserted(() -> assertThat(ids).hasSize(4).doesNotHaveDuplicates());
             });
   }
 
-  private record Numbers(List<Long> ids) implements LockObserver {
+  private record IdRecorder(List<Long> ids) implements LockObserver {
     @Override
     public void asked(long id, Set<String> keys, ContextView context) {
       ids.add(id);
@@ -214,7 +216,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void storesAreClosedAfterTheLockers() {
+  void storesAreClosedAfterLockers() {
     List<String> events = new CopyOnWriteArrayList<>();
     LockStore store = mock(LockStore.class);
     ReactiveLocker locker = mock(ReactiveLocker.class);
@@ -234,7 +236,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void withoutPropertiesTheLockerHasTheDefaultsOfTheLibrary() {
+  void lockerUsesLibraryDefaultsWithoutProperties() {
     LockOptions library = LockOptions.of(Duration.ofSeconds(30)).metadata("application@node-7");
     inMemory
         .withPropertyValues("HOSTNAME=node-7")
@@ -253,7 +255,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void propertiesAreTheDefaultsOfTheLocker() {
+  void propertiesSetDefaultLockOptions() {
     inMemory
         .withPropertyValues(
             "monolock.ttl=11s",
@@ -292,7 +294,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void propertiesSetHowTheLockerWorks() {
+  void propertiesConfigureLockerBuilder() {
     inMemory
         .withPropertyValues(
             "monolock.command-timeout=1501ms",
@@ -335,16 +337,19 @@ class MonolockAutoConfigurationTest {
         "monolock.hand-over-time=-1s | turn must be between",
         "monolock.retry.jitter=2 | it must be between 0 and 1"
       })
-  void aPropertyOutOfRangeFailsTheStartAndIsNamed(String property, String rule) {
+  void outOfRangePropertyIsNamedInStartupFailure(String property, String rule) {
     inMemory
         .withPropertyValues(property, "bad=\ud800")
         .run(
             context ->
                 assertThat(causesOf(context.getStartupFailure()))
-                    .anyMatch(e -> isOf(e, property.substring(0, property.indexOf('=')), rule)));
+                    .anyMatch(
+                        e ->
+                            isInvalidProperty(
+                                e, property.substring(0, property.indexOf('=')), rule)));
   }
 
-  private static boolean isOf(Throwable e, String property, String rule) {
+  private static boolean isInvalidProperty(Throwable e, String property, String rule) {
     return e instanceof InvalidConfigurationPropertyValueException invalid
         && invalid.getName().equals(property)
         && invalid.getReason().startsWith(rule);
@@ -371,7 +376,7 @@ class MonolockAutoConfigurationTest {
         "monolock.replicas.timeout",
         "monolock.redis.connect-timeout"
       })
-  void aTimeWithoutAUnitFailsTheStartAndIsNamed(String property, RedisServer server) {
+  void durationWithoutUnitIsNamedInStartupFailure(String property, RedisServer server) {
     for (String value : List.of("30", " +30", "${thirty}")) {
       bare.withPropertyValues("monolock.redis.url=" + server.uri(), "thirty=30")
           .withPropertyValues(property + "=" + value)
@@ -385,10 +390,10 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void zeroNeedsNoUnitAndTimesOfOthersAreTheirs() {
+  void zeroAndNonMonolockDurationsNeedNoUnit() {
     inMemory
         .withPropertyValues("monolock.wait-at-most=0", "spring.data.redis.timeout=30")
-        .withUserConfiguration(Others.class)
+        .withUserConfiguration(RedisPropertiesConfiguration.class)
         .run(
             context -> {
               assertThat(context).hasNotFailed();
@@ -400,25 +405,25 @@ class MonolockAutoConfigurationTest {
 
   @Configuration(proxyBeanMethods = false)
   @EnableConfigurationProperties(DataRedisProperties.class)
-  static class Others {}
+  static class RedisPropertiesConfiguration {}
 
   @Test
-  void allObserversOfTheApplicationAreNotifiedInTheirOrder() {
+  void observerBeansAreNotifiedInOrder() {
     List<String> events = new CopyOnWriteArrayList<>();
     inMemory
-        .withBean("second", LockObserver.class, () -> new Second(events))
-        .withBean("first", LockObserver.class, () -> new First(events))
+        .withBean("second", LockObserver.class, () -> new SecondObserver(events))
+        .withBean("first", LockObserver.class, () -> new FailingFirstObserver(events))
         .run(
             context -> {
               ReactiveLocker locker = context.getBean(ReactiveLocker.class);
-              locker.withLock("order:42", LIMIT, Mono.empty()).block(LIMIT);
-              locker.close().block(LIMIT);
+              locker.withLock("order:42", TIMEOUT, Mono.empty()).block(TIMEOUT);
+              locker.close().block(TIMEOUT);
               assertThat(events).startsWith("first acquired", "second acquired");
             });
   }
 
   @Order(Ordered.HIGHEST_PRECEDENCE)
-  private record First(List<String> events) implements LockObserver {
+  private record FailingFirstObserver(List<String> events) implements LockObserver {
     @Override
     public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
       events.add("first acquired");
@@ -427,7 +432,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Order(Ordered.LOWEST_PRECEDENCE)
-  private record Second(List<String> events) implements LockObserver {
+  private record SecondObserver(List<String> events) implements LockObserver {
     @Override
     public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
       events.add("second acquired");
@@ -435,7 +440,7 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void customizersReplaceTheProperties() {
+  void customizersOverrideProperties() {
     LockOptions options = LockOptions.of(Duration.ofSeconds(77));
     inMemory
         .withPropertyValues("monolock.ttl=11s")
@@ -446,24 +451,24 @@ class MonolockAutoConfigurationTest {
   }
 
   @Test
-  void theLockerIsClosedWithTheContext() {
+  void lockerIsClosedWithContext() {
     List<ReactiveLocker> lockers = new ArrayList<>();
     inMemory.run(context -> lockers.add(context.getBean(ReactiveLocker.class)));
-    StepVerifier.create(lockers.get(0).acquire("order:42", LIMIT))
+    StepVerifier.create(lockers.get(0).acquire("order:42", TIMEOUT))
         .expectError(LockerClosedException.class)
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 
   @Test
-  void aContextThatIsPausedKeepsItsLocks() {
+  void pausedContextKeepsLocks() {
     inMemory.run(
         context -> {
           ReactiveLocker locker = context.getBean(ReactiveLocker.class);
-          Lock lock = locker.acquire("order:42", LIMIT).block(LIMIT);
+          Lock lock = locker.acquire("order:42", TIMEOUT).block(TIMEOUT);
           context.getSourceApplicationContext().pause();
           assertThat(lock.isValid()).isTrue();
           context.getSourceApplicationContext().restart();
-          assertThat(lock.release().block(LIMIT)).isTrue();
+          assertThat(lock.release().block(TIMEOUT)).isTrue();
         });
   }
 }

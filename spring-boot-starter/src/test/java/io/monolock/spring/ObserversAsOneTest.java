@@ -22,11 +22,11 @@ class ObserversAsOneTest {
 
   @ParameterizedTest
   @MethodSource("events")
-  void eachEventIsPassedToEachObserver(Method event) throws Exception {
+  void everyEventIsForwardedToEveryObserver(Method event) throws Exception {
     LockObserver first = mock(LockObserver.class);
     LockObserver second = mock(LockObserver.class);
     Object[] arguments =
-        Arrays.stream(event.getParameterTypes()).map(ObserversAsOneTest::any).toArray();
+        Arrays.stream(event.getParameterTypes()).map(ObserversAsOneTest::sampleValue).toArray();
 
     event.invoke(new ObserversAsOne(List.of(first, second)), arguments);
 
@@ -41,7 +41,7 @@ class ObserversAsOneTest {
     }
   }
 
-  private static Object any(Class<?> type) {
+  private static Object sampleValue(Class<?> type) {
     if (type == long.class) {
       return 7L;
     }

@@ -3,7 +3,7 @@ package io.monolock.spring;
 
 import reactor.core.publisher.Mono;
 
-/** What classes of other packages extend, though its method is for this one. */
+/** A base class with a package-private locked method, for subclasses in other packages. */
 public abstract class PackagePrivatelyLocked {
 
   @Locked(key = "a")

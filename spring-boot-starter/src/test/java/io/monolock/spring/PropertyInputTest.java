@@ -77,7 +77,7 @@ class PropertyInputTest {
     "redis.ttl, ttl",
     "wait, wait-at-most"
   })
-  void anUnknownNameIsReportedWithTheNearestOne(
+  void unknownPropertyWarningSuggestsClosestName(
       String typed, String nearest, CapturedOutput output) {
     start(with(Map.of("monolock." + typed, "secret")));
 
@@ -88,7 +88,7 @@ class PropertyInputTest {
   }
 
   @Test
-  void relaxedNamesAndEmptyGroupsAreKnown(CapturedOutput output) {
+  void relaxedNamesAndEmptyGroupsCauseNoWarning(CapturedOutput output) {
     start(with(Map.of("monolock.keyPrefix", "a", "monolock.max_hold", "1h", "monolock.web", "")));
     start(
         with(
@@ -102,7 +102,7 @@ class PropertyInputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"memory ", " Memory\t", "MEMORY\u00a0"})
-  void theStoreIsTrimmed(String value) {
+  void storePropertyIsTrimmed(String value) {
     with(Map.of("monolock.store", value))
         .run(context -> assertThat(context).hasSingleBean(InMemoryLockStore.class));
   }
@@ -113,7 +113,7 @@ class PropertyInputTest {
     "monolock.hash-tag-auxiliary-keys, true",
     "monolock.park-attempts, false"
   })
-  void storeSettingsAreRejectedWithACustomStore(String property, String value) {
+  void storeSettingsAreRejectedWithCustomStore(String property, String value) {
     with(Map.of("monolock.store", "redis ", property, value))
         .withBean(LockStore.class, InMemoryLockStore::create)
         .run(
@@ -157,7 +157,7 @@ class PropertyInputTest {
         "\ufffdlock:\ufffd"
       })
   @ExtendWith(RedisExtension.class)
-  void aPaddedKeyPrefixIsKeptWithAWarning(String prefix, CapturedOutput output, RedisServer redis) {
+  void paddedKeyPrefixIsKeptWithWarning(String prefix, CapturedOutput output, RedisServer redis) {
     with(Map.of(
             "monolock.store",
             "redis",
@@ -183,7 +183,7 @@ class PropertyInputTest {
     "step-back=3ms, 100",
     "hand-overs=0 turn=100ms, 100"
   })
-  void deprecatedPropertiesMapToTheTurn(String settings, long millis, CapturedOutput output) {
+  void deprecatedPropertiesMapToTurn(String settings, long millis, CapturedOutput output) {
     with(Map.of())
         .withPropertyValues(
             Stream.of(settings.split(" ")).map("monolock."::concat).toArray(String[]::new))
@@ -198,7 +198,7 @@ class PropertyInputTest {
   }
 
   @Test
-  void limitsDefaultToThoseOfTheLibrary() {
+  void limitsDefaultToLibraryValues() {
     with(Map.of())
         .run(
             context -> {
@@ -214,7 +214,7 @@ class PropertyInputTest {
 
   @Test
   @ExtendWith(RedisExtension.class)
-  void theDocumentedYamlNamesTheHolder(RedisServer redis, CapturedOutput output)
+  void documentedYamlSetsKeyPrefixAndMetadata(RedisServer redis, CapturedOutput output)
       throws IOException {
     Matcher yaml =
         Pattern.compile("(?s)```yaml\n(.*?)```")
@@ -236,7 +236,7 @@ class PropertyInputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"lock:", "bücher:", "锁:", "o'clock jobs:"})
-  void anOrdinaryKeyPrefixCausesNoWarning(String prefix, CapturedOutput output) {
+  void ordinaryKeyPrefixCausesNoWarning(String prefix, CapturedOutput output) {
     start(with(Map.of("monolock.key-prefix", prefix)));
 
     assertThat(output).doesNotContain("PropertyWarnings");
@@ -252,7 +252,8 @@ class PropertyInputTest {
     "server, redis.url",
     "management, ttl"
   })
-  void aBlockIndentedUnderAnotherIsReported(String parent, String name, CapturedOutput output) {
+  void monolockBlockNestedUnderAnotherKeyIsReported(
+      String parent, String name, CapturedOutput output) {
     start(with(Map.of(parent + ".monolock." + name, "secret")));
 
     assertThat(output)
@@ -286,7 +287,7 @@ class PropertyInputTest {
     "HOSTNAME=node-7 monolock.metadata=mine, mine",
     "HOSTNAME=node-7 monolock.metadata=, ''"
   })
-  void metadataNamesTheInstanceUnlessItIsSet(String properties, String metadata) {
+  void metadataDefaultsToApplicationAndHostName(String properties, String metadata) {
     with(Map.of())
         .withPropertyValues(properties.split(" "))
         .run(
@@ -296,7 +297,7 @@ class PropertyInputTest {
   }
 
   @Test
-  void theHostNameIsFoundWithoutEnvironmentVariables() {
+  void hostNameIsResolvedWithoutEnvironmentVariables() {
     with(Map.of("HOSTNAME", " "))
         .run(
             context ->

@@ -19,7 +19,7 @@ import reactor.util.context.Context;
 class SharedStoreTest {
 
   @Test
-  void extendAllIsPassedOnToAnOrdinaryStore() {
+  void extendAllIsForwardedToOrdinaryStore() {
     Flux<Extension.Result> results = Flux.never();
     LockStore store =
         new DelegatingLockStore(mock(LockStore.class)) {
@@ -33,17 +33,19 @@ class SharedStoreTest {
   }
 
   @Test
-  void extendAllReachesAMockThroughExtend() {
+  void extendAllOnMockFallsBackToExtend() {
     LockStore store = mock(LockStore.class);
-    Extension one =
+    Extension extension =
         new Extension(LockKeys.of("a"), "token", Duration.ofSeconds(1), Context.empty());
-    Mockito.when(store.extend(one.keys(), one.token(), one.ttl())).thenReturn(Mono.just(true));
+    Mockito.when(store.extend(extension.keys(), extension.token(), extension.ttl()))
+        .thenReturn(Mono.just(true));
 
-    assertThat(new SharedStore(store).extendAll(List.of(one)).blockLast().extended()).isTrue();
+    assertThat(new SharedStore(store).extendAll(List.of(extension)).blockLast().extended())
+        .isTrue();
   }
 
   @Test
-  void itIsNotClosedByOneOfItsLockers() {
+  void closeIsNotForwarded() {
     LockStore store = mock(LockStore.class);
     Mono<Void> closed = new SharedStore(store).close();
     assertThat(closed.hasElement().block()).isFalse();

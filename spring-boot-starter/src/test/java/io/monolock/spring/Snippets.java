@@ -33,7 +33,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** The code that README, docs and javadoc show of Spring, run in a real application. */
+/** The Spring examples of the README, the manual and the Javadoc, run in a real application. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
@@ -157,7 +157,7 @@ class Snippets {
   }
 
   @Test
-  void aPaymentIsMadeUnderItsLock() {
+  void lockedPaymentEndpointsReturnReceipt() {
     for (String path : new String[] {"/orders/42/payment", "/functional/orders/42/payment"}) {
       Receipt receipt =
           app.client()
@@ -174,7 +174,7 @@ class Snippets {
   }
 
   @Test
-  void aPaymentUnderWayElsewhereIsRefused(RedisServer server) {
+  void concurrentPaymentIsRejectedWithStatus423(RedisServer server) {
     app.bean(ReactiveLocker.class)
         .acquire("order:42", LockOptions.of(Duration.ofSeconds(60)))
         .flatMap(
@@ -197,22 +197,22 @@ class Snippets {
   }
 
   @Test
-  void aLockedMethodIsEnteredUnderTheSameKey() {
+  void reentrantLockerAllowsNestedLockedMethod() {
     Mono<Receipt> receipt =
         app.bean(ReactiveLocker.class).withLock("order:42", app.bean(Orders.class).pay(42));
     assertThat(receipt.block(Duration.ofSeconds(60))).isEqualTo(new Receipt("order:42"));
   }
 
   @Test
-  void anotherLockerHasTheSameProperties() {
-    LockOptions ours = app.bean(ReactiveLocker.class).defaults();
-    LockOptions ofReports = app.bean("reports", ReactiveLocker.class).defaults();
-    assertThat(ofReports.ttl()).isEqualTo(Duration.ofMinutes(5));
-    assertThat(ofReports.waitAtMost()).isEqualTo(ours.waitAtMost()).isZero();
+  void additionalLockerInheritsProperties() {
+    LockOptions defaults = app.bean(ReactiveLocker.class).defaults();
+    LockOptions reportDefaults = app.bean("reports", ReactiveLocker.class).defaults();
+    assertThat(reportDefaults.ttl()).isEqualTo(Duration.ofMinutes(5));
+    assertThat(reportDefaults.waitAtMost()).isEqualTo(defaults.waitAtMost()).isZero();
   }
 
   @Test
-  void aJobRunsOnceForAllItsTicksInTheTimeThatItHolds() {
+  void jobRunsOnceDuringHoldAtLeast() {
     Jobs jobs = app.bean(Jobs.class);
     Flux.range(0, 3).concatMap(tick -> jobs.writeReport()).blockLast(Duration.ofSeconds(60));
     assertThat(app.bean(Reports.class).written).hasValue(1);

@@ -39,7 +39,7 @@ class VersionCheckTest {
   }
 
   @Test
-  void everyApplicationRunsTheCheck() {
+  void checkIsRegisteredAsInitializer() {
     assertThat(new SpringApplication().getInitializers())
         .hasAtLeastOneElementOfType(VersionCheck.class);
   }

@@ -26,7 +26,7 @@ public final class WebApp implements AutoCloseable {
     this.port = ((WebServerApplicationContext) context).getWebServer().getPort();
   }
 
-  /** Starts an application whose Redis is the given one. */
+  /** Starts an application that uses the given Redis server. */
   public static WebApp start(Class<?> type, RedisServer server, String... properties) {
     return start(
         new SpringApplicationBuilder(type, EventLoops.class)
@@ -53,22 +53,22 @@ public final class WebApp implements AutoCloseable {
             .run());
   }
 
-  /** A bean of the application. */
+  /** Returns the bean of the given type. */
   public <T> T bean(Class<T> type) {
     return context.getBean(type);
   }
 
-  /** One of several beans of a type. */
+  /** Returns the bean with the given name and type. */
   public <T> T bean(String name, Class<T> type) {
     return context.getBean(name, type);
   }
 
-  /** Where the application listens, or did. */
+  /** Returns the server's port, even after the application is closed. */
   public int port() {
     return port;
   }
 
-  /** A client for whole requests. */
+  /** Returns an HTTP client for the application. */
   public WebTestClient client() {
     return WebTestClient.bindToServer()
         .baseUrl("http://localhost:" + port)
@@ -76,7 +76,7 @@ public final class WebApp implements AutoCloseable {
         .build();
   }
 
-  /** Sends a request over a connection of its own, which stays open until it is closed. */
+  /** Sends a GET request over a new connection, which the caller must close. */
   public Socket request(String path) throws IOException {
     Socket socket = new Socket("localhost", port);
     socket.setSoTimeout(20_000);
@@ -90,16 +90,18 @@ public final class WebApp implements AutoCloseable {
     context.close();
   }
 
-  /** Own ones, or the end of one application would stop the servers of the others. */
+  /**
+   * Private event loops: with global ones, closing one application would stop the other servers.
+   */
   @Configuration(proxyBeanMethods = false)
   static class EventLoops {
 
     @Bean
     ReactorResourceFactory eventLoops() {
-      ReactorResourceFactory own = new ReactorResourceFactory();
-      own.setUseGlobalResources(false);
-      own.setShutdownQuietPeriod(Duration.ZERO);
-      return own;
+      ReactorResourceFactory resources = new ReactorResourceFactory();
+      resources.setUseGlobalResources(false);
+      resources.setShutdownQuietPeriod(Duration.ZERO);
+      return resources;
     }
   }
 }

@@ -46,7 +46,7 @@ class WorkAtShutdownTest {
     }
   }
 
-  /** Locks in a late lifecycle phase and in its destruction callback. */
+  /** Acquires locks in a late lifecycle phase and in its destruction callback. */
   static class Consumer implements SmartLifecycle {
     final List<String> done = new CopyOnWriteArrayList<>();
     private final Ledger ledger;
@@ -103,8 +103,8 @@ class WorkAtShutdownTest {
   @EnableAutoConfiguration
   static class Application {}
 
-  /** Unlike Spring Boot's, it shuts down its event loops when it stops. */
-  static class OwnFactory {
+  /** Unlike Spring Boot's factory, this factory shuts down its event loops when it stops. */
+  static class CustomFactory {
     @Bean
     LettuceConnectionFactory factory(Environment environment) {
       RedisURI uri = RedisURI.create(environment.getRequiredProperty("spring.data.redis.url"));
@@ -112,7 +112,7 @@ class WorkAtShutdownTest {
     }
   }
 
-  static class StoreOnTheFactorysClient {
+  static class StoreOnFactoryClient {
     @Bean
     LockStore store(LettuceConnectionFactory factory) {
       return RedisLockStore.create(
@@ -121,10 +121,10 @@ class WorkAtShutdownTest {
     }
   }
 
-  static class LockerOnTheFactorysClient {
+  static class LockerOnFactoryClient {
     @Bean
     ReactiveLocker monolockLocker(LettuceConnectionFactory factory) {
-      return ReactiveLocker.create(new StoreOnTheFactorysClient().store(factory));
+      return ReactiveLocker.create(new StoreOnFactoryClient().store(factory));
     }
   }
 
@@ -146,7 +146,7 @@ class WorkAtShutdownTest {
   }
 
   @Test
-  void awaitedTasksKeepTheirLocksAndTakeMore(RedisServer redis) {
+  void awaitedTasksKeepTheirLocksAndAcquireMore(RedisServer redis) {
     var application = start(redis);
     Workers workers = application.getBean(Workers.class);
     Ledger ledger = application.getBean(Ledger.class);
@@ -192,7 +192,7 @@ class WorkAtShutdownTest {
   }
 
   @Test
-  void leaderResignsWhileSpringStillWaitsForATask(RedisServer redis) {
+  void leaderResignsWhileSpringStillWaitsForTask(RedisServer redis) {
     var application = start(redis);
     Leadership leadership =
         Leadership.of(application.getBean(ReactiveLocker.class), "leader", HOUR);
@@ -215,7 +215,7 @@ class WorkAtShutdownTest {
   }
 
   @Test
-  void lockOfAJobThatSpringDoesNotAwaitIsLeftToExpire(RedisServer redis) {
+  void lockOfUnawaitedJobIsLeftToExpire(RedisServer redis) {
     var application = start(redis);
     Ledger ledger = application.getBean(Ledger.class);
     CompletableFuture<Void> entered = new CompletableFuture<>();
@@ -241,9 +241,9 @@ class WorkAtShutdownTest {
   }
 
   @ParameterizedTest
-  @ValueSource(classes = {StoreOnTheFactorysClient.class, LockerOnTheFactorysClient.class})
-  void locksOnTheFactorysClientAreReleasedBeforeTheFactoryStops(Class<?> beans, RedisServer redis) {
-    var application = start(redis, OwnFactory.class, beans);
+  @ValueSource(classes = {StoreOnFactoryClient.class, LockerOnFactoryClient.class})
+  void locksOnFactoryClientAreReleasedBeforeFactoryStops(Class<?> beans, RedisServer redis) {
+    var application = start(redis, CustomFactory.class, beans);
     var unused =
         application.getBean(ReactiveLocker.class).withLock("stream", HOUR, Mono.never()).toFuture();
     await().until(() -> isLocked(redis, "stream"));

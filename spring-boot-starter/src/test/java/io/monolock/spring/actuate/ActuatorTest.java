@@ -40,12 +40,12 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 
-/** What operators see of locks over HTTP. */
+/** The health indicator and the locks endpoint. */
 @ExtendWith(RedisExtension.class)
 class ActuatorTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
-  private static final LockOptions LONG = LockOptions.of(Duration.ofSeconds(60));
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
+  private static final LockOptions LONG_TTL = LockOptions.of(Duration.ofSeconds(60));
 
   @SpringBootConfiguration
   @EnableAutoConfiguration
@@ -73,7 +73,7 @@ class ActuatorTest {
   }
 
   @Test
-  void theHealthOfTheStoreIsShownWithItsRoundTrip() {
+  void healthShowsTopologyAndRoundTrip() {
     app.client()
         .get()
         .uri("/actuator/health/monolock")
@@ -92,9 +92,9 @@ class ActuatorTest {
   }
 
   @Test
-  void locksThatAreHeldAndWaitedForAreListedWithoutTheirTokens() {
-    Lock lock = locker().acquire("order:42", LONG).block(LIMIT);
-    Disposable waiter = locker().acquire("order:42", LONG).subscribe(late -> {}, e -> {});
+  void heldAndAwaitedLocksAreListedWithoutTokens() {
+    Lock lock = locker().acquire("order:42", LONG_TTL).block(TIMEOUT);
+    Disposable waiter = locker().acquire("order:42", LONG_TTL).subscribe(late -> {}, e -> {});
     await()
         .untilAsserted(
             () ->
@@ -122,7 +122,7 @@ class ActuatorTest {
         .containsPattern("\"ageMillis\":\\d+,\"remainingMillis\":[1-5]\\d{4}\\b")
         .doesNotContain(lock.token());
     waiter.dispose();
-    lock.release().block(LIMIT);
+    lock.release().block(TIMEOUT);
     await()
         .untilAsserted(
             () ->
@@ -134,20 +134,20 @@ class ActuatorTest {
                     .json("{\"locks\": []}"));
   }
 
-  private static Health health(LockStore store, Duration limit) {
-    return new StoreHealthIndicator(store, limit).health().block(LIMIT);
+  private static Health health(LockStore store, Duration timeout) {
+    return new StoreHealthIndicator(store, timeout).health().block(TIMEOUT);
   }
 
   @Test
-  void aStoreThatFailsIsDown() {
+  void healthIsDownWhenStoreFails() {
     LockStore store = InMemoryLockStore.create();
-    assertThat(health(store, LIMIT).getStatus()).isEqualTo(Status.UP);
-    store.close().block(LIMIT);
-    assertThat(health(store, LIMIT).getStatus()).isEqualTo(Status.DOWN);
+    assertThat(health(store, TIMEOUT).getStatus()).isEqualTo(Status.UP);
+    store.close().block(TIMEOUT);
+    assertThat(health(store, TIMEOUT).getStatus()).isEqualTo(Status.DOWN);
   }
 
   @Test
-  void aStoreThatDoesNotAnswerIsDown() {
+  void healthIsDownWhenStoreTimesOut() {
     LockStore store = mock(LockStore.class);
     when(store.health()).thenReturn(Mono.never());
     Health health = health(store, Duration.ofMillis(20));
@@ -156,10 +156,10 @@ class ActuatorTest {
   }
 
   @Test
-  void aStoreWithoutHealthIsUnknown() {
+  void healthIsUnknownWhenStoreReportsNothing() {
     LockStore store = mock(LockStore.class);
     when(store.health()).thenReturn(Mono.empty());
-    assertThat(health(store, LIMIT).getStatus()).isEqualTo(Status.UNKNOWN);
+    assertThat(health(store, TIMEOUT).getStatus()).isEqualTo(Status.UNKNOWN);
   }
 
   private final ApplicationContextRunner runner =
@@ -172,7 +172,7 @@ class ActuatorTest {
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 
   @Test
-  void eachOfSeveralStoresHasItsHealth() {
+  void eachStoreHasItsOwnHealthContributor() {
     runner
         .withBean(
             "other",
@@ -187,13 +187,13 @@ class ActuatorTest {
   }
 
   @Test
-  void theHealthCanBeSwitchedOff() {
+  void healthIndicatorCanBeDisabled() {
     runner
         .withPropertyValues("management.health.monolock.enabled=false")
         .run(context -> assertThat(context).doesNotHaveBean(ReactiveHealthContributor.class));
   }
 
-  private record Ids(Set<Long> ids) implements LockObserver {
+  private record IdRecorder(Set<Long> ids) implements LockObserver {
     @Override
     public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
       ids.add(id);
@@ -201,7 +201,7 @@ class ActuatorTest {
   }
 
   @Configuration(proxyBeanMethods = false)
-  static class FurtherLockers {
+  static class AdditionalLockers {
     @Bean(defaultCandidate = false)
     ReactiveLocker reports(ReactiveLocker.Builder builder) {
       return builder.build();
@@ -214,18 +214,18 @@ class ActuatorTest {
   }
 
   @Test
-  void eachLockOfSeveralLockersIsListedOnceWithTheIdThatObserversGet() {
+  void locksOfAllLockersAreListedOnceWithObserverIds() {
     Set<Long> ids = ConcurrentHashMap.newKeySet();
     runner
-        .withUserConfiguration(FurtherLockers.class)
-        .withBean(LockObserver.class, () -> new Ids(ids))
+        .withUserConfiguration(AdditionalLockers.class)
+        .withBean(LockObserver.class, () -> new IdRecorder(ids))
         .withPropertyValues("management.endpoints.web.exposure.include=locks")
         .run(
             context -> {
               for (String name : List.of("monolockLocker", "reports", "reentrant")) {
-                context.getBean(name, ReactiveLocker.class).acquire(name, LONG).block(LIMIT);
+                context.getBean(name, ReactiveLocker.class).acquire(name, LONG_TTL).block(TIMEOUT);
               }
-              await().atMost(LIMIT).until(() -> ids.size() == 3);
+              await().atMost(TIMEOUT).until(() -> ids.size() == 3);
               assertThat(context.getBean(LocksEndpoint.class).locks().locks())
                   .extracting(LocksEndpoint.LockInUse::id)
                   .containsExactlyInAnyOrderElementsOf(ids);
@@ -233,7 +233,7 @@ class ActuatorTest {
   }
 
   @Test
-  void theEndpointIsThereOnlyIfItIsExposed() {
+  void endpointExistsOnlyIfExposed() {
     runner.run(context -> assertThat(context).doesNotHaveBean(LocksEndpoint.class));
     runner
         .withPropertyValues("management.endpoints.web.exposure.include=locks")
@@ -241,28 +241,28 @@ class ActuatorTest {
   }
 
   @Test
-  void warningsAreShownAndNeverTakeTheStoreDown() {
+  void warningsAreShownWhileHealthStaysUp() {
     LockStore store = mock(LockStore.class);
     when(store.health()).thenReturn(InMemoryLockStore.create().health());
     for (Flux<String> end :
         List.<Flux<String>>of(
             Flux.empty(), Flux.never(), Flux.error(new IllegalStateException()))) {
       when(store.warnings()).thenReturn(Flux.just("evicts keys").concatWith(end));
-      StepVerifier.withVirtualTime(() -> new StoreHealthIndicator(store, LIMIT).health())
-          .thenAwait(LIMIT)
+      StepVerifier.withVirtualTime(() -> new StoreHealthIndicator(store, TIMEOUT).health())
+          .thenAwait(TIMEOUT)
           .assertNext(
               health -> {
                 assertThat(health.getStatus()).isEqualTo(Status.UP);
                 assertThat(health.getDetails()).containsEntry("warnings", List.of("evicts keys"));
               })
           .expectComplete()
-          .verify(LIMIT);
+          .verify(TIMEOUT);
     }
   }
 
   @Test
-  void forceReleaseIsOffEvenIfTheEndpointIsExposed() {
-    Lock lock = locker().acquire("kept", LONG).block(LIMIT);
+  void forceReleaseIsDisabledByDefault() {
+    Lock lock = locker().acquire("kept", LONG_TTL).block(TIMEOUT);
 
     app.client()
         .delete()
@@ -273,18 +273,18 @@ class ActuatorTest {
         .expectBody(String.class)
         .value(body -> assertThat(body).contains("monolock.endpoint.force-release-enabled"));
 
-    assertThat(lock.release().block(LIMIT)).isTrue();
+    assertThat(lock.release().block(TIMEOUT)).isTrue();
   }
 
   @Test
-  void aSlowScanEndsAsATruncatedListing() {
+  void slowScanReturnsTruncatedListing() {
     ReactiveLocker slow = mock(ReactiveLocker.class);
     when(slow.list("order:")).thenReturn(Flux.never());
 
     StepVerifier.withVirtualTime(() -> StoredLocks.list(slow, "order:", 1))
-        .thenAwait(LIMIT)
+        .thenAwait(TIMEOUT)
         .expectNext(new StoredLocks.Listing(List.of(), true))
         .expectComplete()
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 }

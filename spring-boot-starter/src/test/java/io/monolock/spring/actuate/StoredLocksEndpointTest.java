@@ -82,7 +82,7 @@ class StoredLocksEndpointTest {
   }
 
   @Test
-  void theListingShowsHoldersButNoTokensOrAuxiliaryKeys() {
+  void listingShowsHoldersButNoTokensOrAuxiliaryKeys() {
     Lock writer = otherInstance.acquire("order:1", OPTIONS.fenced(true)).block();
     Lock reader = otherInstance.acquire("order:2", OPTIONS.shared(true)).block();
     otherInstance.acquire("invoice:1", OPTIONS).block();
@@ -99,7 +99,7 @@ class StoredLocksEndpointTest {
   }
 
   @Test
-  void oneKeyCanBeViewedAndForceReleased() {
+  void singleKeyCanBeViewedAndForceReleased() {
     String key = "files/a b+c,d;*[1]";
     Lock lock = otherInstance.acquire(key, OPTIONS).block();
     otherInstance.acquire(key + "/child", OPTIONS).block();
@@ -132,12 +132,12 @@ class StoredLocksEndpointTest {
     "prefix=a&key=a, not both",
     "key=a&locker=other, monolockLocker"
   })
-  void aBadQueryIsExplained(String query, String explanation) {
+  void invalidQueryIsRejectedWithExplanation(String query, String explanation) {
     assertThat(get(400, "locks?" + query)).contains(explanation);
   }
 
   @Test
-  void healthReportsAnEvictingPolicy(RedisServer redis) {
+  void healthWarnsAboutEvictionPolicy(RedisServer redis) {
     redis.configure("maxmemory", "1gb");
     redis.configure("maxmemory-policy", "allkeys-lru");
 
@@ -155,7 +155,7 @@ class StoredLocksEndpointTest {
     "SET blocked secret, true, unknown, another client's lock",
     "SET blocked secretsecretsecretsecretsecret, false, exclusive, has no TTL"
   })
-  void otherDataAtAKeyIsExplainedWithoutItsValue(
+  void nonLockDataIsExplainedWithoutItsValue(
       String command, boolean expires, String mode, String explanation, RedisServer redis) {
     redis.command("DEL", "blocked");
     redis.command(command.split(" "));
@@ -169,7 +169,7 @@ class StoredLocksEndpointTest {
   }
 
   @Test
-  void aLockThatCannotBeListedIsNotCalledApplicationData(RedisServer redis) {
+  void unlistableLockIsNotReportedAsApplicationData(RedisServer redis) {
     otherInstance.acquire("unlisted", OPTIONS).block();
     redis.command("ACL", "SETUSER", "default", "-scan");
     try {

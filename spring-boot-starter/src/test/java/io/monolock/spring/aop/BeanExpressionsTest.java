@@ -49,7 +49,7 @@ class BeanExpressionsTest {
   }
 
   @Test
-  void expressionsAreEvaluatedAndMayReferToTheirOwnBean() {
+  void expressionsAreEvaluatedAndMayReferToDeclaringBean() {
     runner
         .withBean("jobs", Jobs.class)
         .run(
@@ -67,24 +67,30 @@ class BeanExpressionsTest {
     void job() {}
   }
 
-  static class Null {
+  static class NullValue {
     @Locked(key = "#{systemProperties['unset']}")
     void job() {}
   }
 
-  static class NotText {
+  static class NonStringValue {
     @Locked(key = "#{@region}")
     void job() {}
   }
 
-  static class Parameter {
+  static class ParameterReference {
     @Locked(key = "order:#{#p0}")
     void job(int id) {}
   }
 
   @ParameterizedTest
-  @ValueSource(classes = {UnknownBean.class, Null.class, NotText.class, Parameter.class})
-  void expressionWithoutAUsableValueFailsAtStartup(Class<?> type) {
+  @ValueSource(
+      classes = {
+        UnknownBean.class,
+        NullValue.class,
+        NonStringValue.class,
+        ParameterReference.class
+      })
+  void expressionWithoutUsableValueFailsAtStartup(Class<?> type) {
     runner
         .withBean(type)
         .run(

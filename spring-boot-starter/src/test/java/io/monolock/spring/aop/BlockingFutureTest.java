@@ -65,7 +65,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void methodAndTheCallersStagesRunOnThreadsThatMayBlock() throws Exception {
+  void methodAndCallerStagesRunOnThreadsThatMayBlock() throws Exception {
     CompletableFuture<Void> proceed = new CompletableFuture<>();
     CompletableFuture<Boolean> inMethod =
         reports.write(
@@ -83,7 +83,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void cancelledCallKeepsTheLockUntilTheMethodReturns() throws Exception {
+  void cancelledCallKeepsLockUntilMethodReturns() throws Exception {
     CompletableFuture<Void> entered = new CompletableFuture<>();
     CompletableFuture<Void> proceed = new CompletableFuture<>();
     CompletableFuture<String> result = new CompletableFuture<>();
@@ -105,7 +105,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void callThatIsCancelledAtAnyMomentLeavesNoLock() {
+  void cancellationAtAnyMomentLeavesNoLock() {
     for (int i = 0; i < 300; i++) {
       CompletableFuture<Object> call = reports.write(CompletableFuture::new);
       for (int spins = 0; spins < i * 100; spins++) {
@@ -118,7 +118,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void asyncMethodRunsOnItsExecutorAndHoldsTheLockUntilItsFutureCompletes() throws Exception {
+  void asyncMethodRunsOnExecutorAndHoldsLockUntilFutureCompletes() throws Exception {
     CompletableFuture<String> thread = new CompletableFuture<>();
     CompletableFuture<String> result = new CompletableFuture<>();
     CompletableFuture<String> call =
@@ -137,7 +137,7 @@ class BlockingFutureTest {
   }
 
   @Test
-  void asyncMethodPassesOnTheErrorOfItsFuture() {
+  void asyncMethodPropagatesFutureError() {
     var call = async.write(() -> CompletableFuture.failedFuture(new ArithmeticException()));
 
     assertThatThrownBy(call::get).hasCauseInstanceOf(ArithmeticException.class);

@@ -39,7 +39,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** A lock that is taken inside a JDBC transaction belongs to that transaction. */
+/** A lock that is acquired inside a JDBC transaction belongs to that transaction. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class CallerTransactionTest {
 
@@ -50,9 +50,9 @@ class CallerTransactionTest {
           .generateUniqueName(true)
           .build();
   private final JdbcTemplate jdbc = new JdbcTemplate(database);
-  private final ApplicationContext application = instance();
+  private final ApplicationContext application = startInstance();
   private final Accounts accounts = application.getBean(Accounts.class);
-  private final Accounts elsewhere = instance().getBean(Accounts.class);
+  private final Accounts otherInstance = startInstance().getBean(Accounts.class);
 
   /** Its manager is not a bean, so only the synchronization can veto a commit. */
   private final TransactionTemplate template =
@@ -144,7 +144,7 @@ class CallerTransactionTest {
     }
   }
 
-  private ApplicationContext instance(String... properties) {
+  private ApplicationContext startInstance(String... properties) {
     return instances.start(
         context -> {
           context.registerBean(
@@ -161,7 +161,7 @@ class CallerTransactionTest {
   }
 
   @AfterEach
-  void nothingIsLeftBehind() {
+  void assertNoLocksOrResourcesRemain() {
     assertThat(TransactionSynchronizationManager.getResourceMap()).isEmpty();
     await().until(() -> application.getBean(ReactiveLocker.class).activity().isEmpty());
   }
@@ -185,14 +185,14 @@ class CallerTransactionTest {
   }
 
   /** The extension finds the key missing, as the next refresh would. */
-  private void lose(Lock lock) {
+  private void loseLock(Lock lock) {
     instances.redis.command("DEL", "a");
     lock.extend(Duration.ofMinutes(1)).onErrorComplete().toFuture().join();
   }
 
   private void depositAndLoseLock() {
     deposit();
-    lose(BlockingLock.current().orElseThrow().reactive());
+    loseLock(BlockingLock.current().orElseThrow().reactive());
   }
 
   private static void register(TransactionSynchronization callback) {
@@ -200,8 +200,8 @@ class CallerTransactionTest {
   }
 
   @Test
-  void instancesLoseNoUpdatesWhenTheirCallersCommit() {
-    Flux.just(accounts, elsewhere)
+  void instancesLoseNoUpdatesWhenCallersCommit() {
+    Flux.just(accounts, otherInstance)
         .repeat(29)
         .flatMap(
             each ->
@@ -214,7 +214,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void keysStayLockedUntilTheCommitOrTheRollback() {
+  void keysStayLockedUntilCommitOrRollback() {
     for (boolean commits : List.of(true, false)) {
       template.executeWithoutResult(
           status -> {
@@ -231,7 +231,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void lockOfAFailedCallStaysUntilTheTransactionEnds() {
+  void failedCallKeepsLockUntilTransactionEnds() {
     inTransaction(
         () -> {
           Runnable fails = () -> Integer.parseInt("x");
@@ -242,7 +242,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void laterAndNestedCallsReuseTheLock() {
+  void laterAndNestedCallsReuseLock() {
     inTransaction(
         () -> {
           accounts.pay(this::deposit);
@@ -258,7 +258,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void skipStillSkipsABusyKeyANestedCallAndAMinimumHold() {
+  void skipAppliesToBusyKeyNestedCallAndMinimumHold() {
     inTransaction(
         () -> {
           accounts.skipIfBusy(() -> accounts.skipIfBusy(this::deposit));
@@ -267,14 +267,14 @@ class CallerTransactionTest {
           accounts.hourly(this::deposit);
           assertThatThrownBy(accounts::hourlyOrFail).isInstanceOf(LockNotAcquiredException.class);
         });
-    inTransaction(() -> elsewhere.skipIfBusy(this::deposit));
+    inTransaction(() -> otherInstance.skipIfBusy(this::deposit));
 
     assertThat(balance()).isOne();
     assertThat(instances.redis.commandAsLong("TTL", "a")).isGreaterThan(3_000);
   }
 
   @Test
-  void lossAfterTheCallVetoesTheCommit() {
+  void lossAfterCallVetoesCommit() {
     ReactiveLocker locker = application.getBean(ReactiveLocker.class);
 
     assertThatThrownBy(
@@ -289,7 +289,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void lossThatTheCallerCatchesVetoesTheCommit() {
+  void lossCaughtByCallerVetoesCommit() {
     for (Runnable call :
         List.<Runnable>of(
             () -> accounts.lock(List.of("a"), this::depositAndLoseLock),
@@ -304,7 +304,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void lossInACallbackBeforeTheCommitVetoesIt() {
+  void lossInBeforeCommitCallbackVetoesCommit() {
     Runnable losesItsLock = () -> accounts.lock(List.of("a"), this::depositAndLoseLock);
     TransactionSynchronization callback =
         new TransactionSynchronization() {
@@ -320,7 +320,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void methodThatOptsOutAndIsNotTransactionalLeavesTheDecisionToTheCaller() {
+  void lossInOptedOutNonTransactionalMethodDoesNotVetoCommit() {
     inTransaction(
         () ->
             assertThatThrownBy(() -> accounts.lockAndRelease(this::depositAndLoseLock))
@@ -330,8 +330,8 @@ class CallerTransactionTest {
   }
 
   @Test
-  void optOutsPermitsAndSeparateTransactionsReleaseWhenTheMethodEnds() {
-    Accounts optedOut = instance("monolock.hold-until-commit=false").getBean(Accounts.class);
+  void optOutsPermitsAndSeparateTransactionsReleaseAtMethodEnd() {
+    Accounts optedOut = startInstance("monolock.hold-until-commit=false").getBean(Accounts.class);
 
     inTransaction(
         () -> {
@@ -349,7 +349,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void newTransactionFailsAtOnceOnAKeyOfTheSuspendedOne() {
+  void newTransactionFailsFastOnKeyOfSuspendedTransaction() {
     inTransaction(
         () -> {
           accounts.pay(() -> {});
@@ -369,7 +369,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void callbacksAfterTheCommitCanLockTheSameKey() {
+  void afterCommitCallbacksCanLockSameKey() {
     inTransaction(
         () -> {
           register(
@@ -391,7 +391,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void writeAfterAReadReplacesTheReadLock() {
+  void writeAfterReadReplacesReadLock() {
     inTransaction(
         () -> {
           accounts.read(() -> {});
@@ -404,9 +404,9 @@ class CallerTransactionTest {
   }
 
   @Test
-  void fencedCallGetsATokenWhateverTheTransactionHeldBefore() {
+  void fencedCallGetsFencingTokenRegardlessOfEarlierLocks() {
     List<Long> tokens = new ArrayList<>();
-    tokens.add(elsewhere.fencingToken(List.of("a", "b")));
+    tokens.add(otherInstance.fencingToken(List.of("a", "b")));
 
     inTransaction(
         () -> {
@@ -415,7 +415,7 @@ class CallerTransactionTest {
           tokens.add(accounts.fencingToken(List.of("a", "b")));
           assertThat(accounts.fencingToken(List.of("b"))).isEqualTo(tokens.get(2));
         });
-    tokens.add(elsewhere.fencingToken(List.of("a", "b")));
+    tokens.add(otherInstance.fencingToken(List.of("a", "b")));
 
     assertThat(tokens).isSorted();
     assertThat(tokens.get(1)).isGreaterThan(tokens.get(0)).isLessThan(tokens.get(3));
@@ -423,7 +423,7 @@ class CallerTransactionTest {
   }
 
   @Test
-  void reentrantLockerNestsInAndAroundTheTransaction() {
+  void reentrantLockerNestsInsideAndAroundTransaction() {
     BlockingLocker blocking =
         BlockingLocker.of(application.getBean("reentrant", ReactiveLocker.class));
     Runnable programmatic = () -> assertThat(blocking.tryWithLock("a", lock -> 1)).contains(1);

@@ -39,18 +39,18 @@ import reactor.core.publisher.Sinks;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class CancelDuringCommitTest {
 
-  /** Commits when the test says so. */
-  static class SlowCommits extends R2dbcTransactionManager {
+  /** Delays each commit until {@code proceed} completes. */
+  static class GatedTransactionManager extends R2dbcTransactionManager {
     volatile Sinks.Empty<Void> proceed = Sinks.empty();
 
-    SlowCommits() {
+    GatedTransactionManager() {
       super(R2dbcBank.newDatabase());
     }
 
     @Override
     protected Mono<Void> doCommit(
-        TransactionSynchronizationManager all, GenericReactiveTransaction status) {
-      return proceed.asMono().then(Mono.defer(() -> super.doCommit(all, status)));
+        TransactionSynchronizationManager synchronizations, GenericReactiveTransaction status) {
+      return proceed.asMono().then(Mono.defer(() -> super.doCommit(synchronizations, status)));
     }
   }
 
@@ -102,15 +102,16 @@ class CancelDuringCommitTest {
 
   private final Instances instances = new Instances();
   private final ApplicationContext application =
-      instances.start(context -> context.register(SlowCommits.class, Orders.class));
+      instances.start(context -> context.register(GatedTransactionManager.class, Orders.class));
   private final Orders orders = application.getBean(Orders.class);
-  private final SlowCommits commits = application.getBean(SlowCommits.class);
+  private final GatedTransactionManager transactionManager =
+      application.getBean(GatedTransactionManager.class);
   private final ReactiveLocker locker = application.getBean(ReactiveLocker.class);
 
   @AfterEach
-  void commitReleasesEverything() {
-    commits.proceed.tryEmitEmpty();
-    commits.proceed = Sinks.empty();
+  void finishCommitAndAwaitRelease() {
+    transactionManager.proceed.tryEmitEmpty();
+    transactionManager.proceed = Sinks.empty();
     await().until(() -> locker.activity().isEmpty() && !instances.isLocked("a"));
   }
 
@@ -125,12 +126,12 @@ class CancelDuringCommitTest {
         new TransactionSynchronization() {
           @Override
           public Mono<Void> beforeCommit(boolean readOnly) {
-            return commits.proceed.asMono();
+            return transactionManager.proceed.asMono();
           }
         };
     Mono<?> slowCommit =
         TransactionSynchronizationManager.forCurrentTransaction()
-            .doOnNext(all -> all.registerSynchronization(slowCallback));
+            .doOnNext(synchronizations -> synchronizations.registerSynchronization(slowCallback));
     return Stream.of(
         named("Mono", orders.pay(Mono.empty())),
         named("Flux", orders.rows()),
@@ -148,7 +149,9 @@ class CancelDuringCommitTest {
             orders.lock(
                 "a",
                 Mono.delay(Duration.ofMillis(1))
-                    .then(TransactionalOperator.create(commits).transactional(Mono.empty())))),
+                    .then(
+                        TransactionalOperator.create(transactionManager)
+                            .transactional(Mono.empty())))),
         named("nested lock", orders.lock("a", orders.lock("b", transaction))),
         named("REQUIRES_NEW", orders.inTransaction(orders.paySeparately())),
         named(
@@ -161,20 +164,20 @@ class CancelDuringCommitTest {
 
   @ParameterizedTest
   @MethodSource("calls")
-  void nextCallerWaitsForTheCommit(Publisher<?> call) {
+  void nextCallerWaitsForCommit(Publisher<?> call) {
     Disposable caller = Flux.from(call).subscribe();
-    await().until(() -> commits.proceed.currentSubscriberCount() == 1);
+    await().until(() -> transactionManager.proceed.currentSubscriberCount() == 1);
 
     caller.dispose();
 
-    LockOptions briefly = locker.defaults().waitAtMost(Duration.ofMillis(200));
-    assertThatThrownBy(locker.withLock("a", briefly, Mono.empty())::block)
+    LockOptions shortWait = locker.defaults().waitAtMost(Duration.ofMillis(200));
+    assertThatThrownBy(locker.withLock("a", shortWait, Mono.empty())::block)
         .isInstanceOf(LockException.class);
     assertThat(instances.isLocked("a")).isTrue();
   }
 
   @Test
-  void singleAttemptSucceedsAfterACallThatWasCancelledBeforeItsCommit() {
+  void singleAttemptSucceedsAfterCancellationBeforeCommit() {
     Sinks.Empty<Void> work = Sinks.empty();
     Disposable caller = orders.pay(work.asMono()).subscribe();
     await().until(() -> work.currentSubscriberCount() == 1);
@@ -185,12 +188,12 @@ class CancelDuringCommitTest {
   }
 
   @Test
-  void transactionThatIsCancelledWhileSuspendedReleasesItsLocks() {
+  void transactionCancelledWhileSuspendedReleasesLocks() {
     Disposable caller =
         orders
             .inTransaction(orders.pay(Mono.empty()).then(orders.inNewTransaction(Mono.empty())))
             .subscribe();
-    await().until(() -> commits.proceed.currentSubscriberCount() == 1);
+    await().until(() -> transactionManager.proceed.currentSubscriberCount() == 1);
 
     caller.dispose();
 

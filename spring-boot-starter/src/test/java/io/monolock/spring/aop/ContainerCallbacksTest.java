@@ -123,7 +123,7 @@ class ContainerCallbacksTest {
   }
 
   @Test
-  void methodThatIsNotACallbackIsAccepted() {
+  void nonCallbackMethodIsAccepted() {
     runner
         .withUserConfiguration(NoDestroyMethod.class, Service.class)
         .run(context -> assertThat(context).hasNotFailed());

@@ -19,9 +19,9 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** A lock that a transaction keeps only by default does not make calls fail needlessly. */
+/** A lock that is held until commit only by default causes no avoidable failures. */
 @ExtendWith(OutputCaptureExtension.class)
-class DefaultHoldUntilCommitTest extends JdbcShop {
+class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
 
@@ -34,35 +34,37 @@ class DefaultHoldUntilCommitTest extends JdbcShop {
         "monolock.max-hold=1h");
   }
 
-  private Runnable pass(int seconds) {
+  private Runnable advanceSeconds(int seconds) {
     return () -> time.advanceTimeBy(Duration.ofSeconds(seconds));
   }
 
   private void commit(Runnable... steps) {
-    shop.inTransaction(() -> Stream.of(steps).forEach(Runnable::run));
+    service.inTransaction(() -> Stream.of(steps).forEach(Runnable::run));
   }
 
-  private Runnable limited(boolean fixedLease, int seconds) {
-    return fixedLease ? () -> shop.fixedLease(pass(seconds)) : () -> shop.capped(pass(seconds));
+  private Runnable timeLimitedCall(boolean fixedLease, int seconds) {
+    return fixedLease
+        ? () -> service.fixedLease(advanceSeconds(seconds))
+        : () -> service.capped(advanceSeconds(seconds));
   }
 
   private void lockA() {
-    shop.lock("a", NOTHING);
+    service.lock("a", NO_OP);
   }
 
   private List<Runnable> callsThatProtectData() {
     return List.of(
-        () -> shop.transactional(NOTHING),
-        shop::explicit,
-        shop::read,
-        () -> shop.lock("a", () -> shop.transactional(NOTHING)));
+        () -> service.transactional(NO_OP),
+        service::explicit,
+        service::read,
+        () -> service.lock("a", () -> service.transactional(NO_OP)));
   }
 
   @Test
-  void readOnlyTransactionKeepsTheLockOnlyForNestedCalls() {
-    shop.inReadOnlyTransaction(
+  void readOnlyTransactionKeepsLockOnlyForNestedCalls() {
+    service.inReadOnlyTransaction(
         () -> {
-          shop.lock(
+          service.lock(
               "a",
               () -> {
                 lockA();
@@ -86,56 +88,62 @@ class DefaultHoldUntilCommitTest extends JdbcShop {
           call.run();
           assertThat(isHeld("a")).isTrue();
           assertThat(blocking.tryWithLock("a", lock -> 1)).isEmpty();
-          assertThatThrownBy(() -> shop.inNewTransaction(this::lockA))
+          assertThatThrownBy(() -> service.inNewTransaction(this::lockA))
               .hasMessageContaining("suspended transaction");
         };
-    shop.inReadOnlyTransaction(check);
-    shop.inTransaction(check);
+    service.inReadOnlyTransaction(check);
+    service.inTransaction(check);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void transactionCanOutlastTheLimitOfTheMethod(boolean fixedLease) {
+  void transactionCanOutlastMethodHoldLimit(boolean fixedLease) {
     startInVirtualTime();
 
     commit(
-        limited(fixedLease, 58),
-        pass(600),
-        limited(fixedLease, 58),
-        pass(3_500),
+        timeLimitedCall(fixedLease, 58),
+        advanceSeconds(600),
+        timeLimitedCall(fixedLease, 58),
+        advanceSeconds(3_500),
         () -> assertThat(isHeld("a")).isTrue());
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void limitOfTheMethodAppliesToItsFirstAndToALaterCall(boolean fixedLease) {
+  void methodHoldLimitAppliesToFirstAndLaterCalls(boolean fixedLease) {
     startInVirtualTime();
 
-    assertThatThrownBy(() -> commit(limited(fixedLease, 61))).isInstanceOf(LockLostException.class);
-    assertThatThrownBy(() -> commit(limited(fixedLease, 1), pass(600), limited(fixedLease, 61)))
+    assertThatThrownBy(() -> commit(timeLimitedCall(fixedLease, 61)))
+        .isInstanceOf(LockLostException.class);
+    assertThatThrownBy(
+            () ->
+                commit(
+                    timeLimitedCall(fixedLease, 1),
+                    advanceSeconds(600),
+                    timeLimitedCall(fixedLease, 61)))
         .isInstanceOf(LockLostException.class);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void defaultMaxHoldLimitsTheWaitForTheCommit(boolean fixedLease) {
+  void defaultMaxHoldLimitsTimeUntilCommit(boolean fixedLease) {
     startInVirtualTime();
 
-    assertThatThrownBy(() -> commit(limited(fixedLease, 1), pass(3_601)))
+    assertThatThrownBy(() -> commit(timeLimitedCall(fixedLease, 1), advanceSeconds(3_601)))
         .isInstanceOf(LockLostException.class)
         .hasMessageContaining("MAX_HOLD");
   }
 
   @Test
-  void suspendingCallsBorrowTheLockWithOneWarning(CapturedOutput output) {
+  void suspendingCallsBorrowLockWithOneWarning(CapturedOutput output) {
     commit(
         this::lockA,
-        () -> shop.outsideTransaction(this::lockA),
-        () -> shop.inNewTransaction(() -> shop.inNewTransaction(this::lockA)),
+        () -> service.outsideTransaction(this::lockA),
+        () -> service.inNewTransaction(() -> service.inNewTransaction(this::lockA)),
         () ->
-            shop.inNewTransaction(
+            service.inNewTransaction(
                 () -> {
-                  shop.lock(List.of("a", "b"), NOTHING);
+                  service.lock(List.of("a", "b"), NO_OP);
                   assertThat(isHeld("b")).isTrue();
                 }),
         () -> assertThat(List.of("a", "b")).filteredOn(this::isHeld).containsExactly("a"));
@@ -147,7 +155,7 @@ class DefaultHoldUntilCommitTest extends JdbcShop {
   }
 
   @Test
-  void blockingLockerBorrowsTheLockAndWarnsOnlyAcrossTransactions(CapturedOutput output) {
+  void blockingLockerBorrowsLockAndWarnsOnlyAcrossTransactions(CapturedOutput output) {
     Runnable scope =
         () ->
             assertThat(blocking.interruptOnLoss(true).tryWithLock("a", BlockingLock::isValid))
@@ -156,7 +164,7 @@ class DefaultHoldUntilCommitTest extends JdbcShop {
     commit(this::lockA, scope, scope, () -> assertThat(isHeld("a")).isTrue());
     assertThat(warnings(output)).isEmpty();
 
-    commit(this::lockA, () -> shop.inNewTransaction(scope));
+    commit(this::lockA, () -> service.inNewTransaction(scope));
     assertThat(warnings(output)).singleElement().asString().contains("BlockingLocker", "[a]");
   }
 
@@ -168,34 +176,35 @@ class DefaultHoldUntilCommitTest extends JdbcShop {
           assertThat(blocking.tryAcquire("a")).isEmpty();
           assertThat(blocking.asLock("a").tryLock()).isFalse();
           for (Runnable call :
-              List.<Runnable>of(shop::fenced, shop::explicit, () -> shop.transactional(NOTHING))) {
-            assertThatThrownBy(() -> shop.inNewTransaction(call))
+              List.<Runnable>of(
+                  service::fenced, service::explicit, () -> service.transactional(NO_OP))) {
+            assertThatThrownBy(() -> service.inNewTransaction(call))
                 .hasMessageContaining("suspended transaction");
           }
-          assertThatThrownBy(shop::separate).hasMessageContaining("suspended transaction");
+          assertThatThrownBy(service::separate).hasMessageContaining("suspended transaction");
         });
   }
 
   @Test
-  void lockIsNotLentWhileACallUsesIt() {
+  void lockIsNotLentWhileInUse() {
     commit(
-        () -> shop.lock("a", () -> assertThat(blocking.tryWithLock("a", lock -> 1)).isEmpty()),
+        () -> service.lock("a", () -> assertThat(blocking.tryWithLock("a", lock -> 1)).isEmpty()),
         () ->
             blocking.withLock(
                 "a", outer -> assertThat(blocking.tryWithLock("a", lock -> 1)).isEmpty()));
   }
 
   @Test
-  void lossOfABorrowedLockVetoesBothTransactions() {
+  void lossOfBorrowedLockVetoesBothTransactions() {
     startInVirtualTime();
-    Runnable inner = () -> commit(this::lockA, pass(3_601));
+    Runnable inner = () -> commit(this::lockA, advanceSeconds(3_601));
 
     assertThatThrownBy(
             () ->
                 commit(
                     this::lockA,
                     () ->
-                        assertThatThrownBy(() -> shop.inNewTransaction(inner))
+                        assertThatThrownBy(() -> service.inNewTransaction(inner))
                             .isInstanceOf(LockLostException.class)))
         .isInstanceOf(LockLostException.class);
   }

@@ -39,10 +39,10 @@ class InterruptedTransactionTest {
   private final ReactiveLocker locker = application.getBean(ReactiveLocker.class);
 
   /** Adds the round trips that an embedded database lacks. */
-  static class RemoteDatabase extends R2dbcTransactionManager {
+  static class SlowRollbackTransactionManager extends R2dbcTransactionManager {
     private static final long serialVersionUID = 1;
 
-    RemoteDatabase() {
+    SlowRollbackTransactionManager() {
       super(R2dbcBank.newDatabase());
     }
 
@@ -94,7 +94,7 @@ class InterruptedTransactionTest {
     context.registerBean(
         LockerBuilderCustomizer.class, () -> builder -> builder.timer(time).publishOn(time));
     context.register(
-        RemoteDatabase.class,
+        SlowRollbackTransactionManager.class,
         Accounts.class,
         MonolockAutoConfiguration.class,
         LockedAutoConfiguration.class);
@@ -115,7 +115,7 @@ class InterruptedTransactionTest {
   }
 
   @Test
-  void transactionThatIsCancelledWhileSuspendedDoesNotKeepItsLock() {
+  void transactionCancelledWhileSuspendedDoesNotKeepLock() {
     var caller = payAndThen(accounts.inNewTransaction(Mono.never()));
     time.advanceTimeBy(SECOND);
 
@@ -126,7 +126,7 @@ class InterruptedTransactionTest {
   }
 
   @Test
-  void longInnerTransactionDoesNotCostTheOuterOneItsLock() {
+  void outerTransactionKeepsLockDuringLongInnerTransaction() {
     var caller = payAndThen(accounts.inNewTransaction(Mono.delay(MINUTE.multipliedBy(10))));
 
     time.advanceTimeBy(MINUTE.multipliedBy(9));
@@ -137,16 +137,16 @@ class InterruptedTransactionTest {
   }
 
   @Test
-  void transactionThatIsSilentAfterASuspensionCannotCommit() {
-    Mono<Long> silence = Mono.delay(MINUTE.multipliedBy(2));
-    var silent = payAndThen(accounts.inNewTransaction(Mono.empty()).then(silence));
+  void transactionIdleAfterSuspensionCannotCommit() {
+    Mono<Long> pause = Mono.delay(MINUTE.multipliedBy(2));
+    var idle = payAndThen(accounts.inNewTransaction(Mono.empty()).then(pause));
     time.advanceTimeBy(MINUTE.multipliedBy(3));
     var active =
         payAndThen(
-            accounts.inNewTransaction(Mono.empty()).then(accounts.pay(Mono.empty())).then(silence));
+            accounts.inNewTransaction(Mono.empty()).then(accounts.pay(Mono.empty())).then(pause));
     time.advanceTimeBy(MINUTE.multipliedBy(3));
 
-    assertThat(silent)
+    assertThat(idle)
         .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withCauseInstanceOf(LockLostException.class);
@@ -154,7 +154,7 @@ class InterruptedTransactionTest {
   }
 
   @Test
-  void retryAfterATimeoutIsNotSkippedBecauseOfItsOwnRollback() {
+  void retryAfterTimeoutIsNotSkippedDuringOwnRollback() {
     AtomicInteger attempts = new AtomicInteger();
     Mono<Void> hangsOnce =
         Mono.defer(() -> attempts.incrementAndGet() == 1 ? Mono.never() : Mono.empty());
@@ -188,7 +188,7 @@ class InterruptedTransactionTest {
   }
 
   @Test
-  void closingLockerAbortsACallAtTheCloseTimeout() {
+  void closingLockerAbortsCallAtCloseTimeout() {
     var caller = accounts.inTransaction(accounts.pay(Mono.never())).toFuture();
     time.advanceTimeBy(SECOND);
 

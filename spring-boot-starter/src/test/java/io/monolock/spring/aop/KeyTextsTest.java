@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.support.StaticListableBeanFactory;
 import reactor.core.publisher.Mono;
 
-/** Equal values have one text in a key, in every process; values that have none are refused. */
+/** Equal values convert to the same key text in every process; other values are rejected. */
 class KeyTextsTest {
 
   private static final Instant NOON = Instant.parse("2026-03-01T12:00:00.123Z");
@@ -40,13 +40,13 @@ class KeyTextsTest {
         .evaluate(this, new Object[] {value});
   }
 
-  private void hasText(Object value, String text) throws Exception {
+  private void assertKeyText(Object value, String text) throws Exception {
     assertThat(keys("#value", value)).containsExactly(text);
     assertThat(keys("'a:' + #value", value)).containsExactly("a:" + text);
     assertThat(keys("#value + ':a'", value)).containsExactly(text + ":a");
   }
 
-  private void hasNoText(Object value) {
+  private void assertRejected(Object value) {
     for (String expression : List.of("#value", "'a:' + #value", "#value + ':a'")) {
       assertThatThrownBy(() -> keys(expression, value))
           .isInstanceOf(IllegalArgumentException.class)
@@ -65,25 +65,25 @@ class KeyTextsTest {
   }
 
   @Test
-  void simpleValuesHaveOne() throws Exception {
-    hasText("b", "b");
-    hasText(7L, "7");
-    hasText(0.5, "0.5");
-    hasText(new UUID(1, 2), "00000000-0000-0001-0000-000000000002");
-    hasText(LocalDate.of(2026, 3, 1), "2026-03-01");
-    hasText(Hall.GREAT, "GREAT");
+  void simpleValuesAreConverted() throws Exception {
+    assertKeyText("b", "b");
+    assertKeyText(7L, "7");
+    assertKeyText(0.5, "0.5");
+    assertKeyText(new UUID(1, 2), "00000000-0000-0001-0000-000000000002");
+    assertKeyText(LocalDate.of(2026, 3, 1), "2026-03-01");
+    assertKeyText(Hall.GREAT, "GREAT");
   }
 
   @Test
-  void aDateHasTheSameOneInEveryTimeZone() throws Exception {
+  void dateTextIsIndependentOfTimeZone() throws Exception {
     TimeZone before = TimeZone.getDefault();
     try {
       for (String zone : List.of("UTC", "Asia/Tokyo")) {
         TimeZone.setDefault(TimeZone.getTimeZone(zone));
-        hasText(Date.from(NOON), "2026-03-01T12:00:00.123Z");
-        hasText(Timestamp.from(NOON), "2026-03-01T12:00:00.123Z");
-        hasText(java.sql.Date.valueOf("2026-03-01"), "2026-03-01");
-        hasText(java.sql.Time.valueOf("12:00:00"), "12:00:00");
+        assertKeyText(Date.from(NOON), "2026-03-01T12:00:00.123Z");
+        assertKeyText(Timestamp.from(NOON), "2026-03-01T12:00:00.123Z");
+        assertKeyText(java.sql.Date.valueOf("2026-03-01"), "2026-03-01");
+        assertKeyText(java.sql.Time.valueOf("12:00:00"), "12:00:00");
       }
     } finally {
       TimeZone.setDefault(before);
@@ -91,9 +91,9 @@ class KeyTextsTest {
   }
 
   @Test
-  void anAddressHasTheSameOneWithAndWithoutItsName() throws Exception {
-    hasText(address("shop.example"), "10.0.0.1");
-    hasText(address(null), "10.0.0.1");
+  void inetAddressTextIgnoresHostName() throws Exception {
+    assertKeyText(address("shop.example"), "10.0.0.1");
+    assertKeyText(address(null), "10.0.0.1");
   }
 
   private static InetAddress address(String name) throws UnknownHostException {
@@ -105,16 +105,16 @@ class KeyTextsTest {
   private record Labelled(String status) {}
 
   @Test
-  void otherObjectsHaveNone() {
-    hasNoText(new Order());
-    hasNoText(new Labelled("new"));
-    hasNoText(Calendar.getInstance());
-    hasNoText(new byte[] {1, 2, 3});
+  void objectsWithoutStableTextAreRejected() {
+    assertRejected(new Order());
+    assertRejected(new Labelled("new"));
+    assertRejected(Calendar.getInstance());
+    assertRejected(new byte[] {1, 2, 3});
   }
 
-  /** Their order may differ, and {@code 'a:1,2'} would not exclude {@code 'a:1'}. */
+  /** The order of the elements may differ, and {@code 'a:1,2'} would not exclude {@code 'a:1'}. */
   @Test
-  void severalValuesAreNotPartOfOneText() throws Exception {
+  void collectionYieldsSeveralKeysAndCannotBeConcatenated() throws Exception {
     assertThat(keys("#value", List.of(1, 2))).containsExactly("1", "2");
     assertThat(keys("#value.!['a:' + #this]", List.of(1, 2))).containsExactly("a:1", "a:2");
     assertThatThrownBy(() -> keys("'a:' + #value", List.of(1, 2)))
@@ -122,7 +122,7 @@ class KeyTextsTest {
   }
 
   @Test
-  void whatIsNoTextIsConvertedAsEver() throws Exception {
+  void methodArgumentsInExpressionsAreStillConverted() throws Exception {
     assertThat(keys("'abc'.substring(#value)", "1")).containsExactly("bc");
     assertThat(keys("'order:'.concat(#value)", 7L)).containsExactly("order:7");
   }

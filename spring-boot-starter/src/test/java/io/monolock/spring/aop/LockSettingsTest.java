@@ -20,7 +20,7 @@ import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.mock.env.MockEnvironment;
 import reactor.core.publisher.Mono;
 
-/** Which options an annotation sets, and which it leaves to the locker. */
+/** An annotation overrides the options that it sets and inherits the rest from the locker. */
 class LockSettingsTest {
 
   private final LockOptions defaults =
@@ -53,7 +53,7 @@ class LockSettingsTest {
     return Mono.empty();
   }
 
-  private LockOptions of(String method) throws NoSuchMethodException {
+  private LockOptions optionsFor(String method) throws NoSuchMethodException {
     MockEnvironment environment =
         new MockEnvironment().withProperty("max", "13s").withProperty("node", "7");
     return LockSettings.parse(
@@ -63,13 +63,13 @@ class LockSettingsTest {
   }
 
   @Test
-  void whatIsNotSetIsTheLockers() throws Exception {
-    assertThat(of("nothing")).isSameAs(defaults);
+  void unsetAttributesInheritLockerDefaults() throws Exception {
+    assertThat(optionsFor("nothing")).isSameAs(defaults);
   }
 
   @Test
-  void whatIsSetReplacesTheLockers() throws Exception {
-    assertThat(of("everything"))
+  void attributesOverrideLockerDefaults() throws Exception {
+    assertThat(optionsFor("everything"))
         .usingRecursiveComparison()
         .isEqualTo(
             defaults
@@ -95,11 +95,11 @@ class LockSettingsTest {
   }
 
   @Test
-  void keysMayHaveSeveralHolders() throws Exception {
-    assertThat(of("read")).usingRecursiveComparison().isEqualTo(defaults.shared(true));
-    assertThat(of("render").permits()).isEqualTo(5);
-    assertThat(of("render").weight()).isEqualTo(3);
-    assertThat(of("render").fair()).isTrue();
+  void sharedPermitsWeightAndFairAreApplied() throws Exception {
+    assertThat(optionsFor("read")).usingRecursiveComparison().isEqualTo(defaults.shared(true));
+    assertThat(optionsFor("render").permits()).isEqualTo(5);
+    assertThat(optionsFor("render").weight()).isEqualTo(3);
+    assertThat(optionsFor("render").fair()).isTrue();
   }
 
   @Locked(keys = "'a'", onBusy = Locked.OnBusy.SKIP)
@@ -113,14 +113,17 @@ class LockSettingsTest {
   }
 
   @Test
-  void whatMayBeSkippedIsAttemptedOnceUnlessTheAnnotationSaysOtherwise() throws Exception {
-    assertThat(of("skipped").waitAtMost()).isZero();
-    assertThat(of("skippedLater").waitAtMost()).isEqualTo(Duration.ofSeconds(12));
+  void skipMakesSingleAttemptUnlessWaitAtMostIsSet() throws Exception {
+    assertThat(optionsFor("skipped").waitAtMost()).isZero();
+    assertThat(optionsFor("skippedLater").waitAtMost()).isEqualTo(Duration.ofSeconds(12));
   }
 
-  /** A retry spec cannot be written in an annotation, and one token for all calls is no lock. */
+  /**
+   * An annotation cannot express a retry spec, and one token for all calls would defeat mutual
+   * exclusion.
+   */
   @Test
-  void eachOptionHasAnAttribute() {
+  void everyLockOptionHasAttribute() {
     Set<String> options =
         Arrays.stream(LockOptions.class.getMethods())
             .filter(method -> method.getDeclaringClass() == LockOptions.class)
@@ -145,7 +148,7 @@ class LockSettingsTest {
     assertThat(attributes).isEqualTo(options);
   }
 
-  private LockOptions of(Map<String, Object> attributes) {
+  private LockOptions optionsFor(Map<String, Object> attributes) {
     MockEnvironment environment = new MockEnvironment().withProperty("limit", "5 ");
     return LockSettings.parse(
             MergedAnnotation.of(Locked.class, attributes), environment::resolveRequiredPlaceholders)
@@ -154,7 +157,8 @@ class LockSettingsTest {
 
   @Test
   void permitsAndWeightCanComeFromProperties() {
-    LockOptions options = of(Map.of("permitsString", "${limit}", "weightString", "${size:3}"));
+    LockOptions options =
+        optionsFor(Map.of("permitsString", "${limit}", "weightString", "${size:3}"));
 
     assertThat(options.permits()).isEqualTo(5);
     assertThat(options.weight()).isEqualTo(3);
@@ -171,16 +175,16 @@ class LockSettingsTest {
       0 | 1 | was 0
       ${limit} | 6 | weight = 6 with permits = 5
       """)
-  void anInvalidNumberIsReportedWithItsValue(String permits, String weight, String message) {
+  void invalidNumberIsReportedWithItsValue(String permits, String weight, String message) {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> of(Map.of("permitsString", permits, "weightString", weight)))
+        .isThrownBy(() -> optionsFor(Map.of("permitsString", permits, "weightString", weight)))
         .withMessageContaining(message);
   }
 
   @Test
-  void aNumberCannotBeSetInBothForms() {
+  void permitsAndPermitsStringCannotBothBeSet() {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> of(Map.of("permits", new int[] {2}, "permitsString", "3")))
+        .isThrownBy(() -> optionsFor(Map.of("permits", new int[] {2}, "permitsString", "3")))
         .withMessageContaining("either permits or permitsString");
   }
 }

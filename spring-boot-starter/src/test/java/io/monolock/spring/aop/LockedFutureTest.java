@@ -26,10 +26,10 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.test.util.AopTestUtils;
 import reactor.core.publisher.Hooks;
 
-/** A lock around a method that gives a future spans the time until that has ended. */
+/** A locked method that returns a future holds its lock until the future completes. */
 class LockedFutureTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private static final ThreadLocal<String> TENANT = new ThreadLocal<>();
 
@@ -63,7 +63,7 @@ class LockedFutureTest {
     }
 
     @Locked(keys = "'order:' + #id")
-    CompletableFuture<String> missing(long id) {
+    CompletableFuture<String> returningNull(long id) {
       return null;
     }
 
@@ -73,23 +73,23 @@ class LockedFutureTest {
     }
 
     @Locked(keys = "#id")
-    CompletableFuture<String> of(String id) {
+    CompletableFuture<String> lockOn(String id) {
       return CompletableFuture.completedFuture("paid");
     }
   }
 
-  private interface Steps {
-    void run(Orders orders, Orders work, ReactiveLocker locker) throws Exception;
+  private interface Scenario {
+    void run(Orders orders, Orders target, ReactiveLocker locker) throws Exception;
   }
 
-  private void orders(Steps steps) {
+  private void withOrders(Scenario scenario) {
     runner
         .withBean(Orders.class)
         .run(
             context -> {
               assertThat(context).hasNotFailed();
               Orders orders = context.getBean(Orders.class);
-              steps.run(
+              scenario.run(
                   orders,
                   AopTestUtils.getTargetObject(orders),
                   context.getBean(ReactiveLocker.class));
@@ -97,10 +97,10 @@ class LockedFutureTest {
   }
 
   private static boolean isHeld(ReactiveLocker locker) {
-    return Boolean.TRUE.equals(locker.inspect("order:42").hasElement().block(LIMIT));
+    return Boolean.TRUE.equals(locker.inspect("order:42").hasElement().block(TIMEOUT));
   }
 
-  private static void failsWith(
+  private static void assertFailsWith(
       CompletionStage<?> future, Class<? extends Throwable> type, String message) {
     assertThatThrownBy(() -> future.toCompletableFuture().get(20, TimeUnit.SECONDS))
         .cause()
@@ -109,48 +109,49 @@ class LockedFutureTest {
   }
 
   @Test
-  void theLockSpansTheFuture() {
-    orders(
-        (orders, work, locker) -> {
+  void lockIsHeldUntilFutureCompletes() {
+    withOrders(
+        (orders, target, locker) -> {
           CompletableFuture<String> payment = orders.pay(42);
-          await().until(() -> work.outcome.getNumberOfDependents() > 0 && isHeld(locker));
-          failsWith(orders.pay(42), LockNotAcquiredException.class, "order:42");
-          work.outcome.complete("paid");
+          await().until(() -> target.outcome.getNumberOfDependents() > 0 && isHeld(locker));
+          assertFailsWith(orders.pay(42), LockNotAcquiredException.class, "order:42");
+          target.outcome.complete("paid");
           assertThat(payment.get(20, TimeUnit.SECONDS)).isEqualTo("paid");
           assertThat(isHeld(locker)).isFalse();
         });
   }
 
   @Test
-  void aCancelledFutureCancelsTheWorkAndFreesTheLock() {
-    orders(
-        (orders, work, locker) -> {
+  void cancellingFutureCancelsWorkAndReleasesLock() {
+    withOrders(
+        (orders, target, locker) -> {
           CompletableFuture<String> payment = orders.pay(42);
-          await().until(() -> work.outcome.getNumberOfDependents() > 0 && isHeld(locker));
+          await().until(() -> target.outcome.getNumberOfDependents() > 0 && isHeld(locker));
           assertThat(payment.cancel(true)).isTrue();
-          await().until(() -> work.outcome.isCancelled() && !isHeld(locker));
+          await().until(() -> target.outcome.isCancelled() && !isHeld(locker));
         });
   }
 
   @Test
-  void errorsAreThoseOfTheFuture() {
-    orders(
-        (orders, work, locker) -> {
-          failsWith(orders.throwing(42), IOException.class, "no payment");
-          failsWith(orders.missing(42), IllegalStateException.class, "must not return null");
-          failsWith(orders.of(""), IllegalArgumentException.class, "got an empty string");
+  void errorsFailReturnedFuture() {
+    withOrders(
+        (orders, target, locker) -> {
+          assertFailsWith(orders.throwing(42), IOException.class, "no payment");
+          assertFailsWith(
+              orders.returningNull(42), IllegalStateException.class, "must not return null");
+          assertFailsWith(orders.lockOn(""), IllegalArgumentException.class, "got an empty string");
           assertThat(isHeld(locker)).isFalse();
         });
   }
 
-  /** As it has without a lock, when it runs on the thread that calls. */
+  /** Without a lock, the method would run on the caller's thread and see them too. */
   @Test
-  void theMethodHasWhatTheThreadOfItsCallerHas() {
+  void methodSeesCallerThreadLocals() {
     Hooks.enableAutomaticContextPropagation();
     ContextRegistry.getInstance().registerThreadLocalAccessor("tenant", TENANT);
     try {
-      orders(
-          (orders, work, locker) -> {
+      withOrders(
+          (orders, target, locker) -> {
             TENANT.set("acme");
             assertThat(orders.tenant().get(20, TimeUnit.SECONDS)).isEqualTo("acme");
           });
@@ -162,13 +163,13 @@ class LockedFutureTest {
   }
 
   @Test
-  void aCallThatIsSkippedGivesNull() {
-    orders(
-        (orders, work, locker) -> {
-          Lock lock = locker.acquire("order:42", LIMIT).block(LIMIT);
+  void skippedCallCompletesWithNull() {
+    withOrders(
+        (orders, target, locker) -> {
+          Lock lock = locker.acquire("order:42", TIMEOUT).block(TIMEOUT);
           assertThat(orders.payUnlessBusy(42).toCompletableFuture().get(20, TimeUnit.SECONDS))
               .isNull();
-          assertThat(lock.release().block(LIMIT)).isTrue();
+          assertThat(lock.release().block(TIMEOUT)).isTrue();
           assertThat(orders.payUnlessBusy(42).toCompletableFuture().get(20, TimeUnit.SECONDS))
               .isEqualTo("paid");
         });

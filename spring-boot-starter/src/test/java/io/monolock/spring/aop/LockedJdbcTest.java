@@ -61,10 +61,10 @@ class LockedJdbcTest {
           .build();
   private final JdbcTemplate jdbc = new JdbcTemplate(database);
   private final AtomicInteger skips = new AtomicInteger();
-  private final AnnotationConfigApplicationContext first = instance();
-  private final AnnotationConfigApplicationContext second = instance();
-  private final Accounts here = first.getBean(Accounts.class);
-  private final Accounts there = second.getBean(Accounts.class);
+  private final AnnotationConfigApplicationContext first = startInstance();
+  private final AnnotationConfigApplicationContext second = startInstance();
+  private final Accounts local = first.getBean(Accounts.class);
+  private final Accounts remote = second.getBean(Accounts.class);
   private final TransactionTemplate transaction =
       new TransactionTemplate(first.getBean(JdbcTransactionManager.class));
 
@@ -127,7 +127,7 @@ class LockedJdbcTest {
     }
   }
 
-  private AnnotationConfigApplicationContext instance() {
+  private AnnotationConfigApplicationContext startInstance() {
     var context = new AnnotationConfigApplicationContext();
     TestPropertyValues.of(
             "monolock.redis.url=" + redis.uri(),
@@ -182,7 +182,7 @@ class LockedJdbcTest {
 
   @Test
   void instancesLoseNoUpdates() {
-    Flux.just(here, there)
+    Flux.just(local, remote)
         .repeat(29)
         .flatMap(
             accounts ->
@@ -205,7 +205,7 @@ class LockedJdbcTest {
           }
         };
 
-    here.pay(() -> TransactionSynchronizationManager.registerSynchronization(probe));
+    local.pay(() -> TransactionSynchronizationManager.registerSynchronization(probe));
 
     assertThat(heldAfterCommit).isTrue();
     await().until(() -> !isHeld());
@@ -215,7 +215,7 @@ class LockedJdbcTest {
   void exceptionRollsBack() {
     assertThatThrownBy(
             () ->
-                here.pay(
+                local.pay(
                     () -> {
                       deposit();
                       throw new ArithmeticException();
@@ -226,13 +226,13 @@ class LockedJdbcTest {
 
   @Test
   void lostLockRollsBack() {
-    assertThatThrownBy(() -> here.pay(this::depositAndLoseLock))
+    assertThatThrownBy(() -> local.pay(this::depositAndLoseLock))
         .isInstanceOf(LockLostException.class);
     assertThat(balance()).isZero();
   }
 
   @Test
-  void lostLockRollsBackATransactionInsideABlockingLockerBody() {
+  void lostLockRollsBackTransactionInsideBlockingLockerBody() {
     BlockingLocker blocking = first.getBean(BlockingLocker.class);
 
     assertThatThrownBy(
@@ -248,22 +248,22 @@ class LockedJdbcTest {
   }
 
   @Test
-  void callerCannotCommitAJoinedTransactionByCatchingTheLoss() {
+  void callerCannotCommitJoinedTransactionByCatchingLoss() {
     assertThatThrownBy(
             () ->
                 transaction.executeWithoutResult(
                     status ->
-                        assertThatThrownBy(() -> here.pay(this::depositAndLoseLock))
+                        assertThatThrownBy(() -> local.pay(this::depositAndLoseLock))
                             .isInstanceOf(LockLostException.class)))
         .isInstanceOf(LockLostException.class);
     assertThat(balance()).isZero();
   }
 
   @Test
-  void lossInASeparateTransactionDoesNotAffectTheCallers() {
+  void lossInSeparateTransactionDoesNotAffectCallerTransaction() {
     transaction.executeWithoutResult(
         status -> {
-          assertThatThrownBy(() -> here.paySeparately(this::depositAndLoseLock))
+          assertThatThrownBy(() -> local.paySeparately(this::depositAndLoseLock))
               .isInstanceOf(LockLostException.class);
           deposit();
         });
@@ -273,10 +273,10 @@ class LockedJdbcTest {
 
   /** Spring commits after a checked exception such as InterruptedException. */
   @Test
-  void methodInterruptedByALossRollsBack() {
+  void methodInterruptedByLossRollsBack() {
     assertThatThrownBy(
             () ->
-                here.payInterruptibly(
+                local.payInterruptibly(
                     () -> {
                       depositAndLoseLock();
                       new CountDownLatch(1).await();
@@ -287,7 +287,7 @@ class LockedJdbcTest {
   }
 
   @Test
-  void cancelledCallerKeepsTheLockUntilTheMethodReturns() {
+  void cancelledCallerKeepsLockUntilMethodReturns() {
     CompletableFuture<Void> entered = new CompletableFuture<>();
     CompletableFuture<Void> proceed = new CompletableFuture<>();
     Runnable work =
@@ -297,25 +297,25 @@ class LockedJdbcTest {
           proceed.join();
         };
     Disposable request =
-        Mono.fromRunnable(() -> here.pay(work))
+        Mono.fromRunnable(() -> local.pay(work))
             .subscribeOn(Schedulers.boundedElastic())
             .subscribe();
     entered.join();
 
     request.dispose();
 
-    assertThat(there.report()).isEmpty();
+    assertThat(remote.report()).isEmpty();
     proceed.complete(null);
-    there.pay(this::deposit);
+    remote.pay(this::deposit);
     assertThat(balance()).isEqualTo(2);
   }
 
   @Test
   void voidJobIsSkippedWhileAnotherInstanceRunsIt() {
-    here.job(
+    local.job(
         () -> {
           deposit();
-          there.job(this::deposit);
+          remote.job(this::deposit);
         });
 
     assertThat(balance()).isEqualTo(1);
@@ -323,11 +323,11 @@ class LockedJdbcTest {
   }
 
   @Test
-  void nestedCallOnTheSameKeyNeedsAReentrantLocker() {
-    assertThatThrownBy(() -> here.job(() -> here.echo("nested")))
+  void nestedCallOnSameKeyNeedsReentrantLocker() {
+    assertThatThrownBy(() -> local.job(() -> local.echo("nested")))
         .isInstanceOf(LockNotAcquiredException.class);
 
-    here.reenter(() -> here.reenter(this::deposit));
+    local.reenter(() -> local.reenter(this::deposit));
 
     assertThat(balance()).isEqualTo(1);
   }
@@ -336,15 +336,15 @@ class LockedJdbcTest {
   void asyncMethodIsLockedOnItsExecutorThread() {
     CompletableFuture<Optional<Set<String>>> keys = new CompletableFuture<>();
 
-    here.inBackground(() -> keys.complete(BlockingLock.current().map(BlockingLock::keys)));
+    local.inBackground(() -> keys.complete(BlockingLock.current().map(BlockingLock::keys)));
 
     assertThat(keys.join()).contains(Set.of("async"));
   }
 
   @Test
   void publisherReturnedAsObjectIsRejected() {
-    assertThat(here.echo("plain")).isEqualTo("plain");
-    assertThatThrownBy(() -> here.echo(Mono.empty()))
+    assertThat(local.echo("plain")).isEqualTo("plain");
+    assertThatThrownBy(() -> local.echo(Mono.empty()))
         .hasMessageContaining("after the lock is released");
   }
 }

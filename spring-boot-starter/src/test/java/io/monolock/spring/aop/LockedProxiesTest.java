@@ -29,10 +29,10 @@ import org.springframework.web.service.invoker.HttpServiceProxyFactory;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 
-/** Beans that have no class of their own, and beans that are proxied more than once. */
+/** Beans that are JDK proxies or lambdas, and beans that are proxied more than once. */
 class LockedProxiesTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
@@ -44,17 +44,17 @@ class LockedProxiesTest {
           .withPropertyValues("monolock.wait-at-most=0s")
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 
-  private static <T> void aHeldSeatIsNotSold(
+  private static <T> void assertCallIsLocked(
       ApplicationContextRunner runner, Class<T> type, Function<T, Mono<String>> call) {
     runner.run(
         context -> {
           assertThat(context).hasNotFailed();
           T office = context.getBean(type);
-          assertThat(call.apply(office).block(LIMIT)).isEqualTo("sold");
-          context.getBean(ReactiveLocker.class).acquire("seat:7", LIMIT).block(LIMIT);
+          assertThat(call.apply(office).block(TIMEOUT)).isEqualTo("sold");
+          context.getBean(ReactiveLocker.class).acquire("seat:7", TIMEOUT).block(TIMEOUT);
           StepVerifier.create(call.apply(office))
               .expectError(LockNotAcquiredException.class)
-              .verify(LIMIT);
+              .verify(TIMEOUT);
         });
   }
 
@@ -64,7 +64,7 @@ class LockedProxiesTest {
     Mono<String> sell(@PathVariable int seat);
   }
 
-  /** Its proxy is one as those of Spring Data's repositories are. */
+  /** Returns the same kind of proxy that Spring Data creates for a repository. */
   private static RemoteOffice httpClient() {
     Mono<ClientResponse> sold =
         Mono.just(ClientResponse.create(HttpStatus.OK).body("sold").build());
@@ -77,8 +77,8 @@ class LockedProxiesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aClientThatSpringMakesOfAnInterfaceIsLocked(boolean proxyTargetClass) {
-    aHeldSeatIsNotSold(
+  void httpInterfaceClientIsLocked(boolean proxyTargetClass) {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=" + proxyTargetClass)
             .withBean(RemoteOffice.class, LockedProxiesTest::httpClient),
@@ -87,7 +87,7 @@ class LockedProxiesTest {
   }
 
   interface Store<T> {
-    Mono<String> save(T thing);
+    Mono<String> save(T entity);
   }
 
   interface Seats extends Store<Integer> {
@@ -105,8 +105,8 @@ class LockedProxiesTest {
   }
 
   @Test
-  void aCallByAnInterfaceThatAnotherOneOverridesIsLocked() {
-    aHeldSeatIsNotSold(
+  void callThroughGenericSuperinterfaceIsLocked() {
+    assertCallIsLocked(
         runner.withBean(Seats.class, LockedProxiesTest::repository),
         Store.class,
         store -> save(store, 7));
@@ -124,8 +124,8 @@ class LockedProxiesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aLambdaIsLocked(boolean proxyTargetClass) {
-    aHeldSeatIsNotSold(
+  void lambdaBeanIsLocked(boolean proxyTargetClass) {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=" + proxyTargetClass)
             .withBean(Office.class, () -> seat -> Mono.just("sold")),
@@ -133,21 +133,23 @@ class LockedProxiesTest {
         office -> office.sell(7));
   }
 
-  interface Unknown {
+  interface UnknownVariable {
     @Locked(keys = "'seat:' + #place")
     Mono<String> sell(int seat);
   }
 
   @Test
-  void aMistakeInAnInterfaceNamesTheInterface() {
+  void errorInInterfaceAnnotationNamesInterface() {
     runner
-        .withBean(Unknown.class, () -> seat -> Mono.just("sold"))
+        .withBean(UnknownVariable.class, () -> seat -> Mono.just("sold"))
         .run(
             context ->
                 assertThat(context)
                     .getFailure()
                     .hasStackTraceContaining(
-                        "@Locked on " + Unknown.class.getName() + ".sell(int): the expression")
+                        "@Locked on "
+                            + UnknownVariable.class.getName()
+                            + ".sell(int): the expression")
                     .hasStackTraceContaining("#place; available variables are [seat, "));
   }
 
@@ -159,15 +161,15 @@ class LockedProxiesTest {
   }
 
   @Test
-  void parametersHaveTheNamesThatStandBesideTheAnnotation() {
-    aHeldSeatIsNotSold(
+  void expressionUsesParameterNamesOfAnnotatedMethod() {
+    assertCallIsLocked(
         runner.withBean(RenamingOffice.class), RenamingOffice.class, office -> office.sell(7));
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aBeanThatIsProxiedTwiceIsLockedOnce(boolean proxyTargetClass) {
-    aHeldSeatIsNotSold(
+  void beanProxiedTwiceIsLockedOnce(boolean proxyTargetClass) {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=" + proxyTargetClass)
             .withBean(DefaultAdvisorAutoProxyCreator.class)

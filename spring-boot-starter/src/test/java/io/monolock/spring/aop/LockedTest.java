@@ -34,10 +34,10 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.test.StepVerifier;
 
-/** What a lock around a method spans, and which methods get one. */
+/** Which methods {@code @Locked} applies to, and the duration, locker and keys of their locks. */
 class LockedTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
@@ -67,7 +67,7 @@ class LockedTest {
     }
 
     @Locked(keys = "'order:' + #id", finishOnCancel = true)
-    Mono<String> payToTheEnd(long id) {
+    Mono<String> payDespiteCancel(long id) {
       return outcome.asMono();
     }
 
@@ -91,30 +91,30 @@ class LockedTest {
     }
   }
 
-  private void orders(Steps steps) {
+  private void withOrders(Scenario scenario) {
     runner
         .withBean(OrderService.class)
         .run(
             context -> {
               assertThat(context).hasNotFailed();
               OrderService orders = context.getBean(OrderService.class);
-              OrderService work = AopTestUtils.getTargetObject(orders);
-              steps.run(orders, work, context.getBean(LockStore.class));
+              OrderService target = AopTestUtils.getTargetObject(orders);
+              scenario.run(orders, target, context.getBean(LockStore.class));
             });
   }
 
-  private interface Steps {
-    void run(OrderService orders, OrderService work, LockStore store) throws Exception;
+  private interface Scenario {
+    void run(OrderService orders, OrderService target, LockStore store) throws Exception;
   }
 
   private static boolean isHeld(LockStore store, String key) {
-    return Boolean.TRUE.equals(store.inspect(key).hasElement().block(LIMIT));
+    return Boolean.TRUE.equals(store.inspect(key).hasElement().block(TIMEOUT));
   }
 
   @Test
-  void aCallAloneLocksNothingAndCallsNothing() {
-    orders(
-        (orders, work, store) -> {
+  void callWithoutSubscriptionAcquiresNoLock() {
+    withOrders(
+        (orders, target, store) -> {
           Mono<String> unused = orders.pay(42);
           assertThat(orders.unlocked(42)).isNotNull();
           assertThat(isHeld(store, "order:42")).isFalse();
@@ -122,50 +122,50 @@ class LockedTest {
   }
 
   @Test
-  void theLockSpansTheSubscriptionOfAMono() {
-    orders(
-        (orders, work, store) ->
+  void lockIsHeldForMonoSubscription() {
+    withOrders(
+        (orders, target, store) ->
             StepVerifier.create(orders.pay(42))
                 .expectSubscription()
                 .then(() -> await().until(() -> isHeld(store, "order:42")))
-                .then(() -> work.outcome.tryEmitValue("paid"))
+                .then(() -> target.outcome.tryEmitValue("paid"))
                 .expectNext("paid")
                 .then(() -> assertThat(isHeld(store, "order:42")).isFalse())
                 .expectComplete()
-                .verify(LIMIT));
+                .verify(TIMEOUT));
   }
 
   @Test
-  void theLockSpansTheSubscriptionOfAFlux() {
-    orders(
-        (orders, work, store) -> {
+  void lockIsHeldForFluxSubscription() {
+    withOrders(
+        (orders, target, store) -> {
           StepVerifier.create(orders.follow(42))
-              .then(() -> work.steps.tryEmitNext("packed"))
+              .then(() -> target.steps.tryEmitNext("packed"))
               .expectNext("packed")
               .then(() -> assertThat(isHeld(store, "order:42")).isTrue())
-              .then(() -> work.steps.tryEmitComplete())
+              .then(() -> target.steps.tryEmitComplete())
               .expectComplete()
-              .verify(LIMIT);
+              .verify(TIMEOUT);
           assertThat(isHeld(store, "order:42")).isFalse();
         });
   }
 
   @Test
-  void eachSubscriptionTakesTheLockAndCallsTheMethod() {
-    orders(
-        (orders, work, store) -> {
-          work.outcome.tryEmitValue("paid");
+  void eachSubscriptionInvokesMethod() {
+    withOrders(
+        (orders, target, store) -> {
+          target.outcome.tryEmitValue("paid");
           Mono<String> payment = orders.pay(42);
-          assertThat(payment.repeat(2).collectList().block(LIMIT))
+          assertThat(payment.repeat(2).collectList().block(TIMEOUT))
               .containsExactly("paid", "paid", "paid");
-          assertThat(work.calls).hasValue(3);
+          assertThat(target.calls).hasValue(3);
         });
   }
 
   @Test
-  void aSecondCallFailsAsTheLockIsHeld() {
-    orders(
-        (orders, work, store) -> {
+  void secondCallFailsWhileLockIsHeld() {
+    withOrders(
+        (orders, target, store) -> {
           Disposable first = orders.pay(42).subscribe(paid -> {}, e -> {});
           await().until(() -> isHeld(store, "order:42"));
           StepVerifier.create(orders.pay(42))
@@ -175,15 +175,15 @@ class LockedTest {
                           .isInstanceOfSatisfying(
                               LockNotAcquiredException.class,
                               busy -> assertThat(busy.keys()).containsExactly("order:42")))
-              .verify(LIMIT);
+              .verify(TIMEOUT);
           first.dispose();
         });
   }
 
   @Test
-  void aCancelledSubscriptionFreesTheLock() {
-    orders(
-        (orders, work, store) -> {
+  void cancellationReleasesLock() {
+    withOrders(
+        (orders, target, store) -> {
           Disposable first = orders.pay(42).subscribe(paid -> {}, e -> {});
           await().until(() -> isHeld(store, "order:42"));
           first.dispose();
@@ -192,45 +192,45 @@ class LockedTest {
   }
 
   @Test
-  void withFinishOnCancelTheLockIsFreedAtTheEndOfTheWork() {
-    orders(
-        (orders, work, store) -> {
-          Disposable first = orders.payToTheEnd(42).subscribe(paid -> {}, e -> {});
-          await().until(() -> work.outcome.currentSubscriberCount() == 1);
+  void finishOnCancelKeepsLockUntilWorkEnds() {
+    withOrders(
+        (orders, target, store) -> {
+          Disposable first = orders.payDespiteCancel(42).subscribe(paid -> {}, e -> {});
+          await().until(() -> target.outcome.currentSubscriberCount() == 1);
           first.dispose();
           await().during(Duration.ofMillis(100)).until(() -> isHeld(store, "order:42"));
-          work.outcome.tryEmitValue("paid");
+          target.outcome.tryEmitValue("paid");
           await().until(() -> !isHeld(store, "order:42"));
         });
   }
 
   @Test
-  void whatTheMethodThrowsIsAnErrorAndFreesTheLock() {
-    orders(
-        (orders, work, store) -> {
-          StepVerifier.create(orders.throwing(42)).expectErrorMessage("no payment").verify(LIMIT);
+  void thrownExceptionIsSignalledAndReleasesLock() {
+    withOrders(
+        (orders, target, store) -> {
+          StepVerifier.create(orders.throwing(42)).expectErrorMessage("no payment").verify(TIMEOUT);
           assertThat(isHeld(store, "order:42")).isFalse();
         });
   }
 
   @Test
-  void theWorkFindsItsLockInTheContext() {
-    orders(
-        (orders, work, store) ->
-            assertThat(orders.current(42).block(LIMIT)).isEqualTo("[order:42]"));
+  void currentLockIsAvailableInContext() {
+    withOrders(
+        (orders, target, store) ->
+            assertThat(orders.current(42).block(TIMEOUT)).isEqualTo("[order:42]"));
   }
 
   @Test
-  void aMethodThatReturnsNullIsNamed() {
-    orders(
-        (orders, work, store) ->
+  void nullResultFailsWithMethodName() {
+    withOrders(
+        (orders, target, store) ->
             StepVerifier.create(orders.missing(42))
                 .expectErrorMessage(
                     "@Locked on "
                         + OrderService.class.getName()
                         + ".missing(long): the method must not"
                         + " return null")
-                .verify(LIMIT));
+                .verify(TIMEOUT));
   }
 
   interface Tickets {
@@ -259,7 +259,7 @@ class LockedTest {
     }
   }
 
-  private <T> void aHeldSeatIsNotSold(
+  private <T> void assertCallIsLocked(
       ApplicationContextRunner runner,
       Class<T> type,
       java.util.function.Function<T, Mono<?>> call) {
@@ -268,25 +268,25 @@ class LockedTest {
           assertThat(context).hasNotFailed();
           T office = context.getBean(type);
           ReactiveLocker locker = context.getBean(ReactiveLocker.class);
-          assertThat(call.apply(office).block(LIMIT)).isEqualTo("sold");
-          locker.acquire("seat:7", LIMIT).block(LIMIT);
+          assertThat(call.apply(office).block(TIMEOUT)).isEqualTo("sold");
+          locker.acquire("seat:7", TIMEOUT).block(TIMEOUT);
           StepVerifier.create(call.apply(office))
               .expectError(LockNotAcquiredException.class)
-              .verify(LIMIT);
+              .verify(TIMEOUT);
         });
   }
 
   @Test
-  void annotationsOfInterfacesCountWithClassProxies() {
-    aHeldSeatIsNotSold(
+  void interfaceAnnotationAppliesWithClassProxy() {
+    assertCallIsLocked(
         runner.withBean(InterfaceAnnotatedOffice.class),
         InterfaceAnnotatedOffice.class,
         office -> office.sell(7));
   }
 
   @Test
-  void annotationsOfInterfacesCountWithInterfaceProxies() {
-    aHeldSeatIsNotSold(
+  void interfaceAnnotationAppliesWithJdkProxy() {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=false")
             .withBean(Tickets.class, InterfaceAnnotatedOffice::new),
@@ -310,8 +310,8 @@ class LockedTest {
   }
 
   @Test
-  void annotationsOfClassesCountWithInterfaceProxies() {
-    aHeldSeatIsNotSold(
+  void classAnnotationAppliesWithJdkProxy() {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=false")
             .withBean(Plain.class, AnnotatedOffice::new),
@@ -328,8 +328,8 @@ class LockedTest {
   }
 
   @Test
-  void aFinalClassIsLockedByItsInterface() {
-    aHeldSeatIsNotSold(
+  void finalClassIsLockedThroughJdkProxy() {
+    assertCallIsLocked(
         runner
             .withPropertyValues("spring.aop.proxy-target-class=false")
             .withBean(Plain.class, FinalOffice::new),
@@ -338,11 +338,11 @@ class LockedTest {
   }
 
   @Test
-  void annotationsOfOurOwnCountAndTheirTextsMayHavePlaceholders() {
-    aHeldSeatIsNotSold(runner.withBean(Counter.class), Counter.class, counter -> counter.sell(7));
+  void composedAnnotationWithPlaceholderApplies() {
+    assertCallIsLocked(runner.withBean(Counter.class), Counter.class, counter -> counter.sell(7));
   }
 
-  static class TwoStores {
+  static class NamedLockerOffice {
     @Locked(keys = "'seat:7'", locker = "second")
     Mono<String> sell() {
       return Mono.just("sold");
@@ -350,27 +350,27 @@ class LockedTest {
   }
 
   @Test
-  void oneOfSeveralLockersIsNamed() {
+  void lockerAttributeSelectsLocker() {
     ReactiveLocker first = ReactiveLocker.create(InMemoryLockStore.create());
     ReactiveLocker second = ReactiveLocker.create(InMemoryLockStore.create());
     runner
         .withBean("first", ReactiveLocker.class, () -> first)
         .withBean("second", ReactiveLocker.class, () -> second)
-        .withBean(TwoStores.class)
+        .withBean(NamedLockerOffice.class)
         .run(
             context -> {
-              first.acquire("seat:7", LIMIT).block(LIMIT);
-              TwoStores stores = context.getBean(TwoStores.class);
-              assertThat(stores.sell().block(LIMIT)).isEqualTo("sold");
-              second.acquire("seat:7", LIMIT).block(LIMIT);
-              StepVerifier.create(stores.sell().timeout(Duration.ofMillis(100)))
+              first.acquire("seat:7", TIMEOUT).block(TIMEOUT);
+              NamedLockerOffice namedLockerOffice = context.getBean(NamedLockerOffice.class);
+              assertThat(namedLockerOffice.sell().block(TIMEOUT)).isEqualTo("sold");
+              second.acquire("seat:7", TIMEOUT).block(TIMEOUT);
+              StepVerifier.create(namedLockerOffice.sell().timeout(Duration.ofMillis(100)))
                   .expectError()
-                  .verify(LIMIT);
+                  .verify(TIMEOUT);
             });
   }
 
   @Test
-  void withSeveralLockersAnAnnotationThatNamesNoneFailsTheStart() {
+  void ambiguousLockerFailsAtStartup() {
     runner
         .withBean("reports", ReactiveLocker.class, LockedTest::anotherLocker)
         .withBean(AnnotatedOffice.class)
@@ -387,8 +387,8 @@ class LockedTest {
   }
 
   @Test
-  void aLockerThatIsNoDefaultCandidateIsOnlyUsedByItsName() {
-    aHeldSeatIsNotSold(
+  void lockerThatIsNotDefaultCandidateIsNotUsedByDefault() {
+    assertCallIsLocked(
         runner
             .withBean(
                 "reports",
@@ -401,15 +401,15 @@ class LockedTest {
   }
 
   @Test
-  void thePrimaryLockerIsTheDefault() {
-    aHeldSeatIsNotSold(
+  void primaryLockerBeanIsUsedByDefault() {
+    assertCallIsLocked(
         runner
             .withBean(
                 "reports",
                 ReactiveLocker.class,
                 () ->
                     ReactiveLocker.builder(InMemoryLockStore.create())
-                        .defaults(LockOptions.of(LIMIT).waitAtMost(Duration.ZERO))
+                        .defaults(LockOptions.of(TIMEOUT).waitAtMost(Duration.ZERO))
                         .build(),
                 definition -> definition.setPrimary(true))
             .withBean(AnnotatedOffice.class),
@@ -422,21 +422,21 @@ class LockedTest {
   }
 
   @Test
-  void aLockerThatDoesNotExistFailsTheStart() {
+  void unknownLockerNameFailsAtStartup() {
     runner
-        .withBean(TwoStores.class)
+        .withBean(NamedLockerOffice.class)
         .run(
             context ->
                 assertThat(context)
                     .getFailure()
                     .hasMessage(
                         "@Locked on "
-                            + TwoStores.class.getName()
+                            + NamedLockerOffice.class.getName()
                             + ".sell() needs a ReactiveLocker bean named second"));
   }
 
   @Test
-  void anApplicationWithoutALockerFailsAtTheStart() {
+  void missingLockerFailsAtStartup() {
     new ApplicationContextRunner()
         .withConfiguration(AutoConfigurations.of(LockedAutoConfiguration.class))
         .withBean(InterfaceAnnotatedOffice.class)
@@ -465,7 +465,7 @@ class LockedTest {
   }
 
   @Test
-  void aLockerThatFencesByDefaultLeavesOutWhatCannotBeFenced() {
+  void defaultFencingSkipsLocksThatCannotBeFenced() {
     runner
         .withPropertyValues("monolock.fenced=true")
         .withBean(Readers.class)
@@ -473,9 +473,9 @@ class LockedTest {
             context -> {
               assertThat(context).hasNotFailed();
               Readers readers = context.getBean(Readers.class);
-              assertThat(readers.byPermit().block(LIMIT)).isEqualTo("not");
-              assertThat(readers.shared(List.of("a", "b")).block(LIMIT)).isEqualTo("not");
-              assertThat(readers.shared(List.of("a")).block(LIMIT)).isEqualTo("fenced");
+              assertThat(readers.byPermit().block(TIMEOUT)).isEqualTo("not");
+              assertThat(readers.shared(List.of("a", "b")).block(TIMEOUT)).isEqualTo("not");
+              assertThat(readers.shared(List.of("a")).block(TIMEOUT)).isEqualTo("fenced");
             });
   }
 
@@ -484,7 +484,7 @@ class LockedTest {
     final AtomicInteger calls = new AtomicInteger();
 
     @Locked(keys = {"'a:' + #one", "#many", "#p2"})
-    Mono<Integer> all(long one, List<String> many, Object... others) {
+    Mono<Integer> byAll(long one, List<String> many, Object... others) {
       return Mono.fromCallable(calls::incrementAndGet);
     }
 
@@ -499,7 +499,7 @@ class LockedTest {
     }
 
     @Locked(keys = "#value")
-    Mono<Integer> by(Object value) {
+    Mono<Integer> byValue(Object value) {
       return Mono.fromCallable(calls::incrementAndGet);
     }
 
@@ -523,7 +523,7 @@ class LockedTest {
     }
   }
 
-  private void several(Consumer<Several> steps, String... held) {
+  private void withHeldKeys(Consumer<Several> steps, String... held) {
     runner
         .withBean(Several.class)
         .withBean("prefix", String.class, () -> "shop:")
@@ -532,13 +532,13 @@ class LockedTest {
               assertThat(context).hasNotFailed();
               ReactiveLocker locker = context.getBean(ReactiveLocker.class);
               for (String key : held) {
-                locker.acquire(key, LIMIT).block(LIMIT);
+                locker.acquire(key, TIMEOUT).block(TIMEOUT);
               }
               steps.accept(context.getBean(Several.class));
             });
   }
 
-  private static void isHeldBy(String key, Mono<?> call) {
+  private static void assertBusy(String key, Mono<?> call) {
     StepVerifier.create(call)
         .expectErrorSatisfies(
             e ->
@@ -546,17 +546,17 @@ class LockedTest {
                     .isInstanceOfSatisfying(
                         LockNotAcquiredException.class,
                         busy -> assertThat(busy.keys()).contains(key)))
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 
   @Test
-  void severalExpressionsAndCollectionsAreSeveralKeys() {
-    several(
-        all -> {
-          isHeldBy("a:1", all.all(1, List.of("free"), "other"));
-          isHeldBy("b", all.all(2, List.of("free", "b"), "other"));
-          isHeldBy("3", all.all(2, List.of("free"), 3, 4L));
-          assertThat(all.all(2, List.of("free"), "other").block(LIMIT)).isEqualTo(1);
+  void multipleExpressionsAndCollectionsYieldMultipleKeys() {
+    withHeldKeys(
+        bean -> {
+          assertBusy("a:1", bean.byAll(1, List.of("free"), "other"));
+          assertBusy("b", bean.byAll(2, List.of("free", "b"), "other"));
+          assertBusy("3", bean.byAll(2, List.of("free"), 3, 4L));
+          assertThat(bean.byAll(2, List.of("free"), "other").block(TIMEOUT)).isEqualTo(1);
         },
         "a:1",
         "b",
@@ -564,24 +564,25 @@ class LockedTest {
   }
 
   @Test
-  void expressionsMayNameTheCallAndBeans() {
-    several(
-        all -> {
-          isHeldBy("byRoot:7:Several", all.byRoot(7));
-          isHeldBy("shop:7", all.byBean(7));
+  void expressionsCanReferToRootAndBeans() {
+    withHeldKeys(
+        bean -> {
+          assertBusy("byRoot:7:Several", bean.byRoot(7));
+          assertBusy("shop:7", bean.byBean(7));
         },
         "byRoot:7:Several",
         "shop:7");
   }
 
   @Test
-  void aTextIsAKeyAsItStands() {
-    several(all -> isHeldBy("shop:job #1 at 100%", all.byText()), "shop:job #1 at 100%");
+  void literalKeyIsNotParsedAsExpression() {
+    withHeldKeys(bean -> assertBusy("shop:job #1 at 100%", bean.byText()), "shop:job #1 at 100%");
   }
 
   @Test
-  void whatIsNotEvaluatedOnTheRootMayHaveAnyName() {
-    several(all -> isHeldBy("byAllSorts", all.byAllSorts("a", List.of("b"))), "byAllSorts");
+  void namesNotEvaluatedOnRootPassValidation() {
+    withHeldKeys(
+        bean -> assertBusy("byAllSorts", bean.byAllSorts("a", List.of("b"))), "byAllSorts");
   }
 
   private enum Hall {
@@ -594,11 +595,11 @@ class LockedTest {
   }
 
   @Test
-  void anEnumIsAKeyByItsName() {
-    several(all -> isHeldBy("GREAT", all.by(Hall.GREAT)), "GREAT");
+  void enumKeyUsesConstantName() {
+    withHeldKeys(bean -> assertBusy("GREAT", bean.byValue(Hall.GREAT)), "GREAT");
   }
 
-  private static void isRefused(Mono<?> call, String expression, String why) {
+  private static void assertRejected(Mono<?> call, String expression, String reason) {
     StepVerifier.create(call)
         .expectErrorSatisfies(
             e ->
@@ -606,25 +607,28 @@ class LockedTest {
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageContaining("@Locked on " + Several.class.getName())
                     .hasMessageContaining("the expression \"" + expression + "\"")
-                    .hasMessageContaining(why))
-        .verify(LIMIT);
+                    .hasMessageContaining(reason))
+        .verify(TIMEOUT);
   }
 
   @Test
-  void whatIsNoKeyIsAnErrorThatNamesMethodAndExpression() {
-    several(
-        all -> {
-          isRefused(all.by(null), "#value", "got null");
-          isRefused(all.by(""), "#value", "got an empty string");
-          isRefused(all.by(List.of()), "#value", "got none");
-          isRefused(all.by(new String[0]), "#value", "got none");
-          isRefused(
-              all.by(IntStream.range(0, 5_000).toArray()), "#value", "at most 1024 keys, got 5000");
-          isRefused(all.by(List.of("a", "")), "#value", "got an empty string");
-          isRefused(all.by(new Object()), "#value", "got java.lang.Object. Use a property");
-          isRefused(all.byField("text"), "#value.id", "failed");
-          Several work = AopTestUtils.getTargetObject(all);
-          assertThat(work.calls).hasValue(0);
+  void invalidKeyFailsWithMethodAndExpression() {
+    withHeldKeys(
+        bean -> {
+          assertRejected(bean.byValue(null), "#value", "got null");
+          assertRejected(bean.byValue(""), "#value", "got an empty string");
+          assertRejected(bean.byValue(List.of()), "#value", "got none");
+          assertRejected(bean.byValue(new String[0]), "#value", "got none");
+          assertRejected(
+              bean.byValue(IntStream.range(0, 5_000).toArray()),
+              "#value",
+              "at most 1024 keys, got 5000");
+          assertRejected(bean.byValue(List.of("a", "")), "#value", "got an empty string");
+          assertRejected(
+              bean.byValue(new Object()), "#value", "got java.lang.Object. Use a property");
+          assertRejected(bean.byField("text"), "#value.id", "failed");
+          Several target = AopTestUtils.getTargetObject(bean);
+          assertThat(target.calls).hasValue(0);
         });
   }
 }

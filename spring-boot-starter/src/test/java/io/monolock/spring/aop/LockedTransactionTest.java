@@ -27,13 +27,13 @@ import reactor.core.publisher.Sinks;
 /** A lock and a transaction around the same method. */
 class LockedTransactionTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-  /** A database that commits when the test says so. */
-  static class Database extends AbstractReactiveTransactionManager {
+  /** Delays the commit until {@code committed} completes. */
+  static class GatedTransactionManager extends AbstractReactiveTransactionManager {
 
     final Sinks.Empty<Void> committed = Sinks.empty();
-    volatile boolean commits;
+    volatile boolean committing;
 
     @Override
     protected Object doGetTransaction(TransactionSynchronizationManager synchronization) {
@@ -53,7 +53,7 @@ class LockedTransactionTest {
         TransactionSynchronizationManager synchronization, GenericReactiveTransaction status) {
       return Mono.defer(
           () -> {
-            commits = true;
+            committing = true;
             return committed.asMono();
           });
     }
@@ -76,55 +76,55 @@ class LockedTransactionTest {
 
     @Transactional
     @Locked(key = "order", finishOnCancel = true)
-    public Mono<String> payToTheEnd() {
+    public Mono<String> payDespiteCancel() {
       return Mono.just("paid");
     }
   }
 
-  private interface Steps {
-    void run(Disposable call, Database database, ReactiveLocker locker);
+  private interface Scenario {
+    void run(Disposable call, GatedTransactionManager manager, ReactiveLocker locker);
   }
 
-  /** Begins when the call is about to commit. */
-  private static void whileItCommits(Function<Orders, Mono<String>> call, Steps steps) {
+  /** Runs the scenario once the call has begun to commit. */
+  private static void duringCommit(Function<Orders, Mono<String>> call, Scenario scenario) {
     new ApplicationContextRunner()
         .withConfiguration(
             AutoConfigurations.of(LockedAutoConfiguration.class, MonolockAutoConfiguration.class))
         .withBean("store", LockStore.class, InMemoryLockStore::create)
-        .withBean(Database.class)
+        .withBean(GatedTransactionManager.class)
         .withBean(Orders.class)
         .run(
             context -> {
-              Database database = context.getBean(Database.class);
+              GatedTransactionManager manager = context.getBean(GatedTransactionManager.class);
               Disposable paying = call.apply(context.getBean(Orders.class)).subscribe();
-              await().until(() -> database.commits);
-              steps.run(paying, database, context.getBean(ReactiveLocker.class));
+              await().until(() -> manager.committing);
+              scenario.run(paying, manager, context.getBean(ReactiveLocker.class));
             });
   }
 
   private static boolean isHeld(ReactiveLocker locker) {
-    return Boolean.TRUE.equals(locker.inspect("order").hasElement().block(LIMIT));
+    return Boolean.TRUE.equals(locker.inspect("order").hasElement().block(TIMEOUT));
   }
 
   @Test
-  void theLockIsFreedWhenTheTransactionHasEnded() {
-    whileItCommits(
+  void lockIsReleasedAfterCommit() {
+    duringCommit(
         Orders::pay,
-        (call, database, locker) -> {
+        (call, manager, locker) -> {
           assertThat(isHeld(locker)).isTrue();
-          database.committed.tryEmitEmpty().orThrow();
+          manager.committed.tryEmitEmpty().orThrow();
           await().until(() -> !isHeld(locker));
         });
   }
 
   @Test
-  void withFinishOnCancelItIsFreedWhenTheTransactionOfACancelledCallHasEnded() {
-    whileItCommits(
-        Orders::payToTheEnd,
-        (call, database, locker) -> {
+  void finishOnCancelKeepsLockUntilCancelledCallCommits() {
+    duringCommit(
+        Orders::payDespiteCancel,
+        (call, manager, locker) -> {
           call.dispose();
           assertThat(isHeld(locker)).isTrue();
-          database.committed.tryEmitEmpty().orThrow();
+          manager.committed.tryEmitEmpty().orThrow();
           await().until(() -> !isHeld(locker));
         });
   }

@@ -30,7 +30,7 @@ import org.springframework.javapoet.ClassName;
 import org.springframework.util.ReflectionUtils;
 import reactor.core.publisher.Mono;
 
-/** What a native image of an application is told, which else would lack it. */
+/** The runtime hints that a native image needs for locks. */
 class NativeImageHintsTest {
 
   record Order(long id, Customer customer) {}
@@ -48,7 +48,7 @@ class NativeImageHintsTest {
     Mono<Void> refund();
   }
 
-  /** Its proxies are of the interface, of which the method has no annotation. */
+  /** Is proxied through its interface, whose method has no annotation. */
   static final class LockedRefunds implements Refunds {
     @Override
     @Locked(key = "refunds")
@@ -89,7 +89,7 @@ class NativeImageHintsTest {
   }
 
   @Test
-  void hasTheScripts() throws IOException {
+  void hintsIncludeLuaScripts() throws IOException {
     RuntimeHints hints = hints();
     try (Stream<Path> files = Files.list(Path.of("../core/src/main/resources/io/monolock/redis"))) {
       assertThat(files)
@@ -101,7 +101,7 @@ class NativeImageHintsTest {
   }
 
   @Test
-  void hasWhatExpressionsRead() {
+  void hintsIncludeMembersUsedByKeyExpressions() {
     assertThat(hints())
         .matches(onMethod(KeyRoot.class, "getMethodName"))
         .matches(onMethod(KeyRoot.class, "getTargetClass"))
@@ -111,14 +111,14 @@ class NativeImageHintsTest {
   }
 
   @Test
-  void hasLockedMethods() {
+  void hintsIncludeLockedMethods() {
     assertThat(hints())
         .matches(onMethod(Orders.class, "pay"))
         .matches(onMethod(LockedRefunds.class, "refund"));
   }
 
   @Test
-  void hasTheProxyOfABeanThatIsOnlyKnownByItsInterface() {
+  void hintsIncludeProxyForBeanKnownOnlyByInterface() {
     assertThat(hints())
         .matches(onMethod(Remote.class, "pay"))
         .matches(

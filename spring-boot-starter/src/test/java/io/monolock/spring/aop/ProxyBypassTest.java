@@ -187,7 +187,7 @@ class ProxyBypassTest {
 
   @ParameterizedTest
   @ValueSource(classes = {SelfInjected.class, InCycle.class, WithPrivateInitializer.class})
-  void jobInACycleRunsUnderItsLock(Class<?> job, CapturedOutput log) {
+  void jobInCircularDependencyRunsUnderLock(Class<?> job, CapturedOutput log) {
     runner
         .withBean(job)
         .withBean(Mailer.class)
@@ -203,7 +203,7 @@ class ProxyBypassTest {
   }
 
   @Test
-  void postProcessorReceivesTheProxyOfABeanInACycle() {
+  void postProcessorReceivesProxyOfBeanInCycle() {
     Handlers handlers = new Handlers(new ArrayList<>());
     runner
         .withBean(Handlers.class, () -> handlers)
@@ -216,7 +216,7 @@ class ProxyBypassTest {
   }
 
   @Test
-  void eventListenersInACycleRunOnceUnderTheirLock() {
+  void eventListenersInCycleRunOnceUnderLock() {
     runner
         .withBean(Listener.class)
         .run(
@@ -226,7 +226,7 @@ class ProxyBypassTest {
 
   @ParameterizedTest
   @ValueSource(classes = {WithPrivateJob.class, WithFinalJob.class, JobOutsideInterface.class})
-  void cycleIsReportedIfTheProxyCannotRunAllJobs(Class<?> job, CapturedOutput log) {
+  void cycleIsReportedIfProxyCannotRunAllJobs(Class<?> job, CapturedOutput log) {
     assertWarns(
         runner.withPropertyValues("spring.aop.proxy-target-class=false").withBean(job),
         log,
@@ -234,13 +234,13 @@ class ProxyBypassTest {
   }
 
   @Test
-  void cycleThatAPostProcessorNeedsIsReported(CapturedOutput log) {
+  void cycleRequiredByPostProcessorIsReported(CapturedOutput log) {
     assertWarns(
         runner.withBean(SelfInjected.class).withBean(NeedsJob.class), log, "Break the cycle");
   }
 
   @Test
-  void cycleWithASecondProxyCreatorIsReported(CapturedOutput log) {
+  void cycleWithSecondProxyCreatorIsReported(CapturedOutput log) {
     assertWarns(
         runner
             .withBean(SelfInjected.class)
@@ -256,12 +256,12 @@ class ProxyBypassTest {
   }
 
   @Test
-  void beanCreatedBeforeTheProxyCreatorIsReported(CapturedOutput log) {
+  void beanCreatedBeforeProxyCreatorIsReported(CapturedOutput log) {
     assertWarns(runner.withBean(Job.class).withBean(NeedsJobEarly.class), log, "ObjectProvider");
   }
 
   @Test
-  void implementationInheritedFromOutsideTheInterfaceIsReported(CapturedOutput log) {
+  void implementationInheritedFromOutsideInterfaceIsReported(CapturedOutput log) {
     assertWarns(runner.withBean(InheritingSender.class), log, "Override it");
   }
 
@@ -276,14 +276,14 @@ class ProxyBypassTest {
   }
 
   @Test
-  void beanOfAParentWithoutAutoConfigurationIsReported(CapturedOutput log) {
+  void beanOfParentContextWithoutAutoConfigurationIsReported(CapturedOutput log) {
     new ApplicationContextRunner()
         .withBean(Job.class)
         .run(parent -> assertWarns(runner.withParent(parent), log, "Enable auto-configuration"));
   }
 
   @Test
-  void healthyBeansAndMocksAreNotReported(CapturedOutput log) {
+  void proxiedBeansAndMocksAreNotReported(CapturedOutput log) {
     Stream.of(
             runner.withBean(Job.class).withBean(NeedsJob.class),
             runner.withBean(Job.class).withBean(Decorator.class),

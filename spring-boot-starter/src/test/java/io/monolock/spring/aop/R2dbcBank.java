@@ -51,7 +51,7 @@ public final class R2dbcBank {
     return Mono.<Void>fromRunnable(step).subscribeOn(Schedulers.boundedElastic());
   }
 
-  ApplicationContext instance(Class<?> bean) {
+  ApplicationContext startInstance(Class<?> bean) {
     return instances.start(
         context -> {
           context.registerBean(

@@ -33,18 +33,18 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** A lock that is taken inside an R2DBC transaction belongs to that transaction. */
+/** A lock that is acquired inside an R2DBC transaction belongs to that transaction. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(OutputCaptureExtension.class)
 class ReactiveCallerTransactionTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final R2dbcBank bank = new R2dbcBank();
   private final Instances instances = bank.instances;
-  private final ApplicationContext application = bank.instance(Accounts.class);
+  private final ApplicationContext application = bank.startInstance(Accounts.class);
   private final Accounts accounts = application.getBean(Accounts.class);
-  private final Accounts elsewhere = bank.instance(Accounts.class).getBean(Accounts.class);
+  private final Accounts otherInstance = bank.startInstance(Accounts.class).getBean(Accounts.class);
   private final Mono<Void> deposit = bank.deposit();
 
   static class Accounts {
@@ -65,7 +65,7 @@ class ReactiveCallerTransactionTest {
     }
 
     @Locked(key = "a", waitAtMost = "50ms")
-    Mono<Void> impatient() {
+    Mono<Void> waitBriefly() {
       return Mono.empty();
     }
 
@@ -123,7 +123,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @AfterEach
-  void nothingIsLeftBehind() {
+  void assertNoLocksRemain() {
     await().until(() -> application.getBean(ReactiveLocker.class).activity().isEmpty());
   }
 
@@ -133,7 +133,7 @@ class ReactiveCallerTransactionTest {
   }
 
   private void commit(Mono<?> work) {
-    bank.operator.transactional(work).block(LIMIT);
+    bank.operator.transactional(work).block(TIMEOUT);
   }
 
   private Mono<Void> assertLocked(boolean expected, String... keys) {
@@ -145,21 +145,21 @@ class ReactiveCallerTransactionTest {
   private Mono<Void> loseLock() {
     return R2dbcBank.blocking(() -> instances.redis.command("DEL", "a"))
         .then(CurrentLock.get())
-        .flatMap(lock -> lock.extend(LIMIT).onErrorComplete());
+        .flatMap(lock -> lock.extend(TIMEOUT).onErrorComplete());
   }
 
   @Test
-  void instancesLoseNoUpdatesWhenTheirCallersCommit() {
-    Flux.just(accounts, elsewhere)
+  void instancesLoseNoUpdatesWhenCallersCommit() {
+    Flux.just(accounts, otherInstance)
         .repeat(29)
         .flatMap(each -> each.inTransaction(each.pay(deposit)), 6)
-        .blockLast(LIMIT);
+        .blockLast(TIMEOUT);
 
     assertThat(bank.balance()).isEqualTo(60);
   }
 
   @Test
-  void keysStayLockedUntilTheCommitOrTheRollback() {
+  void keysStayLockedUntilCommitOrRollback() {
     Mono<Void> calls =
         accounts
             .lock(List.of("b", "c"), deposit)
@@ -177,14 +177,14 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void concurrentCallsOfOneTransactionRunOneAtATime() {
+  void concurrentCallsInOneTransactionAreSerialized() {
     commit(Flux.range(0, 50).flatMap(each -> accounts.pay(deposit)).then());
 
     assertThat(bank.balance()).isEqualTo(50);
   }
 
   @Test
-  void manySynchronousCallsBehindARunningOneCauseNoRecursion() {
+  void manyQueuedSynchronousCallsCauseNoRecursion() {
     Sinks.Empty<Void> gate = Sinks.empty();
     AtomicInteger calls = new AtomicInteger();
     Mono<Void> count = accounts.lock(List.of("a"), Mono.fromRunnable(calls::incrementAndGet));
@@ -199,7 +199,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void concurrentReadersOfOneTransactionRunTogetherUnderOneLock() {
+  void concurrentReadersInOneTransactionShareOneLock() {
     Sinks.Empty<Void> secondRuns = Sinks.empty();
     Mono<Void> oneHolder =
         R2dbcBank.blocking(
@@ -213,19 +213,19 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void nestedCallReusesTheLock() {
+  void nestedCallReusesLock() {
     commit(accounts.pay(deposit.then(accounts.pay(deposit))));
 
     assertThat(bank.balance()).isEqualTo(2);
   }
 
   @Test
-  void concurrentCallIsSkippedOrTimesOutAsWithoutATransaction() {
+  void concurrentCallInSameTransactionIsSkippedOrTimesOut() {
     Sinks.Empty<Void> done = Sinks.empty();
     Mono<Void> others =
         accounts
             .skipIfBusy(deposit)
-            .then(accounts.impatient())
+            .then(accounts.waitBriefly())
             .then(Mono.<Void>error(new AssertionError("did not time out")))
             .onErrorComplete(LockNotAcquiredException.class)
             .doOnTerminate(done::tryEmitEmpty);
@@ -236,7 +236,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void skipRunsAfterAnEarlierOrCancelledCallButNotWithinAMinimumHold() {
+  void skipRunsAfterEarlierOrCancelledCallButNotDuringMinimumHold() {
     Mono<Integer> cancelled = accounts.rows(Flux.just(1).concatWith(Flux.never())).next();
 
     commit(
@@ -250,7 +250,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void lossThatTheCallerCatchesVetoesTheCommit() {
+  void lossCaughtByCallerVetoesCommit() {
     Mono<Void> work = deposit.then(loseLock()).then(Mono.never());
 
     for (Mono<Void> call :
@@ -263,18 +263,18 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void optOutAndSeparateTransactionReleaseWhenTheMethodEnds() {
+  void optOutAndSeparateTransactionReleaseAtMethodEnd() {
     commit(
         accounts
             .payAndRelease(Mono.empty())
-            .then(elsewhere.paySeparately(deposit))
+            .then(otherInstance.paySeparately(deposit))
             .then(accounts.paySeparately(deposit)));
 
     assertThat(bank.balance()).isEqualTo(2);
   }
 
   @Test
-  void newTransactionFailsAtOnceOnAKeyOfTheSuspendedOne() {
+  void newTransactionFailsFastOnKeyOfSuspendedTransaction() {
     for (Mono<Void> call :
         List.of(
             accounts.paySeparately(deposit), accounts.inNewTransaction(accounts.pay(deposit)))) {
@@ -285,12 +285,12 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void callbackAfterTheCommitCanLockTheSameKey() {
+  void afterCommitCallbackCanLockSameKey() {
     TransactionSynchronization callback =
         new TransactionSynchronization() {
           @Override
           public Mono<Void> afterCommit() {
-            return elsewhere.lock(List.of("a"), assertLocked(true, "a"));
+            return otherInstance.lock(List.of("a"), assertLocked(true, "a"));
           }
         };
 
@@ -303,7 +303,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void callThatIsCancelledAsItStartsLeavesNoLock() {
+  void callCancelledAtStartLeavesNoLock() {
     Mono<Void> cancelled = accounts.pay(deposit).takeUntilOther(Mono.empty());
 
     commit(accounts.lock(List.of("b"), Mono.empty()).then(cancelled).then(accounts.pay(deposit)));
@@ -313,7 +313,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void lockIsReleasedIfSpringMissesTheSynchronization() {
+  void lockIsReleasedIfSynchronizationIsNeverCalled() {
     Mono<?> unregister =
         TransactionContextManager.currentContext()
             .doOnNext(context -> context.getSynchronizations().clear());
@@ -336,18 +336,18 @@ class ReactiveCallerTransactionTest {
                 .then(released)
                 .then(accounts.pay(Mono.empty()))
                 .then(assertLocked(true, "a")))
-        .block(LIMIT);
+        .block(TIMEOUT);
   }
 
   @Test
-  void directLockInAWritableTransactionIsReportedOnce(CapturedOutput output) {
+  void directLockInWritableTransactionIsReportedOnce(CapturedOutput output) {
     Mono<Void> direct = application.getBean(ReactiveLocker.class).withLock("direct", Mono.empty());
 
-    accounts.inReadOnlyTransaction(direct).block(LIMIT);
+    accounts.inReadOnlyTransaction(direct).block(TIMEOUT);
     commit(accounts.payAndRelease(Mono.empty()).then(accounts.paySeparately(Mono.empty())));
     assertThat(output).doesNotContain("ended before the transaction");
 
-    accounts.inTransaction(accounts.pay(direct)).repeat(1).blockLast(LIMIT);
+    accounts.inTransaction(accounts.pay(direct)).repeat(1).blockLast(TIMEOUT);
     assertThat(output.getAll()).containsOnlyOnce("[direct] ended before the transaction");
   }
 
@@ -359,7 +359,7 @@ class ReactiveCallerTransactionTest {
             .inTransaction(
                 accounts.pay(deposit).doOnTerminate(paid::tryEmitEmpty).then(Mono.never()))
             .subscribe();
-    paid.asMono().block(LIMIT);
+    paid.asMono().block(TIMEOUT);
     assertThat(instances.isLocked("a")).isTrue();
 
     caller.dispose();
@@ -369,7 +369,7 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void workThatFinishesOnCancelKeepsTheLockAfterTheRollback() {
+  void finishOnCancelKeepsLockAfterRollback() {
     Sinks.Empty<Void> work = Sinks.empty();
     Sinks.Empty<Void> rolledBack = Sinks.empty();
     TransactionSynchronization callback =
@@ -389,7 +389,7 @@ class ReactiveCallerTransactionTest {
     await().until(() -> work.currentSubscriberCount() == 1);
 
     caller.dispose();
-    rolledBack.asMono().block(LIMIT);
+    rolledBack.asMono().block(TIMEOUT);
 
     assertThat(instances.isLocked("a")).isTrue();
     work.tryEmitEmpty();

@@ -21,7 +21,7 @@ import org.springframework.resilience.annotation.EnableResilientMethods;
 import org.springframework.resilience.annotation.Retryable;
 import reactor.core.publisher.Mono;
 
-/** A retry never meets the key that its own failed attempt left locked. */
+/** A retry is never blocked by the lock of its own failed attempt. */
 class RetryableTest {
 
   private final AtomicInteger attempts = new AtomicInteger();
@@ -82,7 +82,7 @@ class RetryableTest {
   }
 
   @Test
-  void jobWithAMinimumHoldIsRetriedUnderItsLock() {
+  void jobWithMinimumHoldIsRetriedUnderItsLock() {
     withJobs(jobs -> jobs.hourly(this::failTwice));
     withJobs(jobs -> jobs.hourlyReactive(this::failTwice).block());
     withJobs(jobs -> jobs.withDefaults(this::failTwice), "monolock.hold-at-least=1h");
@@ -91,12 +91,12 @@ class RetryableTest {
   }
 
   @Test
-  void methodThatThrowsBeforeItReturnsItsFutureIsRetried() {
+  void methodThatThrowsBeforeReturningFutureIsRetried() {
     withJobs(jobs -> assertThat(jobs.future(this::failTwice).join()).isEqualTo("done"));
   }
 
   @Test
-  void lastErrorReachesTheCallerAndTheNextTriggerIsSkipped() {
+  void lastErrorReachesCallerAndNextTriggerIsSkipped() {
     withJobs(
         jobs -> {
           Runnable fails = () -> Integer.parseInt("x" + attempts.incrementAndGet());
@@ -108,7 +108,7 @@ class RetryableTest {
   }
 
   @Test
-  void otherMethodsOfTheBeanStillRetryOutsideTheLock() {
+  void methodsWithoutMinimumHoldRetryOutsideLock() {
     List<BlockingLock> locks = new ArrayList<>();
 
     withJobs(
@@ -125,7 +125,7 @@ class RetryableTest {
   }
 
   @Test
-  void retryThatNamesALockErrorRepeatsTheAcquisition() {
+  void retryOnLockExceptionRepeatsAcquisition() {
     withJobs(
         jobs -> {
           jobs.throttled(attempts::incrementAndGet);

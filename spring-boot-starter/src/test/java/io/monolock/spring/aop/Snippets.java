@@ -50,7 +50,7 @@ class Snippets {
   }
 
   @Test
-  void reactiveAndBlockingMethods() {
+  void reactiveAndBlockingMethodExamplesRun() {
     EmbeddedDatabase database =
         new EmbeddedDatabaseBuilder()
             .setType(EmbeddedDatabaseType.H2)

@@ -19,15 +19,15 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.publisher.Mono;
 
-/** Warnings about unprotected work, and what a timeout says about its caller. */
+/** Warnings about unprotected work, and the details in the message of a lock timeout. */
 @ExtendWith(OutputCaptureExtension.class)
-class TransactionDiagnosticsTest extends JdbcShop {
+class TransactionDiagnosticsTest extends JdbcTransactionFixture {
 
   @ParameterizedTest
   @ValueSource(strings = {"withLock", "asLock", "acquire", "reactive"})
-  void releaseInsideAWritableTransactionIsReportedOnce(String form, CapturedOutput output) {
+  void releaseInsideWritableTransactionIsReportedOnce(String form, CapturedOutput output) {
     for (String key : List.of("order:1", "order:2")) {
-      shop.inTransaction(
+      service.inTransaction(
           () -> {
             switch (form) {
               case "withLock" -> blocking.withLock(key, lock -> 1);
@@ -55,17 +55,17 @@ class TransactionDiagnosticsTest extends JdbcShop {
     blocking.withLock(
         "a",
         lock -> {
-          shop.inTransaction(NOTHING);
+          service.inTransaction(NO_OP);
           return 1;
         });
-    shop.inReadOnlyTransaction(() -> blocking.withLock("a", lock -> 1));
-    shop.inTransaction(
+    service.inReadOnlyTransaction(() -> blocking.withLock("a", lock -> 1));
+    service.inTransaction(
         () -> {
           blocking.withLock("a", locker.defaults().permits(2), lock -> 1);
-          shop.optedOut();
-          shop.separate();
-          shop.future().join();
-          shop.mono().block();
+          service.optedOut();
+          service.separate();
+          service.future().join();
+          service.mono().block();
           BlockingLock handle = blocking.acquire("a");
           TransactionSynchronizationManager.registerSynchronization(
               new TransactionSynchronization() {
@@ -80,12 +80,12 @@ class TransactionDiagnosticsTest extends JdbcShop {
   }
 
   @Test
-  void givingUpAReadLockIsReportedOnce(CapturedOutput output) {
+  void readLockUpgradeIsReportedOnce(CapturedOutput output) {
     for (int i = 0; i < 2; i++) {
-      shop.inTransaction(
+      service.inTransaction(
           () -> {
-            shop.read();
-            shop.explicit();
+            service.read();
+            service.explicit();
           });
     }
 
@@ -96,18 +96,21 @@ class TransactionDiagnosticsTest extends JdbcShop {
   }
 
   @Test
-  void timeoutNamesWhatTheTransactionAndEnclosingCallsHold() {
+  void timeoutNamesKeysHeldByTransactionAndEnclosingCalls() {
     BlockingLock other = blocking.acquire("busy");
-    Runnable call = () -> shop.impatient("busy");
+    Runnable call = () -> service.lockWithoutWaiting("busy");
 
     assertThatThrownBy(call::run).hasMessageNotContainingAny("transaction", "enclosing");
-    assertThatThrownBy(() -> shop.lock("a", call))
+    assertThatThrownBy(() -> service.lock("a", call))
         .hasMessageContainingAll("enclosing call holds [a]", "same order");
-    assertThatThrownBy(() -> shop.inTransaction(call)).hasMessageContainingAll("row", "order = 0");
+    assertThatThrownBy(() -> service.inTransaction(call))
+        .hasMessageContainingAll("row", "order = 0");
     assertThatThrownBy(
             () ->
-                shop.inTransaction(
-                    () -> shop.lock("a", () -> shop.inNewTransaction(() -> shop.lock("b", call)))))
+                service.inTransaction(
+                    () ->
+                        service.lock(
+                            "a", () -> service.inNewTransaction(() -> service.lock("b", call)))))
         .isInstanceOf(LockNotAcquiredException.class)
         .message()
         .containsOnlyOnce("transaction holds")
@@ -116,15 +119,15 @@ class TransactionDiagnosticsTest extends JdbcShop {
   }
 
   @Test
-  void callThatCannotJoinLearnsThatItWaitsForItsOwnTransaction() {
-    shop.inTransaction(
+  void timeoutExplainsThatCallWaitsForItsOwnTransaction() {
+    service.inTransaction(
         () -> {
-          shop.explicit();
+          service.explicit();
           for (Runnable call :
               List.<Runnable>of(
                   () -> blocking.acquire("a", locker.defaults().waitAtMost(Duration.ZERO)),
-                  () -> shop.mono().block(),
-                  () -> shop.future().join())) {
+                  () -> service.mono().block(),
+                  () -> service.future().join())) {
             assertThatThrownBy(call::run)
                 .hasMessageContainingAll("transaction holds [a]", "its own caller");
           }

@@ -29,7 +29,7 @@ class TransactionWarningsTest {
               JdbcTransactionManager.class,
               () -> new JdbcTransactionManager(new SimpleDriverDataSource()),
               bean -> bean.setPrimary(true))
-          .withBean("reactive", LockedTransactionTest.Database.class);
+          .withBean("reactive", LockedTransactionTest.GatedTransactionManager.class);
 
   @Transactional
   @EnableTransactionManagement
@@ -50,7 +50,7 @@ class TransactionWarningsTest {
   }
 
   @Test
-  void onlyAReactiveMethodWithABlockingManagerIsReported(CapturedOutput output) {
+  void onlyReactiveMethodWithBlockingManagerIsReported(CapturedOutput output) {
     runner.withBean(Mixed.class).run(context -> assertThat(context).hasNotFailed());
 
     assertThat(output.getAll().lines().filter(line -> line.contains("@Locked on")))
@@ -68,8 +68,7 @@ class TransactionWarningsTest {
   }
 
   @Test
-  void transactionAdviceOutsideTheLockIsReportedIfTheLockIsNotHeldUntilTheCommit(
-      CapturedOutput output) {
+  void outerTransactionAdviceIsReportedWithoutHoldUntilCommit(CapturedOutput output) {
     runner.withBean(TransactionFirst.class).run(context -> assertThat(context).hasNotFailed());
     assertThat(output).doesNotContain("pay()");
 

@@ -49,7 +49,7 @@ import reactor.test.StepVerifier;
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Logger log = LoggerFactory.getLogger(Snippets.class);
 
   private static WebApp app;
@@ -116,11 +116,11 @@ class Snippets {
   }
 
   @Test
-  void handlerAnswersLockedWhileTheOrderIsHeld() {
-    Lock lock = locker.acquire("order:42", LIMIT).block(LIMIT);
+  void handlerReturns423WhileOrderIsLocked() {
+    Lock lock = locker.acquire("order:42", TIMEOUT).block(TIMEOUT);
     pay().expectStatus().isEqualTo(HttpStatus.LOCKED).expectHeader().exists("Retry-After");
 
-    lock.release().block(LIMIT);
+    lock.release().block(TIMEOUT);
 
     pay().expectBody(String.class).isEqualTo("Paid order 42");
   }
@@ -130,8 +130,8 @@ class Snippets {
   }
 
   @Test
-  void runbookConfigurationShowsAndFreesALock() {
-    Lock lock = locker.acquire("order:7", LIMIT).block(LIMIT);
+  void runbookConfigurationShowsAndForceReleasesLock() {
+    Lock lock = locker.acquire("order:7", TIMEOUT).block(TIMEOUT);
 
     for (String query : new String[] {"prefix=order:", "key=order:7"}) {
       app.client()
@@ -142,7 +142,7 @@ class Snippets {
           .value(body -> assertThat(body).contains("\"order:7\"", "\"orders@"));
     }
     app.client().delete().uri("/actuator/locks?key=order:7").exchange().expectStatus().isOk();
-    assertThat(lock.release().block(LIMIT)).isFalse();
+    assertThat(lock.release().block(TIMEOUT)).isFalse();
   }
 
   @Test
@@ -156,14 +156,14 @@ class Snippets {
   }
 
   @Test
-  void scheduledJobSkipsLaterTriggersOfTheSameHour() {
-    app.bean(Jobs.class).writeReport().repeat(2).blockLast(LIMIT);
+  void scheduledJobSkipsLaterTriggersInSameHour() {
+    app.bean(Jobs.class).writeReport().repeat(2).blockLast(TIMEOUT);
 
     assertThat(app.bean(Reports.class).written).hasValue(1);
   }
 
   @Test
-  void hourlyJobRunsOncePerHourOnInstancesThatStartAtDifferentTimes() {
+  void hourlyJobRunsOncePerHourAcrossStaggeredInstances() {
     InstantSource clock =
         () -> Instant.ofEpochMilli(Schedulers.parallel().now(TimeUnit.MILLISECONDS));
     Mono<String> failsAtOne =
@@ -181,7 +181,7 @@ class Snippets {
         .thenAwait(Duration.ofMinutes(190))
         .expectNext("02:00", "03:00")
         .thenCancel()
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 
   static Flux<String> hourly(ReactiveLocker locker, InstantSource clock, Mono<String> job) {
@@ -200,21 +200,21 @@ class Snippets {
   }
 
   @Test
-  void leaderRunsTheWork() {
+  void leaderRunsWork() {
     Flux<String> events = Flux.just("created", "paid");
 
     Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(30));
     Flux<String> processed = leadership.whileLeader(events);
 
-    assertThat(processed.collectList().block(LIMIT)).containsExactly("created", "paid");
+    assertThat(processed.collectList().block(TIMEOUT)).containsExactly("created", "paid");
   }
 
   @Test
-  void leaderHasAFencingToken() {
+  void leaderHasFencingToken() {
     Leadership leadership = Leadership.of(locker, "projection", locker.defaults().fenced(true));
     Flux<Long> offsets = leadership.whileLeader(lock -> project(lock.fencingToken().getAsLong()));
 
-    assertThat(offsets.blockLast(LIMIT)).isPositive();
+    assertThat(offsets.blockLast(TIMEOUT)).isPositive();
   }
 
   private static Flux<Long> project(long fencingToken) {
@@ -239,7 +239,7 @@ class Snippets {
   }
 
   @Test
-  void databaseRejectsAStaleHolder() throws IOException {
+  void databaseRejectsStaleHolder() throws IOException {
     try (var database = new SingleConnectionDataSource("jdbc:h2:mem:", true)) {
       JdbcTemplate jdbc = new JdbcTemplate(database);
       jdbc.execute(block("usage.md", "sql"));
@@ -258,7 +258,7 @@ class Snippets {
                 return Mono.fromRunnable(add).subscribeOn(Schedulers.boundedElastic()).then();
               });
 
-      deposit.block(LIMIT);
+      deposit.block(TIMEOUT);
       assertThatThrownBy(() -> accounts.write(1, stale, 0))
           .isInstanceOf(ConcurrencyFailureException.class);
       assertThatThrownBy(() -> accounts.read(1, stale))
@@ -271,7 +271,7 @@ class Snippets {
     LockOptions fenced = locker.defaults().fenced(true);
     return locker
         .withLock("account:1", fenced, lock -> Mono.just(lock.fencingToken().getAsLong()))
-        .block(LIMIT);
+        .block(TIMEOUT);
   }
 }
 

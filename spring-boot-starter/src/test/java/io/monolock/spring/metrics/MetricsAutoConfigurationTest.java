@@ -22,10 +22,10 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import reactor.core.publisher.Mono;
 
-/** Whether the meters of an application count its locks. */
+/** Auto-configuration of the Micrometer meters and observations. */
 class MetricsAutoConfigurationTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
@@ -37,11 +37,11 @@ class MetricsAutoConfigurationTest {
       runner.withBean(MeterRegistry.class, SimpleMeterRegistry::new);
 
   private static void lock(ReactiveLocker locker) {
-    locker.withLock("order:42", LIMIT, Mono.empty()).block(LIMIT);
+    locker.withLock("order:42", TIMEOUT, Mono.empty()).block(TIMEOUT);
   }
 
   @Test
-  void theMetersOfTheApplicationCountItsLocks() {
+  void meterRegistryBeanReceivesLockMeters() {
     withMeters.run(
         context -> {
           lock(context.getBean(ReactiveLocker.class));
@@ -55,7 +55,7 @@ class MetricsAutoConfigurationTest {
   }
 
   @Test
-  void locksAreObservationsIfThereIsARegistryOfThem() {
+  void observationRegistryBeanReceivesLockObservations() {
     List<String> observed = new CopyOnWriteArrayList<>();
     ObservationRegistry registry = ObservationRegistry.create();
     registry
@@ -82,22 +82,22 @@ class MetricsAutoConfigurationTest {
   }
 
   @Test
-  void withoutMetersNothingIsMeasured() {
+  void noObserverIsCreatedWithoutMeterRegistry() {
     runner.run(context -> assertThat(context).doesNotHaveBean(MicrometerLockObserver.class));
   }
 
   @Test
-  void metersCanBeSwitchedOff() {
+  void metricsCanBeDisabled() {
     withMeters
         .withPropertyValues("monolock.metrics.enabled=false")
         .run(context -> assertThat(context).doesNotHaveBean(MicrometerLockObserver.class));
   }
 
   @Test
-  void anObserverOfTheApplicationReplacesOurs() {
-    MicrometerLockObserver own = MicrometerLockObserver.create(new SimpleMeterRegistry());
+  void customObserverBeanReplacesDefault() {
+    MicrometerLockObserver custom = MicrometerLockObserver.create(new SimpleMeterRegistry());
     withMeters
-        .withBean(MicrometerLockObserver.class, () -> own)
-        .run(context -> assertThat(context).getBean(MicrometerLockObserver.class).isSameAs(own));
+        .withBean(MicrometerLockObserver.class, () -> custom)
+        .run(context -> assertThat(context).getBean(MicrometerLockObserver.class).isSameAs(custom));
   }
 }

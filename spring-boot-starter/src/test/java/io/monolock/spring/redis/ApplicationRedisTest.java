@@ -50,11 +50,13 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.util.Pool;
 
-/** The choice between the factory's settings, Spring Boot's connection details and a failure. */
+/**
+ * Whether locks use the factory's settings, Spring Boot's connection details, or fail at startup.
+ */
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
 class ApplicationRedisTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final String ASSUMED = "Locks are assumed to belong in";
 
   private RedisServer server;
@@ -64,7 +66,7 @@ class ApplicationRedisTest {
 
   /** Redirects the default port to the test's server, so that no test connects to it. */
   @BeforeEach
-  void redirectTheDefaultPort(RedisServer server) {
+  void redirectDefaultPort(RedisServer server) {
     this.server = server;
     resources =
         ClientResources.builder()
@@ -100,16 +102,16 @@ class ApplicationRedisTest {
 
   private static void assertLocksIn(RedisServer server, AssertableApplicationContext context) {
     assertThat(context).hasNotFailed();
-    Lock lock = context.getBean(ReactiveLocker.class).acquire("job", LIMIT).block(LIMIT);
+    Lock lock = context.getBean(ReactiveLocker.class).acquire("job", TIMEOUT).block(TIMEOUT);
     int database = context.getBean(LockRedisClient.class).access().uris().get(0).getDatabase();
     try (Jedis jedis = new Jedis(server.host(), server.port())) {
       jedis.select(database);
       assertThat(jedis.get("job")).isEqualTo(lock.token() + lock.metadata());
     }
-    lock.release().block(LIMIT);
+    lock.release().block(TIMEOUT);
   }
 
-  private static void assertRefused(AssertableApplicationContext context, String reason) {
+  private static void assertStartupFails(AssertableApplicationContext context, String reason) {
     assertThat(context)
         .getFailure()
         .rootCause()
@@ -161,7 +163,7 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void lettuceSubclassUsesItsOwnConfigurationWithAWarning(CapturedOutput output) {
+  void lettuceSubclassUsesOwnConfigurationWithWarning(CapturedOutput output) {
     withSubclass(new RedisStandaloneConfiguration(server.host(), server.port()))
         .withPropertyValues("spring.data.redis.url=" + server.uri() + "/7")
         .run(context -> assertLocks(context, address() + ", database 0"));
@@ -170,7 +172,7 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void jedisSubclassUsesItsOwnConfigurationWithAWarning(CapturedOutput output) {
+  void jedisSubclassUsesOwnConfigurationWithWarning(CapturedOutput output) {
     application
         .withBean(
             RedisConnectionFactory.class,
@@ -190,14 +192,14 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void subclassWithTheDefaultAddressUsesTheAddressInTheProperties() {
+  void subclassWithDefaultAddressUsesAddressFromProperties() {
     withSubclass(new RedisStandaloneConfiguration())
         .withPropertyValues("spring.data.redis.url=" + server.uri())
         .run(context -> assertLocks(context, address()));
   }
 
   @Test
-  void subclassKeepsItsSettingsIfThePropertiesConfirmTheDefaultAddress() {
+  void subclassKeepsSettingsIfPropertiesConfirmDefaultAddress() {
     var configuration = new RedisStandaloneConfiguration();
     configuration.setDatabase(3);
 
@@ -207,13 +209,13 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void subclassWithOnlyTheDefaultAddressFailsAtStartup() {
+  void subclassWithOnlyDefaultAddressFailsAtStartup() {
     withSubclass(new RedisStandaloneConfiguration())
-        .run(context -> assertRefused(context, "overrides createClient"));
+        .run(context -> assertStartupFails(context, "overrides createClient"));
   }
 
   @Test
-  void plainFactoryMayUseTheDefaultAddressWithoutAWarning(CapturedOutput output) {
+  void plainFactoryUsesDefaultAddressWithoutWarning(CapturedOutput output) {
     application.run(context -> assertLocks(context, "localhost:6379"));
 
     assertThat(output).doesNotContain(ASSUMED);
@@ -233,7 +235,7 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void unknownFactoryUsesThePropertiesWithAWarning(CapturedOutput output) {
+  void unknownFactoryUsesPropertiesWithWarning(CapturedOutput output) {
     withUnknownFactory()
         .withPropertyValues(
             "spring.data.redis.host=" + server.host(),
@@ -246,28 +248,28 @@ class ApplicationRedisTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"host=localhost", "port=6379", "url=redis://localhost:6379"})
-  void unknownFactoryUsesTheDefaultAddressIfAPropertySetsIt(String property) {
+  void unknownFactoryUsesDefaultAddressSetByProperty(String property) {
     withUnknownFactory()
         .withPropertyValues("spring.data.redis." + property)
         .run(context -> assertLocks(context, "localhost:6379"));
   }
 
   @Test
-  void unknownFactoryUsesTheDefaultAddressIfAServiceConnectionSetsIt() {
+  void unknownFactoryUsesDefaultAddressSetByServiceConnection() {
     withUnknownFactory()
         .withBean(DataRedisConnectionDetails.class, () -> details("localhost", 6379))
         .run(context -> assertLocks(context, "localhost:6379"));
   }
 
   @Test
-  void unknownFactoryWithoutAnAddressFailsAtStartup() {
+  void unknownFactoryWithoutAddressFailsAtStartup() {
     withUnknownFactory()
         .withPropertyValues("spring.data.redis.database=3", "spring.data.redis.timeout=1s")
-        .run(context -> assertRefused(context, "neither a Lettuce nor a Jedis"));
+        .run(context -> assertStartupFails(context, "neither a Lettuce nor a Jedis"));
   }
 
   @Test
-  void proxyWithoutATargetAtStartupUsesTheProperties() {
+  void proxyWithoutTargetAtStartupUsesProperties() {
     var requestScoped =
         new AbstractLazyCreationTargetSource() {
           @Override
@@ -290,7 +292,7 @@ class ApplicationRedisTest {
         .withPropertyValues("spring.data.redis.url=redis://app:my secret@cache.invalid:7000")
         .run(
             context -> {
-              assertRefused(context, "connection details are invalid");
+              assertStartupFails(context, "connection details are invalid");
               assertThat(context).getFailure().rootCause().hasMessageNotContaining("secret");
             });
 
@@ -298,12 +300,12 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void redissUrlEnablesTlsForAnUnknownFactory() {
+  void redissUrlEnablesTlsForUnknownFactory() {
     assertStartsTls(withUnknownFactory(), "rediss");
   }
 
   @Test
-  void subclassWithTlsKeepsItAtTheAddressInTheProperties() {
+  void subclassKeepsTlsWithAddressFromProperties() {
     assertStartsTls(
         withSubclass(
             new RedisStandaloneConfiguration(),
@@ -320,14 +322,14 @@ class ApplicationRedisTest {
           .run(
               context -> {
                 assertThat(context).hasNotFailed();
-                await().atMost(LIMIT).until(() -> !stub.received().isEmpty());
+                await().atMost(TIMEOUT).until(() -> !stub.received().isEmpty());
                 assertThat(stub.received()).startsWith("\u0016\u0003").doesNotContain("secret");
               });
     }
   }
 
   @Test
-  void propertiesAreUsedWithoutAFactory() {
+  void propertiesAreUsedWithoutFactory() {
     withoutFactory()
         .withPropertyValues("spring.data.redis.url=" + server.uri())
         .run(
@@ -338,20 +340,20 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void connectionDetailsAreUsedWithoutAFactory() {
+  void connectionDetailsAreUsedWithoutFactory() {
     withoutBoot
         .withBean(DataRedisConnectionDetails.class, () -> details(server.host(), server.port()))
         .run(context -> assertLocks(context, address()));
   }
 
   @Test
-  void applicationWithNeitherFactoryNorAddressStartsWithoutALocker() {
+  void applicationWithoutFactoryOrAddressStartsWithoutLocker() {
     withoutFactory()
         .run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(ReactiveLocker.class));
   }
 
   @Test
-  void factoryThatIsNotADefaultCandidateIsIgnored() {
+  void factoryThatIsNotDefaultCandidateIsIgnored() {
     withoutBoot
         .withBean(
             RedisConnectionFactory.class,
@@ -372,7 +374,7 @@ class ApplicationRedisTest {
   }
 
   @Test
-  void factoryMayUseAUnixSocket(@TempDir Path folder) {
+  void factoryWithUnixSocketIsSupported(@TempDir Path folder) {
     assumeTrue(EpollProvider.isAvailable(), "Unix sockets need a native transport");
     String path = folder.resolve("redis.sock").toString();
     var socket = new RedisSocketConfiguration(path);

@@ -56,7 +56,7 @@ import redis.clients.jedis.DefaultRedisCredentials;
  */
 class ConnectionMatrixTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Map<Topology, SecuredRedis> STARTED = new EnumMap<>(Topology.class);
 
   enum Client {
@@ -121,7 +121,7 @@ class ConnectionMatrixTest {
 
   @ParameterizedTest
   @MethodSource("quickCases")
-  void locksConnectLikeTheApplication(Case given) {
+  void locksUseApplicationConnectionSettings(Case given) {
     SecuredRedis redis = STARTED.computeIfAbsent(given.topology(), SecuredRedis::start);
     application(given, redis)
         .run(
@@ -130,11 +130,12 @@ class ConnectionMatrixTest {
               StringRedisTemplate application =
                   new StringRedisTemplate(context.getBean(RedisConnectionFactory.class));
 
-              Lock lock = context.getBean(ReactiveLocker.class).acquire(key, LIMIT).block(LIMIT);
+              Lock lock =
+                  context.getBean(ReactiveLocker.class).acquire(key, TIMEOUT).block(TIMEOUT);
 
               assertThat(application.opsForValue().get(key))
                   .isEqualTo(lock.token() + lock.metadata());
-              assertThat(context.getBean(LockStore.class).health().block(LIMIT).topology())
+              assertThat(context.getBean(LockStore.class).health().block(TIMEOUT).topology())
                   .isEqualTo(
                       switch (given.topology()) {
                         case STANDALONE -> "standalone";
@@ -151,8 +152,8 @@ class ConnectionMatrixTest {
   @Tag("thorough")
   @ParameterizedTest
   @MethodSource("remainingCases")
-  void locksConnectLikeTheApplicationInEveryCombination(Case given) {
-    locksConnectLikeTheApplication(given);
+  void locksUseApplicationConnectionSettingsInRemainingCases(Case given) {
+    locksUseApplicationConnectionSettings(given);
   }
 
   private static ApplicationContextRunner application(Case given, SecuredRedis redis) {
@@ -168,46 +169,49 @@ class ConnectionMatrixTest {
                 "spring.ssl.bundle.pem.redis.truststore.certificate=file:"
                     + Certificates.ofServers().authority())
             .withPropertyValues(springData("client-type=" + given.client(), "timeout=30s"));
-    ApplicationContextRunner trusting =
+    ApplicationContextRunner withTls =
         redis.tls() ? base.withPropertyValues(springData("ssl.bundle=redis")) : base;
-    ApplicationContextRunner located =
-        trusting.withPropertyValues(springData(redis.addressProperties()));
-    ApplicationContextRunner discovering =
+    ApplicationContextRunner withAddress =
+        withTls.withPropertyValues(springData(redis.addressProperties()));
+    ApplicationContextRunner withSentinelAuth =
         given.topology() == Topology.SENTINEL
-            ? located.withPropertyValues(
+            ? withAddress.withPropertyValues(
                 springData(
                     "sentinel.username=" + SENTINEL_USER, "sentinel.password=" + SENTINEL_PASSWORD))
-            : located;
+            : withAddress;
     // The other sources override these properties, and so must the locks.
-    ApplicationContextRunner misleading =
-        located.withPropertyValues(springData("database=7", "password=wrong"));
+    ApplicationContextRunner withWrongProperties =
+        withAddress.withPropertyValues(springData("database=7", "password=wrong"));
     return switch (given.source()) {
       case PROPERTIES ->
-          discovering.withPropertyValues(springData("username=" + USER, "password=" + PASSWORD));
-      case URL -> discovering.withPropertyValues(springData("url=" + redis.url(), "database=7"));
+          withSentinelAuth.withPropertyValues(
+              springData("username=" + USER, "password=" + PASSWORD));
+      case URL ->
+          withSentinelAuth.withPropertyValues(springData("url=" + redis.url(), "database=7"));
       case CONNECTION_DETAILS ->
           base.withBean(DataRedisConnectionDetails.class, redis::connectionDetails);
       case CONFIGURATION_BEAN ->
-          misleading.withInitializer(
+          withWrongProperties.withInitializer(
               context ->
                   context.getBeanFactory().registerSingleton("servers", redis.configuration()));
       case FACTORY_BEAN ->
-          misleading.withBean(RedisConnectionFactory.class, () -> factory(given.client(), redis));
+          withWrongProperties.withBean(
+              RedisConnectionFactory.class, () -> factory(given.client(), redis));
       case PROXIED_FACTORY ->
-          misleading.withBean(
+          withWrongProperties.withBean(
               RedisConnectionFactory.class,
               () ->
                   (RedisConnectionFactory)
                       new ProxyFactory(factory(given.client(), redis)).getProxy());
       case WRAPPED_FACTORY ->
-          discovering
+          withSentinelAuth
               .withPropertyValues(springData("username=" + USER, "password=" + PASSWORD))
               .withBean(FactoryWrapper.class);
       case WRAPPED_FACTORY_WITH_CONNECTION_DETAILS ->
           base.withBean(DataRedisConnectionDetails.class, redis::connectionDetails)
               .withBean(FactoryWrapper.class);
       case CREDENTIALS_PROVIDER ->
-          misleading
+          withWrongProperties
               .withBean(
                   LettuceClientConfigurationBuilderCustomizer.class,
                   () -> builder -> builder.redisCredentialsProviderFactory(new Vault()))
@@ -246,7 +250,7 @@ class ConnectionMatrixTest {
   }
 
   private static RedisConnectionFactory jedis(SecuredRedis redis) {
-    var client = JedisClientConfiguration.builder().readTimeout(LIMIT);
+    var client = JedisClientConfiguration.builder().readTimeout(TIMEOUT);
     if (redis.tls()) {
       client.useSsl().sslSocketFactory(SecuredRedis.bundle().createSslContext().getSocketFactory());
     }

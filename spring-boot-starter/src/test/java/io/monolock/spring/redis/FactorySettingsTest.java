@@ -44,7 +44,7 @@ class FactorySettingsTest {
     var lettuce =
         new LettuceConnectionFactory(
             sentinels(), LettuceClientConfiguration.builder().useSsl().build());
-    var own =
+    var lockProperties =
         new LockRedisProperties(
             "redis-sentinel://one.invalid,two.invalid#orders",
             null,
@@ -59,7 +59,7 @@ class FactorySettingsTest {
             List.of(
                 new LettuceSettings(lettuce).access(),
                 jedis(config -> config.ssl(true)),
-                own.access(null)))
+                lockProperties.access(null)))
         .allSatisfy(
             access -> {
               assertThat(access.uris().get(0).isSsl()).isTrue();
@@ -98,7 +98,7 @@ class FactorySettingsTest {
 
   @Test
   @ExtendWith(OutputCaptureExtension.class)
-  void jedisSocketFactoryWithoutABundleKeepsTlsAndWarns(CapturedOutput output) {
+  void jedisSocketFactoryWithoutBundleKeepsTlsAndWarns(CapturedOutput output) {
     var sockets = (SSLSocketFactory) SSLSocketFactory.getDefault();
 
     RedisURI uri = jedis(config -> config.ssl(true).sslSocketFactory(sockets)).uris().get(0);
@@ -109,7 +109,7 @@ class FactorySettingsTest {
   }
 
   @Test
-  void aMisparsedUriIsRejectedWithoutItsPassword() {
+  void misparsedUriIsRejectedWithoutItsPassword() {
     var factory =
         new LettuceConnectionFactory(
             RedisURI.create("redis://orders:secret#1@one.invalid").getHost(), 6379);

@@ -36,7 +36,7 @@ import redis.clients.jedis.authentication.AuthXManager;
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
 class JedisSettingsTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private static ApplicationContextRunner jedis(JedisClientConfigBuilderCustomizer customizer) {
     return new ApplicationContextRunner()
@@ -53,12 +53,12 @@ class JedisSettingsTest {
 
   private static void assertLocksIn(RedisServer server, AssertableApplicationContext context) {
     assertThat(context).hasNotFailed();
-    Lock lock = context.getBean(ReactiveLocker.class).acquire("job", LIMIT).block(LIMIT);
+    Lock lock = context.getBean(ReactiveLocker.class).acquire("job", TIMEOUT).block(TIMEOUT);
     assertThat(server.commandAsString("GET", "job")).isEqualTo(lock.token() + lock.metadata());
   }
 
   @Test
-  void mapperRedirectsTheConfiguredAddress(RedisServer server) {
+  void hostMapperRedirectsConfiguredAddress(RedisServer server) {
     try (RedisServer unmapped = RedisServer.start()) {
       jedis(
               config ->
@@ -70,7 +70,7 @@ class JedisSettingsTest {
 
   @Test
   @Tag("thorough")
-  void mapperRedirectsTheAddressThatSentinelsReport(RedisSentinels group) {
+  void hostMapperRedirectsAddressReportedBySentinel(RedisSentinels group) {
     RedisServer primary = group.master().server();
     ServerNode sentinel = group.sentinels().get(0);
     try (FaultProxy proxy = FaultProxy.before(primary)) {
@@ -89,7 +89,7 @@ class JedisSettingsTest {
   }
 
   @Test
-  void sslOptionsAndHostnameVerifierAreReplacedByTheBundle(CapturedOutput output) {
+  void sslBundleReplacesSslOptionsAndHostnameVerifier(CapturedOutput output) {
     try (RedisServer server = RedisServer.builder().tls().start()) {
       jedis(
               config ->
@@ -108,7 +108,7 @@ class JedisSettingsTest {
   }
 
   @Test
-  void sharedAuthXManagerProvidesTheCredentials() {
+  void sharedAuthXManagerProvidesCredentials() {
     AuthXManager tokens = tokens();
     tokens.start();
     try (RedisServer server = secured("token-secret")) {
@@ -121,7 +121,7 @@ class JedisSettingsTest {
   }
 
   @Test
-  void unsharedAuthXManagerIsReplacedByThePassword(CapturedOutput output) {
+  void unsharedAuthXManagerFallsBackToPassword(CapturedOutput output) {
     try (RedisServer server = secured("static-secret")) {
       jedis(config -> config.authXManager(tokens()))
           .withPropertyValues(
@@ -133,7 +133,7 @@ class JedisSettingsTest {
     assertThat(output).contains("cannot use the AuthXManager").doesNotContain("secret");
   }
 
-  /** Starts a server on which only the user {@code orders} can lock. */
+  /** Starts a server on which only the ACL user {@code orders} can lock. */
   private static RedisServer secured(String password) {
     RedisServer server = RedisServer.start();
     server.command("ACL", "SETUSER", "orders", "on", ">" + password, "~*", "&*", "+@all");

@@ -18,10 +18,10 @@ import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfigurat
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import reactor.test.StepVerifier;
 
-/** Locks over TLS, to a server whose certificate only an SSL bundle knows. */
+/** Locks over TLS, with a server certificate that only an SSL bundle trusts. */
 class LockerOverTlsTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private static RedisServer server;
 
@@ -46,19 +46,19 @@ class LockerOverTlsTest {
     server.close();
   }
 
-  private void locksWith(String key, String... properties) {
+  private void assertLocksWith(String key, String... properties) {
     runner
         .withPropertyValues(properties)
         .run(
             context -> {
-              context.getBean(ReactiveLocker.class).acquire(key, LIMIT).block(LIMIT);
+              context.getBean(ReactiveLocker.class).acquire(key, TIMEOUT).block(TIMEOUT);
               assertThat(server.commandAsLong("EXISTS", key)).isEqualTo(1);
             });
   }
 
   @Test
-  void theBundleOfSpringDataIsThatOfLocks() {
-    locksWith(
+  void springDataSslBundleIsUsedWithLettuce() {
+    assertLocksWith(
         "of:spring:data",
         "spring.data.redis.host=127.0.0.1",
         "spring.data.redis.port=" + server.port(),
@@ -66,8 +66,8 @@ class LockerOverTlsTest {
   }
 
   @Test
-  void theBundleOfConnectionDetailsIsThatOfLocks() {
-    locksWith(
+  void springDataSslBundleIsUsedWithJedis() {
+    assertLocksWith(
         "of:details",
         "spring.data.redis.client-type=jedis",
         "spring.data.redis.host=127.0.0.1",
@@ -76,23 +76,23 @@ class LockerOverTlsTest {
   }
 
   @Test
-  void locksMayHaveABundleOfTheirOwn() {
-    locksWith(
+  void monolockSslBundleIsUsed() {
+    assertLocksWith(
         "of:its:own",
         "monolock.redis.url=redis://127.0.0.1:" + server.port(),
         "monolock.redis.ssl.bundle=redis");
   }
 
   @Test
-  void aServerWithAnUntrustedCertificateGetsNoLocks() {
+  void acquireFailsWithUntrustedCertificate() {
     runner
         .withPropertyValues(
             "monolock.redis.url=rediss://127.0.0.1:" + server.port(), "monolock.wait-at-most=0s")
         .run(
             context ->
                 StepVerifier.create(
-                        context.getBean(ReactiveLocker.class).acquire("untrusted", LIMIT))
+                        context.getBean(ReactiveLocker.class).acquire("untrusted", TIMEOUT))
                     .expectError(LockStoreException.class)
-                    .verify(LIMIT));
+                    .verify(TIMEOUT));
   }
 }

@@ -72,7 +72,7 @@ class PasswordRedactionTest {
         "monolock.redis.database=redis://:hunter@cache.invalid",
         "spring.data.redis.url=redis://hunter:4711#x@cache.invalid:7000"
       })
-  void startupFailureNamesOnlyTheProperty(String property, CapturedOutput output) {
+  void startupFailureNamesPropertyWithoutPassword(String property, CapturedOutput output) {
     assertThatThrownBy(() -> start(property).close())
         .hasStackTraceContaining(property.substring(0, property.indexOf('=')))
         .satisfies(e -> assertThat(trace(e) + output).doesNotContain("hunter"));

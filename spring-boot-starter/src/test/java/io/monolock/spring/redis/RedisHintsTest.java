@@ -12,7 +12,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 class RedisHintsTest {
 
   @Test
-  void hintsCoverTheFactoryFieldAndTheConnectionDetails() {
+  void hintsCoverFactoryFieldAndConnectionDetails() {
     RuntimeHints hints = new RuntimeHints();
     new RedisHints().registerHints(hints, getClass().getClassLoader());
 

@@ -40,11 +40,11 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import reactor.core.scheduler.Schedulers;
 
-/** Which Redis server the locks are kept in. */
+/** How the Redis store gets its address and connection settings. */
 @ExtendWith(RedisExtension.class)
 class RedisStoreConfigurationTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner withoutSpringData =
       new ApplicationContextRunner()
@@ -53,10 +53,10 @@ class RedisStoreConfigurationTest {
   private final ApplicationContextRunner withSpringData =
       withoutSpringData.withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class));
 
-  private static void locksIn(RedisServer server, AssertableApplicationContext context) {
+  private static void assertLocksIn(RedisServer server, AssertableApplicationContext context) {
     assertThat(context).hasNotFailed();
     ReactiveLocker locker = context.getBean(ReactiveLocker.class);
-    locker.acquire("order:42", LIMIT).block(LIMIT);
+    locker.acquire("order:42", TIMEOUT).block(TIMEOUT);
     assertThat(server.commandAsLong("EXISTS", "order:42")).isEqualTo(1);
   }
 
@@ -70,40 +70,41 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void locksAreInTheRedisOfSpringData(RedisServer server) {
+  void locksUseSpringDataRedisProperties(RedisServer server) {
     withSpringData
         .withPropertyValues(
             "spring.data.redis.host=" + server.host(), "spring.data.redis.port=" + server.port())
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void keysHaveThePrefixOfTheProperty(RedisServer server) {
+  void keyPrefixPropertyIsApplied(RedisServer server) {
     withoutSpringData
         .withPropertyValues("monolock.redis.url=" + server.uri(), "monolock.keyPrefix=lock:")
         .run(
             context -> {
-              context.getBean(ReactiveLocker.class).acquire("order:42", LIMIT).block(LIMIT);
+              context.getBean(ReactiveLocker.class).acquire("order:42", TIMEOUT).block(TIMEOUT);
               assertThat(server.commandAsLong("EXISTS", "lock:order:42")).isEqualTo(1);
             });
   }
 
   @Test
-  void attemptsAreParkedUnlessThePropertyTurnsThatOff(RedisServer server) {
+  void attemptsAreParkedUnlessDisabled(RedisServer server) {
     ApplicationContextRunner runner =
         withoutSpringData.withPropertyValues("monolock.redis.url=" + server.uri());
-    ApplicationContextRunner turnedOff = runner.withPropertyValues("monolock.park-attempts=false");
+    ApplicationContextRunner parkingDisabled =
+        runner.withPropertyValues("monolock.park-attempts=false");
 
     runner.run(
         parking ->
-            turnedOff.run(
+            parkingDisabled.run(
                 notParking -> {
                   awaitNotification(parking, server);
                   awaitNotification(notParking, server);
                   // A store also declines while it is opening a connection.
                   for (int round = 0; round < 3; round++) {
                     assertThat(parks(notParking)).isFalse();
-                    await().atMost(LIMIT).until(() -> parks(parking));
+                    await().atMost(TIMEOUT).until(() -> parks(parking));
                   }
                 }));
   }
@@ -115,11 +116,11 @@ class RedisStoreConfigurationTest {
     LockKeys keys = LockKeys.of("other");
     store
         .wakeUps(keys)
-        .concatMap(any -> store.acquire(keys, "t".repeat(22), "", LIMIT, false))
+        .concatMap(any -> store.acquire(keys, "t".repeat(22), "", TIMEOUT, false))
         .publishOn(Schedulers.boundedElastic())
         .doOnNext(any -> server.command("DEL", "other"))
         .filter(Grant.Granted.class::isInstance)
-        .blockFirst(LIMIT);
+        .blockFirst(TIMEOUT);
   }
 
   private static boolean parks(AssertableApplicationContext context) {
@@ -127,13 +128,13 @@ class RedisStoreConfigurationTest {
         .getBean(LockRedisClient.class)
         .store()
         .in(new Mode(1, true))
-        .park(LockKeys.of("order:42"), "t".repeat(22), "", LIMIT, false)
-        .blockOptional(LIMIT)
+        .park(LockKeys.of("order:42"), "t".repeat(22), "", TIMEOUT, false)
+        .blockOptional(TIMEOUT)
         .isPresent();
   }
 
   @Test
-  void connectionsAreOpenedBeforeTheFirstCallerComes() {
+  void connectionsAreOpenedAtStartup() {
     try (RedisServer server = RedisServer.start()) {
       withoutSpringData
           .withPropertyValues(
@@ -141,14 +142,14 @@ class RedisStoreConfigurationTest {
           .run(
               context ->
                   await()
-                      .atMost(LIMIT)
+                      .atMost(TIMEOUT)
                       .until(() -> server.commandAsString("CLIENT", "LIST").contains("name=warm")));
     }
   }
 
   @Test
   @ExtendWith(OutputCaptureExtension.class)
-  void anApplicationStartsWithoutRedisAndSaysSoOnce(CapturedOutput output, RedisServer server) {
+  void applicationStartsWithoutRedisAndWarnsOnce(CapturedOutput output, RedisServer server) {
     server.stop();
     withoutSpringData
         .withPropertyValues("monolock.redis.url=" + server.uri())
@@ -156,7 +157,7 @@ class RedisStoreConfigurationTest {
             context -> {
               assertThat(context).hasNotFailed();
               await()
-                  .atMost(LIMIT)
+                  .atMost(TIMEOUT)
                   .until(() -> output.getAll().contains("Redis is not available for locks yet"));
             });
     assertThat(output.getAll().lines())
@@ -165,7 +166,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void locksAreInTheRedisOfAServiceConnection(RedisServer server) {
+  void locksUseServiceConnection(RedisServer server) {
     DataRedisConnectionDetails details =
         new DataRedisConnectionDetails() {
           @Override
@@ -175,45 +176,46 @@ class RedisStoreConfigurationTest {
         };
     withSpringData
         .withBean(DataRedisConnectionDetails.class, () -> details)
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void locksAreInTheRedisOfTheConnectionFactoryOfTheApplication(RedisServer server) {
+  void locksUseCustomConnectionFactory(RedisServer server) {
     withSpringData
         .withPropertyValues("spring.data.redis.port=1")
         .withBean(
             RedisConnectionFactory.class,
             () -> new LettuceConnectionFactory(server.host(), server.port()))
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void locksAreInTheRedisOfAConnectionFactoryWithoutSpringBootsConfiguration(RedisServer server) {
-    ApplicationContextRunner own =
+  void locksUseConnectionFactoryWithoutBootAutoConfiguration(RedisServer server) {
+    ApplicationContextRunner withFactory =
         withoutSpringData.withBean(
             RedisConnectionFactory.class,
             () -> new LettuceConnectionFactory(server.host(), server.port()));
-    own.run(context -> locksIn(server, context));
-    own.withClassLoader(new FilteredClassLoader("org.springframework.boot.data"))
-        .run(context -> locksIn(server, context));
+    withFactory.run(context -> assertLocksIn(server, context));
+    withFactory
+        .withClassLoader(new FilteredClassLoader("org.springframework.boot.data"))
+        .run(context -> assertLocksIn(server, context));
   }
 
-  record Early(ReactiveLocker locker) {}
+  record EarlyLockerUser(ReactiveLocker locker) {}
 
   @Test
-  void theConnectionFactoryOfTheApplicationMayBeCreatedAfterWhoLocks(RedisServer server) {
+  void connectionFactoryMayBeCreatedAfterBeanThatNeedsLocker(RedisServer server) {
     withSpringData
         .withPropertyValues("spring.data.redis.port=1")
-        .withBean(Early.class)
+        .withBean(EarlyLockerUser.class)
         .withBean(
             RedisConnectionFactory.class,
             () -> new LettuceConnectionFactory(server.host(), server.port()))
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void aConnectionFactoryOfAnotherClientFailsTheStartAndSaysWhatToDo() {
+  void unsupportedConnectionFactoryFailsAtStartup() {
     withoutSpringData
         .withBean(RedisConnectionFactory.class, () -> mock(RedisConnectionFactory.class))
         .run(
@@ -226,7 +228,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void ofSeveralConnectionFactoriesLocksAreInTheRedisOfThePrimaryOne(RedisServer server) {
+  void locksUsePrimaryConnectionFactoryBean(RedisServer server) {
     withSpringData
         .withPropertyValues("spring.data.redis.port=1")
         .withBean("cache", RedisConnectionFactory.class, () -> new LettuceConnectionFactory())
@@ -235,11 +237,11 @@ class RedisStoreConfigurationTest {
             RedisConnectionFactory.class,
             () -> new LettuceConnectionFactory(server.host(), server.port()),
             definition -> definition.setPrimary(true))
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void severalConnectionFactoriesOfWhichNoneIsPrimaryFailTheStartWithTheirNames() {
+  void multipleConnectionFactoriesWithoutPrimaryBeanFailAtStartup() {
     new ApplicationContextRunner()
         .withConfiguration(
             AutoConfigurations.of(MonolockAutoConfiguration.class, SslAutoConfiguration.class))
@@ -256,8 +258,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void locksAreInTheRedisOfTheConnectionDetailsIfLettuceIsNotTheApplicationsClient(
-      RedisServer server) {
+  void locksUseApplicationRedisWhenClientIsJedis(RedisServer server) {
     withSpringData
         .withPropertyValues(
             "spring.data.redis.client-type=jedis",
@@ -266,28 +267,28 @@ class RedisStoreConfigurationTest {
         .run(
             context -> {
               assertThat(context).doesNotHaveBean(LettuceConnectionFactory.class);
-              locksIn(server, context);
+              assertLocksIn(server, context);
             });
   }
 
   @Test
-  void locksAreInTheirOwnRedisIfOneIsNamed(RedisServer server) {
+  void monolockUrlOverridesSpringDataProperties(RedisServer server) {
     withSpringData
         .withPropertyValues("spring.data.redis.port=1", "monolock.redis.url=" + server.uri())
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void locksNeedNoSpringDataIfTheirRedisIsNamed(RedisServer server) {
+  void monolockUrlWorksWithoutSpringData(RedisServer server) {
     withoutSpringData
         .withClassLoader(
             new FilteredClassLoader("org.springframework.data", "org.springframework.boot.data"))
         .withPropertyValues("monolock.redis.url=" + server.uri())
-        .run(context -> locksIn(server, context));
+        .run(context -> assertLocksIn(server, context));
   }
 
   @Test
-  void settingsOfSpringDataAreThoseOfLocks(RedisServer server) {
+  void springDataSettingsApplyToLockClient(RedisServer server) {
     withSpringData
         .withPropertyValues(
             "spring.data.redis.url=rediss://alice:secret@" + address(server) + "/3",
@@ -312,7 +313,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void whatCustomizesTheClientOfSpringDataCustomizesThatOfLocks(RedisServer server) {
+  void lettuceCustomizerAppliesToLockClient(RedisServer server) {
     withSpringData
         .withPropertyValues("spring.data.redis.url=" + server.uri())
         .withBean(
@@ -326,7 +327,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void settingsOfOurOwnReplaceThoseOfTheUrl(RedisServer server) {
+  void monolockPropertiesOverrideUrlSettings(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
             "monolock.redis.url=redis://bob:wrong@" + address(server) + "/3",
@@ -353,7 +354,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void aPasswordOfOurOwnReplacesUserAndPasswordOfTheUrl(RedisServer server) {
+  void passwordPropertyReplacesUserAndPasswordInUrl(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
             "monolock.redis.url=redis://bob:wrong@" + address(server),
@@ -362,7 +363,7 @@ class RedisStoreConfigurationTest {
   }
 
   private static void assertCredentials(RedisURI uri, String username, String password) {
-    var credentials = uri.getCredentialsProvider().resolveCredentials().block(LIMIT);
+    var credentials = uri.getCredentialsProvider().resolveCredentials().block(TIMEOUT);
     assertThat(credentials.getUsername()).isEqualTo(username);
     assertThat(new String(credentials.getPassword())).isEqualTo(password);
   }
@@ -378,7 +379,7 @@ class RedisStoreConfigurationTest {
         "monolock.redis.ssl.enabled=true",
         "monolock.redis.ssl.bundle=locks"
       })
-  void settingsOfOurOwnWithoutAUrlFailTheStart(String property) {
+  void connectionPropertiesWithoutUrlFailAtStartup(String property) {
     for (ApplicationContextRunner runner : List.of(withSpringData, withoutSpringData)) {
       runner
           .withPropertyValues(property)
@@ -393,16 +394,16 @@ class RedisStoreConfigurationTest {
     }
   }
 
-  /** As Kubernetes has them in the environment if a service is called monolock-redis. */
+  /** Kubernetes sets such environment variables if a service is named monolock-redis. */
   @Test
-  void propertiesThatAreNotOursNeedNoUrl() {
+  void unknownRedisPropertyDoesNotRequireUrl() {
     withoutSpringData
         .withPropertyValues("monolock.redis.port=tcp://10.0.0.1:6379")
         .run(context -> assertThat(context).hasNotFailed());
   }
 
   @Test
-  void anUnknownSslBundleFailsTheStart(RedisServer server) {
+  void unknownSslBundleFailsAtStartup(RedisServer server) {
     withoutSpringData
         .withPropertyValues(
             "monolock.redis.url=" + server.uri(), "monolock.redis.ssl.bundle=nowhere")
@@ -412,7 +413,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void anInvalidUrlIsReportedWithoutItsPassword() {
+  void invalidUrlIsReportedWithoutItsPassword() {
     withoutSpringData
         .withPropertyValues("monolock.redis.url=redis:/alice:secret@redis.example")
         .run(
@@ -425,7 +426,7 @@ class RedisStoreConfigurationTest {
   }
 
   @Test
-  void aUserWithoutAPasswordFailsTheStart(RedisServer server) {
+  void usernameWithoutPasswordFailsAtStartup(RedisServer server) {
     withoutSpringData
         .withPropertyValues("monolock.redis.url=" + server.uri(), "monolock.redis.username=alice")
         .run(
@@ -444,8 +445,7 @@ class RedisStoreConfigurationTest {
         "monolock.redis.database=-1 | database with value '-1' is invalid: it must be zero or more",
         "monolock.key-prefix={shop} | key-prefix with value '{shop}' is invalid: prefix must have no brace"
       })
-  void aPropertyThatBreaksARuleFailsTheStartAndIsNamed(
-      String property, String message, RedisServer server) {
+  void invalidPropertyIsNamedInStartupFailure(String property, String message, RedisServer server) {
     withoutSpringData
         .withPropertyValues("monolock.redis.url=" + server.uri(), property)
         .run(context -> assertThat(context.getStartupFailure()).hasStackTraceContaining(message));
@@ -453,7 +453,7 @@ class RedisStoreConfigurationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"lettuce", "jedis"})
-  void aRedissUrlNeverSendsThePasswordInPlainText(String client) {
+  void redissUrlNeverSendsPasswordInPlainText(String client) {
     try (Stranger server = Stranger.silent()) {
       withSpringData
           .withPropertyValues(
@@ -461,7 +461,7 @@ class RedisStoreConfigurationTest {
               "spring.data.redis.url=rediss://:secret@" + server.host() + ":" + server.port())
           .run(
               context -> {
-                await().atMost(LIMIT).until(() -> !server.received().isEmpty());
+                await().atMost(TIMEOUT).until(() -> !server.received().isEmpty());
                 assertThat(server.received())
                     .as("a TLS handshake")
                     .startsWith("\u0016\u0003")
@@ -472,15 +472,15 @@ class RedisStoreConfigurationTest {
 
   @Test
   @Tag("thorough")
-  void theUrlCanNameSentinels(RedisSentinels sentinels) {
+  void sentinelUrlIsSupported(RedisSentinels sentinels) {
     withSpringData
         .withPropertyValues("monolock.redis.url=" + sentinels.uri())
-        .run(context -> locksIn(sentinels.master().server(), context));
+        .run(context -> assertLocksIn(sentinels.master().server(), context));
   }
 
   @Test
   @ExtendWith(OutputCaptureExtension.class)
-  void theTargetIsLoggedOnceWithoutCredentials(CapturedOutput output, RedisServer server) {
+  void redisAddressIsLoggedOnceWithoutCredentials(CapturedOutput output, RedisServer server) {
     withoutSpringData
         .withPropertyValues(
             "monolock.redis.url=redis://alice:secret@" + address(server) + "/3",
@@ -504,7 +504,7 @@ class RedisStoreConfigurationTest {
             "monolock.hash-tag-auxiliary-keys=true")
         .run(
             context -> {
-              locksIn(server, context);
+              assertLocksIn(server, context);
               assertThat(server.commandAsLong("EXISTS", "{order:42}:fence")).isOne();
             });
   }

@@ -58,14 +58,14 @@ class RedisUrlTest {
         "rediss-sentinel://app:p@ss@one:7001,two:7002/3#db1@internal",
         "redis-sentinel://one?sentinelMasterId=db1@internal"
       })
-  void masterNameMayContainAnAtSign(String url) {
+  void primaryNameMayContainAtSign(String url) {
     assertThat(RedisUrl.parse(url).getSentinelMasterId()).isEqualTo("db1@internal");
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"one:26379", "10.0.0.1:7001", "[::1]:7001", "one:7001,two:7002", ":pw@one:7001"})
-  void masterNameMayContainAnAddress(String sentinels) {
+  void primaryNameMayContainAddress(String sentinels) {
     assertThat(RedisUrl.parse("redis-sentinel://" + sentinels + "#db@node:1").getSentinelMasterId())
         .isEqualTo("db@node:1");
   }
@@ -102,7 +102,7 @@ class RedisUrlTest {
           cache:6379                                | does not start with redis://
           ''                                        | does not start with redis://
           """)
-  void rejectsWithTheCauseAndWithoutThePassword(String url, String cause) {
+  void invalidUrlIsRejectedWithCauseButWithoutPassword(String url, String cause) {
     assertThatThrownBy(() -> RedisUrl.parse(url))
         .hasMessageContainingAll("monolock.redis.url", cause)
         .hasMessageNotContaining("secret")

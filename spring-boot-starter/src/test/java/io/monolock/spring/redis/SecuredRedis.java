@@ -32,7 +32,7 @@ record SecuredRedis(
     Topology topology,
     List<RedisServer> seeds,
     List<RedisServer> servers,
-    String master,
+    String primaryName,
     Runnable stop) {
 
   static final String USER = "orders";
@@ -130,7 +130,7 @@ record SecuredRedis(
           new String[] {"host=" + seeds.get(0).host(), "port=" + seeds.get(0).port(), database};
       case REPLICA_LIST -> new String[] {"masterreplica.nodes=" + nodes, database};
       case SENTINEL ->
-          new String[] {"sentinel.master=" + master, "sentinel.nodes=" + nodes, database};
+          new String[] {"sentinel.master=" + primaryName, "sentinel.nodes=" + nodes, database};
       case CLUSTER -> new String[] {"cluster.nodes=" + nodes};
     };
   }
@@ -143,7 +143,7 @@ record SecuredRedis(
           case REPLICA_LIST ->
               new RedisStaticMasterReplicaConfiguration(first.host(), first.port())
                   .node(seeds.get(1).host(), seeds.get(1).port());
-          case SENTINEL -> new RedisSentinelConfiguration(master, Set.copyOf(addresses()));
+          case SENTINEL -> new RedisSentinelConfiguration(primaryName, Set.copyOf(addresses()));
           case CLUSTER -> new RedisClusterConfiguration(addresses());
         };
     ((WithAuthentication) configuration).setUsername(USER);
@@ -197,7 +197,7 @@ record SecuredRedis(
       @Override
       public Sentinel getSentinel() {
         return topology == Topology.SENTINEL
-            ? new SentinelDetails(database(), master, nodes, SENTINEL_USER, SENTINEL_PASSWORD)
+            ? new SentinelDetails(database(), primaryName, nodes, SENTINEL_USER, SENTINEL_PASSWORD)
             : null;
       }
     };

@@ -39,13 +39,13 @@ import org.springframework.core.io.ByteArrayResource;
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
 class SentinelPropertiesTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
           .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class));
 
-  /** Returns the first code block in a language of the documented safe configuration. */
+  /** Returns the first code block in the given language of the documented safe configuration. */
   private static String recipe(String language) throws IOException {
     String page = Files.readString(Path.of("../docs/topologies.md"));
     String section = page.substring(page.indexOf("### A safe configuration"));
@@ -53,7 +53,7 @@ class SentinelPropertiesTest {
   }
 
   @Test
-  void documentedRecipeKeepsALockThroughAFailover(CapturedOutput output) throws IOException {
+  void documentedConfigurationKeepsLockThroughFailover(CapturedOutput output) throws IOException {
     try (RedisSentinels group = RedisSentinels.start()) {
       for (ServerNode node : group.nodes()) {
         recipe("")
@@ -86,7 +86,7 @@ class SentinelPropertiesTest {
           .run(
               context -> {
                 ReactiveLocker locker = context.getBean(ReactiveLocker.class);
-                Lock lock = locker.acquire("order:42").block(LIMIT);
+                Lock lock = locker.acquire("order:42").block(TIMEOUT);
                 assertThat(group.master().server().commandAsString("INFO", "commandstats"))
                     .contains("cmdstat_wait:");
                 assertThat(group.sentinels())
@@ -96,7 +96,7 @@ class SentinelPropertiesTest {
 
                 group.awaitNewMaster(group.killMaster());
 
-                assertThat(locker.acquire("order:43").block(LIMIT).isValid()).isTrue();
+                assertThat(locker.acquire("order:43").block(TIMEOUT).isValid()).isTrue();
                 assertThat(group.master().server().commandAsString("GET", "order:42"))
                     .isEqualTo(lock.token() + lock.metadata());
               });
@@ -105,7 +105,7 @@ class SentinelPropertiesTest {
   }
 
   @Test
-  void replicasApplyToTheApplicationsRedisToo(RedisServer server) {
+  void replicaPropertiesApplyToSpringDataRedis(RedisServer server) {
     runner
         .withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class))
         .withPropertyValues(
@@ -117,7 +117,7 @@ class SentinelPropertiesTest {
             context ->
                 assertThatExceptionOfType(LockStoreException.class)
                     .isThrownBy(
-                        () -> context.getBean(ReactiveLocker.class).tryAcquire("k").block(LIMIT))
+                        () -> context.getBean(ReactiveLocker.class).tryAcquire("k").block(TIMEOUT))
                     .matches(e -> e.reason() == Reason.NOT_REPLICATED));
   }
 
@@ -131,7 +131,7 @@ class SentinelPropertiesTest {
         "replicas.count=1 replicas.timeout=1s command-timeout=3s |",
         "replicas.count=0 replicas.timeout=5s |"
       })
-  void timeoutThatCannotWorkIsReported(
+  void ineffectiveReplicaTimeoutIsReported(
       String properties, String warning, RedisServer server, CapturedOutput output) {
     with(properties, server).run(context -> assertThat(context).hasNotFailed());
 
@@ -151,7 +151,7 @@ class SentinelPropertiesTest {
         "redis.sentinel.username=locks | requires monolock.redis.sentinel.password",
         "redis.sentinel.password=hidden | requires a monolock.redis.url like redis-sentinel://"
       })
-  void invalidSettingFailsTheStart(String properties, String message, RedisServer server) {
+  void invalidSettingFailsAtStartup(String properties, String message, RedisServer server) {
     with(properties, server)
         .run(
             context ->
@@ -163,7 +163,7 @@ class SentinelPropertiesTest {
   }
 
   @Test
-  void replicasForAStoreBeanAreReported(CapturedOutput output) {
+  void replicaCountWithCustomStoreIsReported(CapturedOutput output) {
     runner
         .withBean(LockStore.class, InMemoryLockStore::create)
         .withPropertyValues("monolock.replicas.count=1")

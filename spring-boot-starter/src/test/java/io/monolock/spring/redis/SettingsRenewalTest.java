@@ -81,8 +81,8 @@ import reactor.core.publisher.Mono;
 @ExtendWith(OutputCaptureExtension.class)
 class SettingsRenewalTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
-  private static final String STAY = "Locks stay in";
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
+  private static final String UNAPPLIED_CHANGE_WARNING = "Locks stay in";
 
   private final Map<String, Object> properties = new ConcurrentHashMap<>();
   private final List<Runnable> cleanUp = new ArrayList<>();
@@ -131,7 +131,7 @@ class SettingsRenewalTest {
 
   @ParameterizedTest
   @EnumSource
-  void passwordIsRenewedUntilTheAddressChanges(Source source, CapturedOutput output) {
+  void passwordIsRenewedUntilAddressChanges(Source source, CapturedOutput output) {
     RedisServer next = start(RedisServer.builder());
     Setup setup = setup(source);
     setup
@@ -143,7 +143,7 @@ class SettingsRenewalTest {
               setup.update().accept(context.getSourceApplicationContext());
               requirePassword(server, USER, "renewed-secret");
               awaitLock(context);
-              assertThat(output).doesNotContain(STAY, "route");
+              assertThat(output).doesNotContain(UNAPPLIED_CHANGE_WARNING, "route");
 
               requirePassword(next, USER, "next-secret");
               configured = settings(next, "next-secret");
@@ -154,7 +154,9 @@ class SettingsRenewalTest {
 
               assertThat(server.commandAsLong("EXISTS", awaitLock(context))).isOne();
               assertThat((List<?>) server.command("ACL", "LOG")).as("rejected logins").isEmpty();
-              assertThat(output).containsOnlyOnce(STAY).doesNotContain("secret");
+              assertThat(output)
+                  .containsOnlyOnce(UNAPPLIED_CHANGE_WARNING)
+                  .doesNotContain("secret");
             });
   }
 
@@ -180,7 +182,7 @@ class SettingsRenewalTest {
     }
     if (redis.tls()) {
       setSpringData("ssl.bundle=redis");
-      trustTheServers();
+      trustServerCertificates();
     }
     application.run(
         context -> {
@@ -197,7 +199,7 @@ class SettingsRenewalTest {
           awaitLock(context);
           if (hasSentinels) {
             await()
-                .atMost(LIMIT)
+                .atMost(TIMEOUT)
                 .until(
                     () ->
                         redis
@@ -206,7 +208,7 @@ class SettingsRenewalTest {
                             .commandAsString("CLIENT", "LIST")
                             .contains("user=" + SENTINEL_USER));
           }
-          assertThat(output).doesNotContain(STAY);
+          assertThat(output).doesNotContain(UNAPPLIED_CHANGE_WARNING);
         });
   }
 
@@ -216,27 +218,27 @@ class SettingsRenewalTest {
     properties.put(prefix + ".url", start(RedisServer.builder().mutualTls()).uri());
     properties.put(prefix + ".ssl.bundle", "redis");
     setSpringData("client-type=" + client);
-    assertLocksOnceTheBundleHasAClientCertificate(output);
+    assertLocksOnceBundleHasClientCertificate(output);
   }
 
   @Test
   @Tag("thorough")
-  void reloadedBundleAppliesToACluster(CapturedOutput output) {
+  void reloadedBundleAppliesToCluster(CapturedOutput output) {
     RedisCluster cluster = RedisCluster.start(RedisServer.builder().mutualTls());
     cleanUp.add(cluster::close);
     ServerNode seed = cluster.nodes().get(0);
     setSpringData("cluster.nodes=" + seed.host() + ":" + seed.port(), "ssl.bundle=redis");
-    assertLocksOnceTheBundleHasAClientCertificate(output);
+    assertLocksOnceBundleHasClientCertificate(output);
   }
 
-  private void assertLocksOnceTheBundleHasAClientCertificate(CapturedOutput output) {
+  private void assertLocksOnceBundleHasClientCertificate(CapturedOutput output) {
     Certificates files = Certificates.ofServers();
     var stores =
         new PemSslStoreBundle(
             PemSslStoreDetails.forCertificate("file:" + files.client())
                 .withPrivateKey("file:" + files.clientKey()),
             PemSslStoreDetails.forCertificate("file:" + files.authority()));
-    trustTheServers();
+    trustServerCertificates();
     application.run(
         context -> {
           awaitOutput(output, "Redis is not available for locks yet");
@@ -246,7 +248,7 @@ class SettingsRenewalTest {
   }
 
   @Test
-  void firstPasswordIsUsedWithoutAnEvent() {
+  void newlyAddedPasswordIsUsedWithoutRefreshEvent() {
     properties.put("monolock.redis.url", server.uri());
     application.run(
         context -> {
@@ -258,7 +260,7 @@ class SettingsRenewalTest {
   }
 
   @Test
-  void firstPasswordIsNotSentToAnUnlistedPrimary() {
+  void newlyAddedPasswordIsNotSentToUnlistedPrimary() {
     RedisServer primary = start(RedisServer.builder());
     server.command("REPLICAOF", primary.host(), "" + primary.port());
     properties.put("monolock.redis.url", server.uri());
@@ -291,12 +293,12 @@ class SettingsRenewalTest {
           server.command("CLIENT", "KILL", "TYPE", "normal");
 
           assertThat(server.commandAsLong("EXISTS", awaitLock(context))).isOne();
-          assertThat(output).containsOnlyOnce(STAY).doesNotContain("secret");
+          assertThat(output).containsOnlyOnce(UNAPPLIED_CHANGE_WARNING).doesNotContain("secret");
         });
   }
 
   @Test
-  void propertiesDoNotReplaceAPasswordThatTheFactoryOverrides() {
+  void propertiesDoNotReplacePasswordSetOnFactory() {
     setSpringData("url=" + url(settings(server, "unused")));
     application
         .withBean(RedisConnectionFactory.class, this::lettuce)
@@ -312,7 +314,8 @@ class SettingsRenewalTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"spring.data.redis.url", "monolock.redis.url"})
-  void providerIsAskedWhileItsFactoryKeepsTheAddress(String property, CapturedOutput output) {
+  void credentialsProviderIsUsedWhileItsFactoryKeepsAddress(
+      String property, CapturedOutput output) {
     setSpringData("url=" + server.uri());
     application
         .withBean(
@@ -323,7 +326,7 @@ class SettingsRenewalTest {
               awaitLock(context);
               properties.put(property, "redis://cache.invalid:7000");
               refresh(context.getSourceApplicationContext());
-              awaitOutput(output, STAY);
+              awaitOutput(output, UNAPPLIED_CHANGE_WARNING);
               configured = settings(server, "renewed");
               requirePassword(server, USER, "renewed");
               awaitLock(context);
@@ -331,7 +334,7 @@ class SettingsRenewalTest {
   }
 
   @Test
-  void passwordOfAStoppedFactoryIsNotUsed() {
+  void passwordOfStoppedFactoryIsNotUsed() {
     application
         .withBean(RedisConnectionFactory.class, this::lettuce)
         .run(
@@ -345,42 +348,43 @@ class SettingsRenewalTest {
   }
 
   @Test
-  void locksOutliveTheThreadsOfAReplacedFactory() {
-    ClientResources threads = ClientResources.create();
+  void lockingSurvivesShutdownOfReplacedFactoryResources() {
+    ClientResources resources = ClientResources.create();
     var target =
         new HotSwappableTargetSource(
             new LettuceConnectionFactory(
-                configured, LettuceClientConfiguration.builder().clientResources(threads).build()));
+                configured,
+                LettuceClientConfiguration.builder().clientResources(resources).build()));
     withProxy(target)
         .run(
             context -> {
               awaitLock(context);
               target.swap(lettuce());
-              threads.shutdown(0, 2, TimeUnit.SECONDS).syncUninterruptibly();
+              resources.shutdown(0, 2, TimeUnit.SECONDS).syncUninterruptibly();
               awaitLock(context);
             });
   }
 
   @Test
-  void blockedSourceDoesNotPreventConnections() {
-    var answer = new AtomicReference<>(CompletableFuture.completedFuture(lettuce()));
+  void blockedSettingsSourceDoesNotPreventReconnect() {
+    var nextTarget = new AtomicReference<>(CompletableFuture.completedFuture(lettuce()));
     var target =
         new HotSwappableTargetSource(lettuce()) {
           @Override
           public synchronized Object getTarget() {
-            return answer.get().join();
+            return nextTarget.get().join();
           }
         };
     withProxy(target)
         .run(
             context -> {
               awaitLock(context);
-              answer.set(new CompletableFuture<>());
+              nextTarget.set(new CompletableFuture<>());
               try {
                 server.command("CLIENT", "KILL", "USER", USER);
                 awaitLock(context);
               } finally {
-                answer.get().complete(lettuce());
+                nextTarget.get().complete(lettuce());
               }
             });
   }
@@ -493,13 +497,13 @@ class SettingsRenewalTest {
   }
 
   private <F extends RedisConnectionFactory & Lifecycle> Setup restarting(F factory) {
-    RedisStandaloneConfiguration ofFactory = configured;
+    RedisStandaloneConfiguration factoryConfiguration = configured;
     return new Setup(
         application.withBean(RedisConnectionFactory.class, () -> factory),
         context -> {
           factory.stop();
-          ofFactory.setPassword(configured.getPassword());
-          ofFactory.setPort(configured.getPort());
+          factoryConfiguration.setPassword(configured.getPassword());
+          factoryConfiguration.setPort(configured.getPort());
           factory.start();
         });
   }
@@ -528,7 +532,7 @@ class SettingsRenewalTest {
     }
   }
 
-  private void trustTheServers() {
+  private void trustServerCertificates() {
     properties.put(
         "spring.ssl.bundle.pem.redis.truststore.certificate",
         "file:" + Certificates.ofServers().authority());
@@ -561,23 +565,23 @@ class SettingsRenewalTest {
     context.getBean(RefreshScope.class).refreshAll();
   }
 
-  /** Returns the key of a new lock. */
+  /** Acquires a lock, retrying after store errors, and returns its key. */
   private static String awaitLock(ApplicationContext context) {
     ReactiveLocker locker = context.getBean(ReactiveLocker.class);
     return await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .ignoreException(LockStoreException.class)
         .until(
             () -> {
               String key = UUID.randomUUID().toString();
-              return locker.acquire(key, LIMIT).thenReturn(key).block(LIMIT);
+              return locker.acquire(key, TIMEOUT).thenReturn(key).block(TIMEOUT);
             },
             Objects::nonNull);
   }
 
   private static void awaitOutput(CapturedOutput output, String text) {
-    await().atMost(LIMIT).untilAsserted(() -> assertThat(output).contains(text));
+    await().atMost(TIMEOUT).untilAsserted(() -> assertThat(output).contains(text));
   }
 
   static class ScopedFactory {

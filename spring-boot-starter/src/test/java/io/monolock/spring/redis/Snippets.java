@@ -38,7 +38,7 @@ class Snippets {
   }
 
   @Test
-  void theStoreFollowsAReplicaToItsPrimary() {
+  void storeFollowsReplicaToPrimary() {
     try (ReplicaPair redis = ReplicaPair.start()) {
       new ApplicationContextRunner()
           .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class))

@@ -21,7 +21,7 @@ import org.springframework.web.bind.annotation.RestController;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 
-/** Tests of an application as its authors write them. */
+/** The examples of how users test their own applications. */
 class Snippets {
 
   @SpringBootApplication
@@ -62,7 +62,7 @@ class Snippets {
   class EmptyTest {
 
     @Test
-    void nothingElseIsThere(@Autowired ApplicationContext context) {
+    void sliceContainsLockerButNoApplicationBeans(@Autowired ApplicationContext context) {
       assertThat(context.getBeansOfType(Orders.class)).isEmpty();
       assertThat(context.getBeansOfType(ReactiveLocker.class)).hasSize(1);
     }
@@ -75,7 +75,8 @@ class Snippets {
   class OrderEndpointTest {
 
     @Test
-    void aPaymentIsAnswered(@Autowired WebTestClient client, @Autowired ReactiveLocker locker) {
+    void paymentSucceedsAndReleasesLock(
+        @Autowired WebTestClient client, @Autowired ReactiveLocker locker) {
       client.post().uri("/payment").exchange().expectStatus().isOk();
 
       StepVerifier.create(locker.inspect("order:42")).verifyComplete();

@@ -57,7 +57,7 @@ class CancellationGuardTest {
   }
 
   @Test
-  void ownCommitThatNeverEndsDelaysTheReleaseByThirtySeconds() {
+  void ownHangingCommitDelaysReleaseByThirtySeconds() {
     start(this::begin).dispose();
     commits.beforeCommit(transaction);
 
@@ -65,14 +65,14 @@ class CancellationGuardTest {
   }
 
   @Test
-  void ownTransactionThatNeverReachesItsCommitIsGivenUpSooner() {
+  void ownTransactionThatNeverCommitsDelaysReleaseByFiveSeconds() {
     start(this::begin).dispose();
 
     assertHeldFor(Duration.ofMillis(5_005));
   }
 
   @Test
-  void secondTransactionOnTheStartingThreadIsNotTakenForTheOwn() {
+  void secondTransactionOnSubscribingThreadIsNotTreatedAsOwn() {
     start(
             () -> {
               commits.beforeBegin(new SimpleTransactionStatus());
@@ -84,7 +84,7 @@ class CancellationGuardTest {
   }
 
   @Test
-  void otherCommitThatNeverEndsDelaysTheReleaseByFiveSeconds() {
+  void otherHangingCommitDelaysReleaseByFiveSeconds() {
     Disposable work = start(() -> {});
     begin();
     commits.beforeCommit(transaction);
@@ -95,7 +95,7 @@ class CancellationGuardTest {
   }
 
   @Test
-  void otherTransactionThatIsNotCommittingIsCheckedOnlyOnceMore() {
+  void otherUncommittedTransactionIsRecheckedOnce() {
     Disposable work = start(() -> {});
     begin();
 
@@ -105,7 +105,7 @@ class CancellationGuardTest {
   }
 
   @Test
-  void rollbackLeavesTimeForALateStatement() {
+  void rollbackDelaysReleaseForLateStatement() {
     onCancel = () -> commits.beforeRollback(transaction);
 
     start(this::begin).dispose();
@@ -114,7 +114,7 @@ class CancellationGuardTest {
   }
 
   @Test
-  void commitOfAnOlderTransactionCausesNoDelay() {
+  void commitOfOlderTransactionCausesNoDelay() {
     begin();
     commits.beforeCommit(transaction);
 

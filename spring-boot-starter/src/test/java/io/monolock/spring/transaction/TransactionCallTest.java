@@ -24,16 +24,16 @@ class TransactionCallTest {
   }
 
   @Test
-  void singleAttemptWaitsForTheStore() {
+  void singleAttemptKeepsWaitForStore() {
     assertThat(optionsAfterWaitOf(Duration.ZERO).waitForStore()).isEqualTo(WAIT_FOR_STORE);
   }
 
   @Test
-  void callThatHasUsedUpItsWaitDoesNotWaitForTheStore() {
-    LockOptions rest = optionsAfterWaitOf(Duration.ofMillis(1));
+  void exhaustedWaitDisablesWaitForStore() {
+    LockOptions remaining = optionsAfterWaitOf(Duration.ofMillis(1));
 
-    assertThat(rest.waitAtMost()).isZero();
-    assertThat(rest.waitForStore()).isZero();
+    assertThat(remaining.waitAtMost()).isZero();
+    assertThat(remaining.waitForStore()).isZero();
   }
 
   private LockOptions optionsAfterWaitOf(Duration waitAtMost) {

@@ -39,7 +39,7 @@ import org.springframework.web.reactive.function.server.RouterFunction;
 import org.springframework.web.reactive.function.server.ServerResponse;
 import reactor.core.publisher.Mono;
 
-/** The answers to clients for the errors of locks, over real HTTP. */
+/** The HTTP responses for lock exceptions, on a real web server. */
 @ParameterizedClass
 @ValueSource(strings = {"reactive", "servlet"})
 class LockProblemsTest {
@@ -52,7 +52,7 @@ class LockProblemsTest {
 
   private static final String[] ENDPOINTS = {"annotated", "functional", "throwing"};
 
-  /** Fails each request in the way that its path says. */
+  /** Fails each request with the error named in its path. */
   @SpringBootConfiguration
   @EnableAutoConfiguration
   static class ProblemsApp {
@@ -66,8 +66,8 @@ class LockProblemsTest {
             Map.entry("expired", lost(LockLostException.Reason.EXPIRED)),
             Map.entry("unreachable", lost(LockLostException.Reason.UNREACHABLE)),
             Map.entry("refused", lost(LockLostException.Reason.REFUSED)),
-            Map.entry("trouble", ofStore(StoreProblem.Reason.UNAVAILABLE, true)),
-            Map.entry("misuse", ofStore(StoreProblem.Reason.MISUSE, false)),
+            Map.entry("trouble", storeError(StoreProblem.Reason.UNAVAILABLE, true)),
+            Map.entry("misuse", storeError(StoreProblem.Reason.MISUSE, false)),
             Map.entry("limit", LockStoreException.limitExceeded(KEYS, "maxWaiters", 1)),
             Map.entry("closed", new LockerClosedException(KEYS)),
             Map.entry("other", new IllegalStateException("something else")));
@@ -80,7 +80,7 @@ class LockProblemsTest {
       return new LockNotAcquiredException(KEYS, 1, Duration.ZERO, retryAfter);
     }
 
-    private static LockException ofStore(StoreProblem.Reason reason, boolean isTransient) {
+    private static LockException storeError(StoreProblem.Reason reason, boolean isTransient) {
       return new LockStoreException(KEYS, reason, isTransient, "host of Redis", null);
     }
 
@@ -94,8 +94,8 @@ class LockProblemsTest {
     }
 
     @Bean
-    OwnHandler ownHandler() {
-      return new OwnHandler(this);
+    ControllerWithHandler controllerWithHandler() {
+      return new ControllerWithHandler(this);
     }
 
     @Bean
@@ -133,16 +133,16 @@ class LockProblemsTest {
   }
 
   @RestController
-  record OwnHandler(ProblemsApp app) {
+  record ControllerWithHandler(ProblemsApp app) {
     @GetMapping("/own/{how}")
     Mono<String> fail(@PathVariable String how) {
       return app.fail(how);
     }
 
     @ExceptionHandler
-    ResponseEntity<String> handle(Exception any) throws Exception {
-      if (any instanceof LockLostException) {
-        throw any;
+    ResponseEntity<String> handle(Exception error) throws Exception {
+      if (error instanceof LockLostException) {
+        throw error;
       }
       return ResponseEntity.status(418).body("own");
     }
@@ -166,7 +166,7 @@ class LockProblemsTest {
   }
 
   @Test
-  void aLockThatIsHeldIsAProblemThatSaysWhenToTryAgain() {
+  void busyLockReturnsProblemDetailWithRetryAfter() {
     for (String endpoint : ENDPOINTS) {
       client
           .get()
@@ -193,7 +193,7 @@ class LockProblemsTest {
   }
 
   @Test
-  void eachErrorHasItsStatusAndItsAnswerNamesNoKeysAndServers() {
+  void eachErrorMapsToItsStatusWithoutRevealingKeysOrHosts() {
     for (String endpoint : ENDPOINTS) {
       for (String[] row :
           new String[][] {
@@ -243,17 +243,17 @@ class LockProblemsTest {
   }
 
   @Test
-  void anExceptionHandlerOfTheApplicationComesFirst() {
+  void applicationExceptionHandlerTakesPrecedence() {
     client.get().uri("/own/busy").exchange().expectStatus().isEqualTo(418);
   }
 
   @Test
-  void whatAnExceptionHandlerOfTheApplicationThrowsOnIsOurs() {
+  void exceptionRethrownByApplicationHandlerIsMapped() {
     client.get().uri("/own/lost").exchange().expectStatus().isEqualTo(409);
   }
 
   @Test
-  void theStatusAndWhetherKeysAreShownCanBeSet() {
+  void statusAndKeyVisibilityAreConfigurable() {
     try (var other =
         WebApp.start(
             ProblemsApp.class,
@@ -276,7 +276,7 @@ class LockProblemsTest {
   }
 
   @Test
-  void problemDetailsCanBeSwitchedOff() {
+  void problemDetailsCanBeDisabled() {
     try (var other = WebApp.start(ProblemsApp.class, STACK + stack, "monolock.web.enabled=false")) {
       other.client().get().uri("/annotated/busy").exchange().expectStatus().isEqualTo(500);
     }
@@ -291,7 +291,7 @@ class LockProblemsTest {
         "text/plain",
         "nonsense"
       })
-  void theAnswerIsJsonWhateverTheClientAccepts(String accept) {
+  void responseIsProblemJsonRegardlessOfAcceptHeader(String accept) {
     client
         .get()
         .uri("/functional/busy")
@@ -305,7 +305,7 @@ class LockProblemsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {399, 600, 0})
-  void aStatusThatIsNoErrorIsRefused(int status) {
+  void nonErrorStatusIsRejected(int status) {
     assertThatThrownBy(() -> new WebProperties(true, status, false).notAcquired())
         .hasMessageContainingAll(
             "monolock.web.not-acquired-status", "'" + status + "'", "between 400 and 599");

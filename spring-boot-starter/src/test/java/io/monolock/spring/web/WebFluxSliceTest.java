@@ -16,7 +16,7 @@ import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import reactor.core.publisher.Mono;
 
-/** Tests of users that have the web part of their application only see the same answers. */
+/** A {@code @WebFluxTest} slice returns the same error responses as the full application. */
 @WebFluxTest
 @Import(WebFluxSliceTest.Tickets.class)
 class WebFluxSliceTest {
@@ -37,7 +37,7 @@ class WebFluxSliceTest {
   @Autowired private WebTestClient client;
 
   @Test
-  void aLockThatIsHeldIsTheSameProblemInASlice() {
+  void busyLockReturns423WithRetryAfter() {
     client
         .get()
         .uri("/ticket")

@@ -36,7 +36,7 @@ class WebMvcSliceTest {
   }
 
   @Test
-  void aBusyLockIsAProblemDetailInTheSlice(@Autowired MockMvcTester mvc) {
+  void busyLockReturns423WithRetryAfter(@Autowired MockMvcTester mvc) {
     assertThat(mvc.get().uri("/ticket")).hasStatus(423).hasHeader("Retry-After", "5");
   }
 }

@@ -38,7 +38,7 @@ import java.util.Locale
 import java.util.concurrent.CompletableFuture
 import java.util.concurrent.CopyOnWriteArrayList
 
-/** What advice, key expressions and asynchronous methods see of the calling thread. */
+/** The caller's thread-local state, as seen by advice, key expressions and asynchronous methods. */
 class CallerContextTest {
   @Retention(AnnotationRetention.RUNTIME)
   annotation class Audited(
@@ -193,7 +193,7 @@ class CallerContextTest {
 
   @ParameterizedTest
   @EnumSource
-  fun methodSeesTheCallersState(kind: Kind) =
+  fun methodSeesCallerState(kind: Kind) =
     runner.reports { reports ->
       for (user in listOf("ann", "bob")) {
         logIn(user)
@@ -202,7 +202,7 @@ class CallerContextTest {
     }
 
   @Test
-  fun deferredWorkSeesTheSubscribersState() =
+  fun deferredWorkSeesSubscriberState() =
     runner.reports { reports ->
       logIn("ann")
       val mono = reports.deferredMono(Mono.fromCallable(::state))
@@ -212,7 +212,7 @@ class CallerContextTest {
     }
 
   @Test
-  fun keyAndMethodSeeTheCallersValueUnlessTheSubscriberHasOne() =
+  fun keyAndMethodSeeCallerValueUnlessSubscriberHasItsOwn() =
     runner.reports { reports ->
       TENANT.set("ann")
       val call = reports.keyAndTenant()
@@ -223,7 +223,7 @@ class CallerContextTest {
     }
 
   @Test
-  fun methodSeesNoLaterChangeOfTheCallersState() =
+  fun methodDoesNotSeeLaterChangesToCallerState() =
     runner.reports { reports ->
       logIn("ann")
       val expected = state()
@@ -233,7 +233,7 @@ class CallerContextTest {
     }
 
   @Test
-  fun workerThreadKeepsNoStateOfTheCaller() {
+  fun workerThreadKeepsNoCallerState() {
     val workerState = Mono.fromCallable(::state).subscribeOn(Schedulers.single())
     val before = workerState.block()
     val customizer = LockerBuilderCustomizer { it.publishOn(Schedulers.single()) }
@@ -246,7 +246,7 @@ class CallerContextTest {
   }
 
   @Test
-  fun propagationPropertyWorksWithoutBootsReactorModule() =
+  fun propagationPropertyWorksWithoutBootReactorModule() =
     runner.withPropertyValues("spring.reactor.context-propagation=auto").reports { reports ->
       val call = reports.keyAndTenant().contextWrite(Context.of("tenant", "ann"))
       assertThat(call.block()).isEqualTo("[report:ann] ann")

@@ -34,7 +34,7 @@ import java.io.IOException
 import java.time.Duration
 import kotlin.coroutines.coroutineContext
 
-/** A lock around a suspend function spans the function, which its caller cancels. */
+/** A locked suspend function holds its lock while it runs, and is cancelled with its caller. */
 class LockedSuspendTest {
   private val runner =
     ApplicationContextRunner()
@@ -48,13 +48,13 @@ class LockedSuspendTest {
       .withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
 
   open class SuspendOrders {
-    val begun = CompletableDeferred<Unit>()
+    val started = CompletableDeferred<Unit>()
     val outcome = CompletableDeferred<String>()
     val cancelled = CompletableDeferred<Unit>()
 
     @Locked(keys = ["'order:' + #id"])
     open suspend fun pay(id: Long): String {
-      begun.complete(Unit)
+      started.complete(Unit)
       try {
         return outcome.await()
       } finally {
@@ -63,13 +63,13 @@ class LockedSuspendTest {
     }
 
     @Locked(keys = ["'order:' + #id"], finishOnCancel = [true])
-    open suspend fun payToTheEnd(id: Long): String {
-      begun.complete(Unit)
+    open suspend fun payDespiteCancel(id: Long): String {
+      started.complete(Unit)
       return withContext(NonCancellable) { outcome.await() }
     }
 
     @Locked(keys = ["'order:' + #id"])
-    open suspend fun nothing(id: Long): String? {
+    open suspend fun returningNull(id: Long): String? {
       delay(1)
       return null
     }
@@ -87,16 +87,16 @@ class LockedSuspendTest {
     open suspend fun tenant(id: Long): String = coroutineContext[ReactorContext]!!.context["tenant"]
   }
 
-  private fun orders(
+  private fun withOrders(
     steps: suspend CoroutineScope.(SuspendOrders, SuspendOrders, suspend () -> Boolean) -> Unit,
   ) {
     runner.withBean(SuspendOrders::class.java).run { context: AssertableApplicationContext ->
       assertThat(context).hasNotFailed()
       val store = context.getBean(LockStore::class.java)
       val orders = context.getBean(SuspendOrders::class.java)
-      val work = AopTestUtils.getTargetObject<SuspendOrders>(orders)
+      val target = AopTestUtils.getTargetObject<SuspendOrders>(orders)
       runBlocking(Dispatchers.Default) {
-        steps(orders, work) { store.inspect("order:42").hasElement().awaitSingle() }
+        steps(orders, target) { store.inspect("order:42").hasElement().awaitSingle() }
       }
     }
   }
@@ -108,75 +108,75 @@ class LockedSuspendTest {
   }
 
   @Test
-  fun theLockSpansTheFunction() =
-    orders { orders, work, isHeld ->
+  fun lockIsHeldWhileFunctionRuns() =
+    withOrders { orders, target, isHeld ->
       val payment = async { orders.pay(42) }
-      work.begun.await()
+      target.started.await()
       assertThat(isHeld()).isTrue()
-      work.outcome.complete("paid")
+      target.outcome.complete("paid")
       assertThat(payment.await()).isEqualTo("paid")
       assertThat(isHeld()).isFalse()
     }
 
   @Test
-  fun aSecondCallFailsAsTheLockIsHeld() =
-    orders { orders, work, _ ->
+  fun secondCallFailsWhileLockIsHeld() =
+    withOrders { orders, target, _ ->
       val payment = async { orders.pay(42) }
-      work.begun.await()
+      target.started.await()
       val refused = runCatching { orders.pay(42) }.exceptionOrNull()
       assertThat(refused).isInstanceOf(LockNotAcquiredException::class.java)
-      work.outcome.complete("paid")
+      target.outcome.complete("paid")
       payment.await()
     }
 
   @Test
-  fun aCancelledCallerCancelsTheFunctionAndFreesTheLock() =
-    orders { orders, work, isHeld ->
+  fun cancellingCallerCancelsFunctionAndReleasesLock() =
+    withOrders { orders, target, isHeld ->
       val payment = launch { orders.pay(42) }
-      work.begun.await()
+      target.started.await()
       payment.cancelAndJoin()
-      work.cancelled.await()
+      target.cancelled.await()
       await { !isHeld() }
     }
 
   @Test
-  fun withFinishOnCancelTheLockIsFreedAtTheEndOfTheFunction() =
-    orders { orders, work, isHeld ->
-      val payment = launch { orders.payToTheEnd(42) }
-      work.begun.await()
+  fun finishOnCancelKeepsLockUntilFunctionEnds() =
+    withOrders { orders, target, isHeld ->
+      val payment = launch { orders.payDespiteCancel(42) }
+      target.started.await()
       payment.cancelAndJoin()
       delay(100)
       assertThat(isHeld()).isTrue()
-      work.outcome.complete("paid")
+      target.outcome.complete("paid")
       await { !isHeld() }
     }
 
   @Test
-  fun nullIsAResult() =
-    orders { orders, _, isHeld ->
-      assertThat(orders.nothing(42)).isNull()
+  fun nullResultIsReturned() =
+    withOrders { orders, _, isHeld ->
+      assertThat(orders.returningNull(42)).isNull()
       assertThat(isHeld()).isFalse()
     }
 
   @Test
-  fun whatTheFunctionThrowsIsThrown() =
-    orders { orders, _, isHeld ->
+  fun exceptionPropagatesAndReleasesLock() =
+    withOrders { orders, _, isHeld ->
       val thrown = runCatching { orders.failing(42) }.exceptionOrNull()
       assertThat(thrown).isInstanceOf(IOException::class.java).hasMessage("no payment")
       assertThat(isHeld()).isFalse()
     }
 
   @Test
-  fun theFunctionHasTheContextOfItsCaller() =
-    orders { orders, _, _ ->
+  fun functionSeesCallerReactorContext() =
+    withOrders { orders, _, _ ->
       withContext(ReactorContext(Context.of("tenant", "acme"))) {
         assertThat(orders.tenant(42)).isEqualTo("acme")
       }
     }
 
   @Test
-  fun theFunctionFindsItsLockInTheContext() =
-    orders { orders, _, _ ->
+  fun currentLockIsAvailableInContext() =
+    withOrders { orders, _, _ ->
       assertThat(orders.current(42)).containsExactly("order:42")
     }
 
@@ -194,7 +194,7 @@ class LockedSuspendTest {
   }
 
   @Test
-  fun aFunctionThatMayBeSkippedGivesNullWhileItsKeyIsHeld() {
+  fun skippedFunctionReturnsNull() {
     runner.withBean(SkippedOrders::class.java).run { context: AssertableApplicationContext ->
       assertThat(context).hasNotFailed()
       val orders = context.getBean(SkippedOrders::class.java)
@@ -219,22 +219,22 @@ class LockedSuspendTest {
   }
 
   @Test
-  fun aFunctionThatMayBeSkippedButHasNoNullFailsTheStart() {
+  fun skipWithNonNullResultFailsAtStartup() {
     assertThat(failureOf(NeverNull::class.java))
       .hasMessageContainingAll("pay(", "String", "never null")
   }
 
-  open class Following {
+  open class ReturnsFlow {
     @Locked(keys = ["'order:' + #id"])
     open fun follow(id: Long): Flow<String> = flowOf("packed")
   }
 
-  open class SuspendFollowing {
+  open class SuspendReturnsFlow {
     @Locked(keys = ["'order:' + #id"])
     open suspend fun follow(id: Long): Flow<String> = flowOf("packed")
   }
 
-  class Closed {
+  class NotOpen {
     @Locked(keys = ["'order:' + #id"])
     suspend fun pay(id: Long): String = "paid"
   }
@@ -250,14 +250,14 @@ class LockedSuspendTest {
   }
 
   @Test
-  fun aFlowFailsTheStartAndSaysWhatToDo() {
-    for (type in listOf(Following::class.java, SuspendFollowing::class.java)) {
+  fun flowResultFailsAtStartup() {
+    for (type in listOf(ReturnsFlow::class.java, SuspendReturnsFlow::class.java)) {
       assertThat(failureOf(type)).hasMessageContainingAll("follow(", "Flow.withLock")
     }
   }
 
   @Test
-  fun aFunctionThatIsNotOpenFailsTheStartAndSaysWhatToDo() {
-    assertThat(failureOf(Closed::class.java)).hasMessageContainingAll("pay(", "`open`")
+  fun nonOpenFunctionFailsAtStartup() {
+    assertThat(failureOf(NotOpen::class.java)).hasMessageContainingAll("pay(", "`open`")
   }
 }

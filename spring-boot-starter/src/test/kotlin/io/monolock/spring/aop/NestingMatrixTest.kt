@@ -33,7 +33,7 @@ class NestingMatrixTest {
 
   open class Annotated {
     @Locked(keys = ["#p0"])
-    open fun one(
+    open fun reactive(
       key: String,
       body: Mono<String>,
     ): Mono<String> = body
@@ -55,7 +55,7 @@ class NestingMatrixTest {
       "block" to
         coroutine { key, body -> locker.suspending().withLock(key) { body.awaitSingle() } },
       "Flow" to coroutine { key, body -> awaiting(body).withLock(locker, key).single() },
-      "@Locked Mono" to bean::one,
+      "@Locked Mono" to bean::reactive,
       "@Locked suspend" to coroutine(bean::suspended),
     )
 
@@ -66,7 +66,7 @@ class NestingMatrixTest {
 
   @ParameterizedTest
   @CsvSource("false, b, c", "true, a, a", "true, b, a", "true, a, c")
-  fun outerKeyIsHeldUntilTheWorkIsCancelled(
+  fun outerKeyIsHeldUntilWorkIsCancelled(
     reentrant: Boolean,
     middleKey: String,
     innerKey: String,

@@ -45,7 +45,7 @@ class RandomTransactionFaultsTest {
   open class Accounts {
     @Locked(key = "account")
     @Transactional("reactive")
-    open fun one(work: Mono<Void>) = work
+    open fun reactiveMono(work: Mono<Void>) = work
 
     @Locked(key = "account", finishOnCancel = [true])
     @Transactional("reactive")
@@ -53,7 +53,7 @@ class RandomTransactionFaultsTest {
 
     @Locked(key = "account")
     @Transactional("reactive")
-    open fun many(work: Mono<Void>): Flux<Int> = work.thenMany(Flux.just(1, 2))
+    open fun reactiveFlux(work: Mono<Void>): Flux<Int> = work.thenMany(Flux.just(1, 2))
 
     @Locked(key = "account")
     @Transactional("reactive")
@@ -157,9 +157,9 @@ class RandomTransactionFaultsTest {
         })
       }
 
-    /** A faulty commit is slow, so that a holder that gets in too early reads before it. */
+    /** A faulty commit is slow, so that a holder that is admitted too early reads stale data. */
     private inner class FaultyCommits : R2dbcTransactionManager(connections) {
-      /** An embedded database would otherwise finish within the cancellation. */
+      /** Delays the rollback, which an embedded database would finish during the cancellation. */
       override fun doRollback(
         synchronizations: TransactionSynchronizationManager,
         status: GenericReactiveTransaction,
@@ -195,7 +195,7 @@ class RandomTransactionFaultsTest {
             request.reach(Point.BEFORE_CALL)
             lockedCall(accounts, request)
           }.then(request.at(Point.AFTER_CALL))
-      val whole =
+      val operation =
         if (request.callerHasTransaction) {
           accounts.inTransaction(
             accounts.lock("request:${request.id}", Mono.empty()).then(call),
@@ -203,7 +203,7 @@ class RandomTransactionFaultsTest {
         } else {
           call
         }
-      return whole.contextWrite { it.put(Request::class.java, request) }
+      return operation.contextWrite { it.put(Request::class.java, request) }
     }
 
     private fun lockedCall(
@@ -225,9 +225,9 @@ class RandomTransactionFaultsTest {
             work,
           ).contextWrite { it.put(Request::class.java, request) }
       return when (request.kind) {
-        Kind.MONO -> accounts.one(work)
+        Kind.MONO -> accounts.reactiveMono(work)
         Kind.FINISHING -> accounts.finishing(work)
-        Kind.FLUX -> accounts.many(work).then()
+        Kind.FLUX -> accounts.reactiveFlux(work).then()
         Kind.SUSPEND -> mono { accounts.suspending(work) }.then()
         Kind.FACADE -> accounts.lock("account", transaction)
         else -> Mono.fromFuture(accounts.future(transaction)).then()
@@ -244,7 +244,7 @@ class RandomTransactionFaultsTest {
           accounts.plain {
             jdbc.update(request.begin)
             request.reach(Point.BEFORE_READ)
-            val balance = number(READ)
+            val balance = queryInt(READ)
             request.reach(Point.BEFORE_WRITE)
             jdbc.update(request.write(balance))
             request.reach(Point.AFTER_WRITE)
@@ -254,7 +254,7 @@ class RandomTransactionFaultsTest {
       if (request.callerHasTransaction) accounts.inBlockingTransaction(call) else call.run()
     }
 
-    fun number(sql: String) = jdbc.queryForObject(sql, Int::class.java)!!
+    fun queryInt(sql: String) = jdbc.queryForObject(sql, Int::class.java)!!
 
     override fun close() {
       instances.close()
@@ -262,7 +262,7 @@ class RandomTransactionFaultsTest {
     }
   }
 
-  private fun check(
+  private fun verifyDeposits(
     bank: Bank,
     requests: Int,
   ) {
@@ -302,26 +302,26 @@ class RandomTransactionFaultsTest {
       { await().until { !bank.instances.isLocked("account") } },
       {
         assertThat(
-          bank.number("SELECT deposits - balance FROM account"),
+          bank.queryInt("SELECT deposits - balance FROM account"),
         ).describedAs("lost updates").isZero()
       },
-      { assertThat(bank.number(READ)).isPositive().isBetween(confirmed.get(), requests - 1) },
+      { assertThat(bank.queryInt(READ)).isPositive().isBetween(confirmed.get(), requests - 1) },
     )
   }
 
   @Test
-  fun noUpdateIsLostAndNoKeyIsLeftOnH2() {
+  fun noUpdateIsLostAndNoKeyRemainsOnH2() {
     val name = UUID.randomUUID()
     val options = "DB_CLOSE_DELAY=-1;LOCK_TIMEOUT=30000"
     Bank(
       "r2dbc:h2:mem:///$name?options=$options",
       "jdbc:h2:mem:$name;$options",
-    ).use { check(it, 400) }
+    ).use { verifyDeposits(it, 400) }
   }
 
   @Test
   @Tag("thorough")
-  fun noUpdateIsLostAndNoKeyIsLeftOnPostgres() {
+  fun noUpdateIsLostAndNoKeyRemainsOnPostgres() {
     val binaries = PostgresServer.findBinaries()
     assumeTrue(
       binaries.isPresent,
@@ -333,7 +333,7 @@ class RandomTransactionFaultsTest {
         "r2dbc:postgresql://$user@${server.address()}",
         "jdbc:postgresql://${server.address()}?user=$user",
       ).use {
-        check(it, 1_000)
+        verifyDeposits(it, 1_000)
       }
     }
   }

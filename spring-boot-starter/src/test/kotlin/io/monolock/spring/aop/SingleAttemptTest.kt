@@ -21,7 +21,7 @@ import reactor.core.publisher.Mono
 import java.time.Duration
 import java.util.concurrent.CompletableFuture
 
-/** Every single-attempt call of the adapters survives a connection that is reset under it. */
+/** Every single-attempt call of the adapters survives a connection reset while it is in flight. */
 @ExtendWith(RedisExtension::class)
 class SingleAttemptTest(
   private val server: RedisServer,
@@ -49,7 +49,7 @@ class SingleAttemptTest(
   }
 
   @Test
-  fun attemptIsRepeatedOnANewConnection() {
+  fun attemptIsRepeatedOnNewConnection() {
     FaultProxy.before(server).use { proxy ->
       ApplicationContextRunner()
         .withConfiguration(

@@ -34,7 +34,7 @@ class SuspendCallerTransactionTest {
   }
 
   private val bank = R2dbcBank()
-  private val accounts = bank.instance(Accounts::class.java).getBean(Accounts::class.java)
+  private val accounts = bank.startInstance(Accounts::class.java).getBean(Accounts::class.java)
 
   private suspend fun deposit() {
     bank.deposit().awaitSingleOrNull()
@@ -47,7 +47,7 @@ class SuspendCallerTransactionTest {
   fun stop() = bank.instances.close()
 
   @Test
-  fun lockIsHeldUntilTheCallerCommits() {
+  fun lockIsHeldUntilCallerCommits() {
     runBlocking {
       accounts.inTransaction {
         accounts.pay { deposit() }
@@ -59,7 +59,7 @@ class SuspendCallerTransactionTest {
   }
 
   @Test
-  fun concurrentAndNestedCallsShareTheLockAndLoseNoUpdates() {
+  fun concurrentAndNestedCallsShareLockAndLoseNoUpdates() {
     runBlocking {
       bank.operator.executeAndAwait {
         coroutineScope { repeat(10) { launch { accounts.pay { accounts.pay { deposit() } } } } }
@@ -70,7 +70,7 @@ class SuspendCallerTransactionTest {
   }
 
   @Test
-  fun lossThatTheCallerCatchesVetoesTheCommit() {
+  fun lossCaughtByCallerVetoesCommit() {
     val losesItsLock: suspend () -> Unit = {
       deposit()
       withContext(Dispatchers.IO) { bank.instances.redis.command("DEL", "a") }

@@ -15,7 +15,7 @@ import org.springframework.boot.test.context.FilteredClassLoader
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 
-/** What coroutines can have injected. */
+/** Auto-configuration of the [SuspendingLocker] bean. */
 class CoroutinesAutoConfigurationTest {
   private val runner =
     ApplicationContextRunner()
@@ -35,7 +35,7 @@ class CoroutinesAutoConfigurationTest {
   }
 
   @Test
-  fun aClassIsGivenTheLockerWithItsDefaults() {
+  fun suspendingLockerIsInjectedWithConfiguredDefaults() {
     withStore.withBean(Orders::class.java).run { context: AssertableApplicationContext ->
       val locker = context.getBean(SuspendingLocker::class.java)
 
@@ -48,23 +48,23 @@ class CoroutinesAutoConfigurationTest {
   }
 
   @Test
-  fun oneOfTheApplicationReplacesIt() {
-    val own = ReactiveLocker.create(InMemoryLockStore.create()).suspending()
-    val withOwn = withStore.withBean("own", SuspendingLocker::class.java, { own })
-    withOwn.run { context: AssertableApplicationContext ->
-      assertThat(context.getBean(SuspendingLocker::class.java)).isSameAs(own)
+  fun customSuspendingLockerReplacesDefault() {
+    val custom = ReactiveLocker.create(InMemoryLockStore.create()).suspending()
+    val withCustom = withStore.withBean("own", SuspendingLocker::class.java, { custom })
+    withCustom.run { context: AssertableApplicationContext ->
+      assertThat(context.getBean(SuspendingLocker::class.java)).isSameAs(custom)
     }
   }
 
   @Test
-  fun withoutALockerThereIsNone() {
+  fun noSuspendingLockerIsCreatedWithoutReactiveLocker() {
     runner.run { context: AssertableApplicationContext ->
       assertThat(context).hasNotFailed().doesNotHaveBean(SuspendingLocker::class.java)
     }
   }
 
   @Test
-  fun withoutTheAdapterOrKotlinThereIsNone() {
+  fun noSuspendingLockerIsCreatedWithoutAdapterOrKotlin() {
     for (missing in listOf("io.monolock.coroutines", "kotlin.coroutines")) {
       val without = withStore.withClassLoader(FilteredClassLoader(missing))
       without.run { context: AssertableApplicationContext ->

@@ -31,11 +31,11 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.test.StepVerifier;
 
-/** The order in which an application with requests under way shuts down. */
+/** The shutdown order of an application with requests in flight. */
 @ExtendWith(RedisExtension.class)
-class ShutdownTest {
+class GracefulShutdownTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   @SpringBootConfiguration
   @EnableAutoConfiguration
@@ -84,14 +84,13 @@ class ShutdownTest {
     Mono<String> run() {
       return locker.withLock(
           "order:42",
-          LIMIT,
-          work.asMono().flatMap(done -> locker.withLock("order:43", LIMIT, Mono.just(done))));
+          TIMEOUT,
+          work.asMono().flatMap(done -> locker.withLock("order:43", TIMEOUT, Mono.just(done))));
     }
   }
 
   @Test
-  void requestsUnderWayEndUnderTheirLocksBeforeTheLockerIsClosed(RedisServer server)
-      throws IOException {
+  void inFlightRequestsFinishBeforeLockerCloses(RedisServer server) throws IOException {
     WebApp app = WebApp.start(ShutdownApp.class, server);
     List<String> events = new CopyOnWriteArrayList<>();
     LettuceConnectionFactory factory = app.bean(LettuceConnectionFactory.class);
@@ -118,13 +117,13 @@ class ShutdownTest {
     assertThat(events).startsWith("locker closing", "web server closed");
     assertThat(factory.isRunning()).isFalse();
     assertThat(isHeld(server)).isFalse();
-    StepVerifier.create(locker.acquire("order:42", LIMIT))
+    StepVerifier.create(locker.acquire("order:42", TIMEOUT))
         .expectError(LockerClosedException.class)
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 
   @Test
-  void requestsThatDoNotEndInTimeLoseTheirLocks(RedisServer server) throws IOException {
+  void requestsExceedingGracePeriodReleaseTheirLocks(RedisServer server) throws IOException {
     WebApp app =
         WebApp.start(ShutdownApp.class, server, "spring.lifecycle.timeout-per-shutdown-phase=1s");
     try (Socket request = app.request("/work")) {

@@ -35,9 +35,9 @@ import reactor.core.Disposables;
 
 /** Triggers the scheduling examples on three instances while Redis restarts. */
 @Tag("thorough")
-class JobThroughRestartTest {
+class JobDuringRedisRestartTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final Snippets.Reports reports = new Snippets.Reports();
   private final List<ConfigurableApplicationContext> instances = new ArrayList<>();
@@ -66,7 +66,7 @@ class JobThroughRestartTest {
                   context -> {
                     context.getBeanFactory().registerSingleton("reports", reports);
                     context.getBeanFactory().registerSingleton("observer", observer);
-                    // Its clock stands still, so only the test triggers the job.
+                    // The scheduler's clock is fixed, so only the test triggers the job.
                     context.getBeanFactory().registerSingleton("taskScheduler", idleScheduler());
                   })
               .run());
@@ -119,12 +119,12 @@ class JobThroughRestartTest {
   private void assertOneRunAfter(Consumer<ConfigurableApplicationContext> trigger) {
     redis.stop();
     instances.forEach(trigger);
-    await().atMost(LIMIT).until(() -> retrying.get() == instances.size());
+    await().atMost(TIMEOUT).until(() -> retrying.get() == instances.size());
 
     redis.restart();
 
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(
             () ->
                 instances.stream()

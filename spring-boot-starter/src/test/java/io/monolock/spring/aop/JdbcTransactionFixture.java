@@ -22,10 +22,10 @@ import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import reactor.core.publisher.Mono;
 
-/** An application with JDBC transactions and locked methods of every kind of participation. */
-abstract class JdbcShop {
+/** An application with JDBC transactions, and locked methods for each way of joining them. */
+abstract class JdbcTransactionFixture {
 
-  static final Runnable NOTHING = () -> {};
+  static final Runnable NO_OP = () -> {};
 
   @EnableTransactionManagement
   static class Methods {
@@ -35,7 +35,7 @@ abstract class JdbcShop {
     }
 
     @Locked(keys = "#p0", waitAtMost = "0s")
-    void impatient(String key) {}
+    void lockWithoutWaiting(String key) {}
 
     @Locked(key = "a")
     @Transactional
@@ -101,7 +101,7 @@ abstract class JdbcShop {
   }
 
   final Instances instances = new Instances();
-  Methods shop;
+  Methods service;
   BlockingLocker blocking;
   ReactiveLocker locker;
 
@@ -117,7 +117,7 @@ abstract class JdbcShop {
                   context.register(Methods.class);
                 }),
             properties);
-    shop = application.getBean(Methods.class);
+    service = application.getBean(Methods.class);
     blocking = application.getBean(BlockingLocker.class);
     locker = blocking.reactive();
   }
@@ -128,7 +128,7 @@ abstract class JdbcShop {
   }
 
   @AfterEach
-  void nothingIsLeftBehind() {
+  void assertNoLocksRemain() {
     try (instances) {
       await().pollDelay(Duration.ZERO).until(() -> locker.activity().isEmpty());
     }

@@ -23,9 +23,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The starter starts, and locks, with and without each library that it can do something for. */
+/** The starter starts and acquires a lock with and without each optional dependency. */
 @ExtendWith(RedisExtension.class)
-class AbsentLibrariesTest {
+class OptionalDependenciesTest {
 
   private static final String KOTLIN = "kotlin.Unit";
   private static final String ACTUATOR =
@@ -40,8 +40,8 @@ class AbsentLibrariesTest {
   @TempDir Path folder;
 
   /**
-   * Each row leaves out the jars whose names contain its pattern, and names the class that is
-   * missed then. The last one leaves what an application with nothing but the starter has.
+   * Each row removes the JARs whose names contain its pattern, and names the class that must then
+   * be missing. This row leaves the class path of an application that has only the starter.
    */
   @Timeout(300)
   @ParameterizedTest
@@ -50,7 +50,7 @@ class AbsentLibrariesTest {
         + "|spring-security|context-propagation|aspectj|mockito"
         + "|jedis|tomcat|servlet|spring-jdbc|spring-boot-(?!\\d|autoconfigure|starter-\\d|starter-logging), all"
   })
-  void theStarterStartsAndLocksWithout(String jars, String missed, RedisServer server)
+  void starterLocksWithoutOptionalDependencies(String jars, String missingClass, RedisServer server)
       throws Exception {
     List<String> all = List.of(KOTLIN, ACTUATOR, HEALTH, METRICS, WEBFLUX, SPRING_DATA);
 
@@ -58,9 +58,9 @@ class AbsentLibrariesTest {
 
     assertThat(output).contains("worked under a lock", "ended well");
     for (String type : all) {
-      if ("all".equals(missed) || type.equals(missed)) {
+      if ("all".equals(missingClass) || type.equals(missingClass)) {
         assertThat(output).contains(type + " false");
-      } else if (missed == null) {
+      } else if (missingClass == null) {
         assertThat(output).contains(type + " true");
       }
     }
@@ -78,9 +78,9 @@ class AbsentLibrariesTest {
     "spring-(webflux|boot-webflux), " + WEBFLUX,
     "spring-(boot-)?data, " + SPRING_DATA
   })
-  void theStarterStartsAndLocksWithoutOne(String jars, String missed, RedisServer server)
-      throws Exception {
-    theStarterStartsAndLocksWithout(jars, missed, server);
+  void starterLocksWithoutOneOptionalDependency(
+      String jars, String missingClass, RedisServer server) throws Exception {
+    starterLocksWithoutOptionalDependencies(jars, missingClass, server);
   }
 
   private String run(String withoutJars, RedisServer server, List<String> classes)
@@ -96,7 +96,7 @@ class AbsentLibrariesTest {
         new ArrayList<>(
             List.of(
                 java.toString(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath));
-    command.add(StarterAlone.class.getName());
+    command.add(MinimalApplication.class.getName());
     command.add(server.uri());
     command.addAll(classes);
     Process process =

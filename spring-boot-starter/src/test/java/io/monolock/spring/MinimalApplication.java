@@ -12,12 +12,12 @@ import org.springframework.util.ClassUtils;
 import reactor.core.publisher.Mono;
 
 /**
- * A small application that is started with parts of the class path of the tests; see {@link
- * AbsentLibrariesTest}. It takes a lock, and prints which of the given classes are there.
+ * An application that {@link OptionalDependenciesTest} starts with a reduced class path. It prints
+ * which of the given classes are present and acquires a lock.
  */
 @SpringBootConfiguration
 @EnableAutoConfiguration
-public class StarterAlone {
+public class MinimalApplication {
 
   static class Work {
     @Locked(keys = "'order:42'")
@@ -34,7 +34,7 @@ public class StarterAlone {
   /**
    * Runs the application.
    *
-   * @param args the URL of a Redis server, and names of classes
+   * @param args the URL of a Redis server, followed by class names
    */
   public static void main(String[] args) {
     List<String> classes = List.of(args).subList(1, args.length);
@@ -42,7 +42,7 @@ public class StarterAlone {
       System.out.println(name + " " + ClassUtils.isPresent(name, null));
     }
     try (ConfigurableApplicationContext context =
-        new SpringApplicationBuilder(StarterAlone.class)
+        new SpringApplicationBuilder(MinimalApplication.class)
             .properties(
                 "monolock.redis.url=" + args[0], "server.port=0", "spring.main.banner-mode=off")
             .run()) {

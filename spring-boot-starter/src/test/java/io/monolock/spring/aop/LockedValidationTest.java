@@ -22,8 +22,8 @@ import org.springframework.http.ResponseEntity;
 import org.springframework.scheduling.annotation.Async;
 import reactor.core.publisher.Mono;
 
-/** What can never work fails the start of the application, which says where and why. */
-class BadlyLockedTest {
+/** An invalid {@code @Locked} method fails at startup, with its location and the reason. */
+class LockedValidationTest {
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
@@ -31,12 +31,12 @@ class BadlyLockedTest {
               AutoConfigurations.of(LockedAutoConfiguration.class, MonolockAutoConfiguration.class))
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 
-  private void fails(Class<?> type, String method, String... why) {
-    fails(runner.withBean(type), type, method, why);
+  private void assertRejected(Class<?> type, String method, String... messageParts) {
+    assertRejected(runner.withBean(type), type, method, messageParts);
   }
 
-  private static void fails(
-      ApplicationContextRunner withType, Class<?> type, String method, String... why) {
+  private static void assertRejected(
+      ApplicationContextRunner withType, Class<?> type, String method, String... messageParts) {
     withType.run(
         context ->
             assertThat(causesOf(context.getStartupFailure()))
@@ -46,7 +46,7 @@ class BadlyLockedTest {
                     e ->
                         assertThat(e)
                             .hasMessageStartingWith("@Locked on " + type.getName() + "." + method)
-                            .hasMessageContainingAll(why)));
+                            .hasMessageContainingAll(messageParts)));
   }
 
   private static Stream<Throwable> causesOf(Throwable failure) {
@@ -87,9 +87,9 @@ class BadlyLockedTest {
   }
 
   @Test
-  void attributeDoesNotFitTheReturnType() {
-    fails(SkipsPrimitive.class, "count()", "int is never null");
-    fails(InterruptsMono.class, "work()", "only to blocking methods");
+  void attributeIncompatibleWithReturnTypeIsRejected() {
+    assertRejected(SkipsPrimitive.class, "count()", "int is never null");
+    assertRejected(InterruptsMono.class, "work()", "only to blocking methods");
   }
 
   static class ReturnsFuture {
@@ -100,18 +100,18 @@ class BadlyLockedTest {
   }
 
   @Test
-  void anotherReturnType() {
-    fails(
+  void unsupportedReturnTypeIsRejected() {
+    assertRejected(
         ReturnsDeferredBody.class,
         "text(int, String)",
         "returns org.springframework.http.ResponseEntity",
         "return a Mono, a Flux or a CompletableFuture",
         "after the lock is released");
-    fails(ReturnsStream.class, "rows()", "returns java.util.stream.Stream");
-    fails(ReturnsFuture.class, "future()", "returns java.util.concurrent.Future");
+    assertRejected(ReturnsStream.class, "rows()", "returns java.util.stream.Stream");
+    assertRejected(ReturnsFuture.class, "future()", "returns java.util.concurrent.Future");
   }
 
-  static class IsAsync {
+  static class AsyncMethod {
     @Async
     @Locked(keys = "'a'")
     Mono<String> work() {
@@ -120,7 +120,7 @@ class BadlyLockedTest {
   }
 
   @Async
-  static class IsAllAsync {
+  static class AsyncClass {
     @Locked(keys = "'a'")
     Mono<String> work() {
       return Mono.empty();
@@ -128,37 +128,37 @@ class BadlyLockedTest {
   }
 
   @Test
-  void asyncMethodWithAReactiveResult() {
-    for (Class<?> type : List.of(IsAsync.class, IsAllAsync.class)) {
-      fails(type, "work()", "@Async does not support reactive results");
+  void asyncMethodWithReactiveResultIsRejected() {
+    for (Class<?> type : List.of(AsyncMethod.class, AsyncClass.class)) {
+      assertRejected(type, "work()", "@Async does not support reactive results");
     }
   }
 
-  static class KeepsAPermit {
+  static class PermitHeldUntilCommit {
     @Locked(key = "a", permits = 3, holdUntilCommit = true)
     void work() {}
   }
 
   @Test
-  void permitCannotBeHeldUntilTheCommit() {
-    fails(KeepsAPermit.class, "work()", "holdUntilCommit", "permits = 3");
+  void holdUntilCommitWithPermitsIsRejected() {
+    assertRejected(PermitHeldUntilCommit.class, "work()", "holdUntilCommit", "permits = 3");
   }
 
-  static class IsPrivate {
+  static class PrivateMethod {
     @Locked(keys = "'a'")
     private Mono<String> work() {
       return Mono.empty();
     }
   }
 
-  static class IsFinal {
+  static class FinalMethod {
     @Locked(keys = "'a'")
     final Mono<String> work() {
       return Mono.empty();
     }
   }
 
-  static class IsStatic {
+  static class StaticMethod {
     @Locked(keys = "'a'")
     static Mono<String> work() {
       return Mono.empty();
@@ -166,17 +166,20 @@ class BadlyLockedTest {
   }
 
   @Test
-  void aMethodThatCannotBeOverridden() {
-    for (Class<?> type : List.of(IsPrivate.class, IsFinal.class, IsStatic.class)) {
-      fails(type, "work()", "private, final or static", "open");
+  void privateFinalOrStaticMethodIsRejected() {
+    for (Class<?> type : List.of(PrivateMethod.class, FinalMethod.class, StaticMethod.class)) {
+      assertRejected(type, "work()", "private, final or static", "open");
     }
   }
 
-  static class OfAnotherPackage extends PackagePrivatelyLocked {}
+  static class SubclassInOtherPackage extends PackagePrivatelyLocked {}
 
   @Test
-  void aMethodThatOnlyAnotherPackageMayOverride() {
-    fails(OfAnotherPackage.class, "work()", "package of " + PackagePrivatelyLocked.class.getName());
+  void packagePrivateMethodFromOtherPackageIsRejected() {
+    assertRejected(
+        SubclassInOtherPackage.class,
+        "work()",
+        "package of " + PackagePrivatelyLocked.class.getName());
   }
 
   static final class FinalClass {
@@ -197,17 +200,17 @@ class BadlyLockedTest {
     }
   }
 
-  static sealed class SealedClass permits OfSealed {
+  static sealed class SealedClass permits SealedSubclass {
     @Locked(keys = "'a'")
     Mono<String> work() {
       return Mono.empty();
     }
   }
 
-  static final class OfSealed extends SealedClass {}
+  static final class SealedSubclass extends SealedClass {}
 
   static class Singleton {
-    static final Singleton ONE = new Singleton();
+    static final Singleton INSTANCE = new Singleton();
 
     private Singleton() {}
 
@@ -218,12 +221,12 @@ class BadlyLockedTest {
   }
 
   @Test
-  void aClassThatCannotBeExtended() {
+  void nonExtensibleClassIsRejected() {
     for (Class<?> type : List.of(FinalClass.class, FinalRecord.class, SealedClass.class)) {
-      fails(type, "work()", "its class is final or sealed", "Make the class extensible");
+      assertRejected(type, "work()", "its class is final or sealed", "Make the class extensible");
     }
-    fails(
-        runner.withBean(Singleton.class, () -> Singleton.ONE),
+    assertRejected(
+        runner.withBean(Singleton.class, () -> Singleton.INSTANCE),
         Singleton.class,
         "work()",
         "only private constructors");
@@ -258,17 +261,17 @@ class BadlyLockedTest {
   }
 
   @Test
-  void anExpressionThatCannotGiveAKey() {
-    fails(
+  void invalidKeyExpressionIsRejected() {
+    assertRejected(
         UnknownVariable.class,
         "work(long)",
         "\"'order:' + #order.id\"",
         "unknown variable #order",
         "[id, p0, a0, root, this]",
         "-parameters");
-    fails(BadExpression.class, "work()", "cannot be parsed");
-    fails(NoExpression.class, "work()", "(SpEL expressions); found neither");
-    fails(EmptyExpression.class, "work()", "cannot be parsed");
+    assertRejected(BadExpression.class, "work()", "cannot be parsed");
+    assertRejected(NoExpression.class, "work()", "(SpEL expressions); found neither");
+    assertRejected(EmptyExpression.class, "work()", "cannot be parsed");
   }
 
   static class TextAsExpression {
@@ -306,7 +309,7 @@ class BadlyLockedTest {
     }
   }
 
-  static class ParameterWithoutSign {
+  static class ParameterWithoutHash {
     @Locked(keys = "'order:' + id")
     Mono<String> work(long id) {
       return Mono.empty();
@@ -314,21 +317,23 @@ class BadlyLockedTest {
   }
 
   @Test
-  void aTextThatIsNotQuoted() {
-    fails(
+  void unquotedLiteralInKeyExpressionIsRejected() {
+    assertRejected(
         TextAsExpression.class,
         "work()",
         "refers to nightly,",
         "key = \"nightly\"",
         "keys = \"'nightly'\"");
-    fails(TextAsSubtraction.class, "work()", "refers to nightly,", "key = \"nightly-job\"");
-    fails(TextAsPath.class, "work()", "refers to reports,");
-    fails(TextAsCall.class, "work(String)", "refers to nightly,");
-    fails(TextWithColon.class, "work()", "cannot be parsed", "key = \"nightly:job\"");
-    fails(ParameterWithoutSign.class, "work(long)", "refers to id,", "the parameter is #id");
+    assertRejected(
+        TextAsSubtraction.class, "work()", "refers to nightly,", "key = \"nightly-job\"");
+    assertRejected(TextAsPath.class, "work()", "refers to reports,");
+    assertRejected(TextAsCall.class, "work(String)", "refers to nightly,");
+    assertRejected(TextWithColon.class, "work()", "cannot be parsed", "key = \"nightly:job\"");
+    assertRejected(
+        ParameterWithoutHash.class, "work(long)", "refers to id,", "the parameter is #id");
   }
 
-  static class BothKinds {
+  static class KeyAndKeys {
     @Locked(key = "a", keys = "'b'")
     Mono<String> work() {
       return Mono.empty();
@@ -350,10 +355,12 @@ class BadlyLockedTest {
   }
 
   @Test
-  void aTextThatIsNoText() {
-    fails(BothKinds.class, "work()", "(SpEL expressions); found both");
-    fails(ExpressionAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
-    fails(TemplateAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
+  void literalKeyContainingOrCombinedWithExpressionIsRejected() {
+    assertRejected(KeyAndKeys.class, "work()", "(SpEL expressions); found both");
+    assertRejected(
+        ExpressionAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
+    assertRejected(
+        TemplateAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
   }
 
   @Locked(keys = "'account:' + #account")
@@ -372,7 +379,7 @@ class BadlyLockedTest {
     }
   }
 
-  static class OneAndItself {
+  static class ComposedAndDirectAnnotation {
     @StockLocked
     @Locked(key = "a")
     Mono<String> count(long item) {
@@ -381,31 +388,31 @@ class BadlyLockedTest {
   }
 
   @Test
-  void severalAnnotationsOfWhichOnlyOneWouldLock() {
-    fails(
+  void multipleLockAnnotationsOnOneMethodAreRejected() {
+    assertRejected(
         TwoAnnotations.class,
         "buy(long, long)",
         "@AccountLocked",
         "@StockLocked",
         "one annotation with all keys");
-    fails(OneAndItself.class, "count(long)", "@Locked", "@StockLocked");
+    assertRejected(ComposedAndDirectAnnotation.class, "count(long)", "@Locked", "@StockLocked");
   }
 
-  static class BadTime {
+  static class InvalidDuration {
     @Locked(keys = "'a'", ttl = "soon")
     Mono<String> work() {
       return Mono.empty();
     }
   }
 
-  static class TimeWithoutUnit {
+  static class DurationWithoutUnit {
     @Locked(keys = "'a'", ttl = "30")
     Mono<String> work() {
       return Mono.empty();
     }
   }
 
-  static class TimeOutOfRange {
+  static class DurationOutOfRange {
     @Locked(keys = "'a'", ttl = "1ms")
     Mono<String> work() {
       return Mono.empty();
@@ -435,7 +442,7 @@ class BadlyLockedTest {
     }
   }
 
-  static class TooHeavy {
+  static class WeightAbovePermits {
     @Locked(key = "a", permits = 5, weight = 6)
     Mono<String> work() {
       return Mono.empty();
@@ -443,11 +450,11 @@ class BadlyLockedTest {
   }
 
   @Test
-  void weightAboveThePermitsFailsTheStart() {
-    fails(TooHeavy.class, "work()", "weight = 6 with permits = 5");
+  void weightAbovePermitsIsRejected() {
+    assertRejected(WeightAbovePermits.class, "work()", "weight = 6 with permits = 5");
   }
 
-  static class FencedSharing {
+  static class FencedSharedKeys {
     @Locked(
         keys = {"'a'", "'b'"},
         shared = true,
@@ -458,22 +465,30 @@ class BadlyLockedTest {
   }
 
   @Test
-  void aFencingTokenThatThereCannotBe() {
-    fails(FencedPermits.class, "work()", "permits cannot be fenced", "permits = 5");
-    fails(FencedSharing.class, "work()", "a shared lock on multiple keys cannot be fenced");
+  void fencingWithPermitsOrMultipleSharedKeysIsRejected() {
+    assertRejected(FencedPermits.class, "work()", "permits cannot be fenced", "permits = 5");
+    assertRejected(
+        FencedSharedKeys.class, "work()", "a shared lock on multiple keys cannot be fenced");
   }
 
   @Test
-  void anOptionThatBreaksARule() {
-    fails(BadTime.class, "work()", "ttl must be a duration with a unit, like 10s", "was soon");
-    fails(
-        TimeWithoutUnit.class, "work()", "ttl must be a duration with a unit, like 10s", "was 30");
-    fails(TimeOutOfRange.class, "work()", "ttl must be between 10 ms and 365 days");
-    fails(BadFlag.class, "work()", "fenced must be true or false, was 2 values");
+  void invalidOptionValueIsRejected() {
+    assertRejected(
+        InvalidDuration.class,
+        "work()",
+        "ttl must be a duration with a unit, like 10s",
+        "was soon");
+    assertRejected(
+        DurationWithoutUnit.class,
+        "work()",
+        "ttl must be a duration with a unit, like 10s",
+        "was 30");
+    assertRejected(DurationOutOfRange.class, "work()", "ttl must be between 10 ms and 365 days");
+    assertRejected(BadFlag.class, "work()", "fenced must be true or false, was 2 values");
   }
 
   @Test
-  void anUnknownPlaceholder() {
+  void unresolvablePlaceholderIsRejected() {
     runner
         .withBean(BadPlaceholder.class)
         .run(

@@ -14,8 +14,8 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-/** {@code monolock.store=memory}, with no Redis anywhere. */
-class WithoutRedisTest {
+/** With {@code monolock.store=memory}, the application needs no Redis. */
+class MemoryStorePropertyTest {
 
   private final ApplicationContextRunner memory =
       new ApplicationContextRunner()
@@ -23,7 +23,7 @@ class WithoutRedisTest {
           .withPropertyValues("monolock.store=memory");
 
   @Configuration(proxyBeanMethods = false)
-  static class OwnStore {
+  static class CustomStore {
     @Bean
     LockStore monolockStore() {
       return InMemoryLockStore.create();
@@ -43,10 +43,10 @@ class WithoutRedisTest {
   }
 
   @Test
-  void theyAreAlsoIfThereIsAnotherServerOrStore() {
+  void memoryStoreOverridesRedisUrlAndStoreBean() {
     memory
         .withPropertyValues("monolock.redis.url=never-read")
-        .withUserConfiguration(OwnStore.class)
+        .withUserConfiguration(CustomStore.class)
         .run(
             context ->
                 assertThat(context.getBean(LockStore.class))
@@ -54,7 +54,7 @@ class WithoutRedisTest {
   }
 
   @Test
-  void theyAreAlsoIfAnotherStoreIsPrimary() {
+  void memoryStoreOverridesPrimaryStoreBean() {
     memory
         .withBean(
             "own",
@@ -70,14 +70,14 @@ class WithoutRedisTest {
   }
 
   @Test
-  void aPrefixForRedisIsOfNoAccount() {
+  void redisKeyPrefixIsIgnored() {
     memory
         .withPropertyValues("monolock.key-prefix=lock:")
         .run(context -> assertThat(context).hasSingleBean(ReactiveLocker.class));
   }
 
   @Test
-  void anUnknownStoreFailsTheStart() {
+  void unknownStoreTypeFailsAtStartup() {
     memory
         .withPropertyValues("monolock.store=memroy")
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("memroy"));

@@ -22,10 +22,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.json.JsonParserFactory;
 
-/** What IDEs and the documentation know of the properties. */
-class MetadataTest {
+/** The configuration metadata for IDEs matches the properties and their documentation. */
+class ConfigurationMetadataTest {
 
-  /** Their default is another property, or nothing. */
+  /** Properties that have no default, or that default to another property. */
   private static final Set<String> WITHOUT_DEFAULT =
       Set.of(
           "monolock.metadata",
@@ -68,7 +68,7 @@ class MetadataTest {
   }
 
   @Test
-  void eachPropertyHasADescriptionAndADefault() throws IOException {
+  void everyPropertyHasDescriptionAndDefault() throws IOException {
     assertThat(properties())
         .hasSizeGreaterThan(20)
         .allSatisfy(
@@ -81,31 +81,31 @@ class MetadataTest {
   }
 
   @Test
-  void whatIsSetForTheActuatorIsKnown() throws IOException {
+  void actuatorPropertiesAreDeclared() throws IOException {
     assertThat(all())
         .extracting(property -> property.get("name"))
         .contains("management.health.monolock.enabled", "management.endpoint.locks.access");
   }
 
-  /** One token for all locks would be no lock, and who may share a key is up to the key. */
+  /** One token for all locks would defeat mutual exclusion, and sharing is decided per key. */
   @Test
-  void eachOptionOfLocksIsAProperty() throws IOException {
+  void everyLockOptionHasProperty() throws IOException {
     assertThat(names())
         .containsAll(
             options(LockOptions.class, 0)
                 .filter(
                     option ->
                         !Set.of("token", "retry", "shared", "permits", "weight").contains(option))
-                .map(MetadataTest::property)
+                .map(ConfigurationMetadataTest::property)
                 .toList())
         .contains(
             "monolock.retry.min-backoff", "monolock.retry.max-backoff", "monolock.retry.jitter")
         .doesNotContain("monolock.token", "monolock.shared", "monolock.permits");
   }
 
-  /** Others take objects, which beans and customizers give. */
+  /** The excluded options take objects, which come from beans and customizers. */
   @Test
-  void eachOptionOfTheBuilderIsAProperty() throws IOException {
+  void everyBuilderOptionHasProperty() throws IOException {
     assertThat(names())
         .containsAll(
             options(ReactiveLocker.Builder.class, 1)
@@ -113,13 +113,13 @@ class MetadataTest {
                     option ->
                         !Set.of("defaults", "observer", "onEachAcquisition", "timer", "publishOn")
                             .contains(option))
-                .map(MetadataTest::property)
+                .map(ConfigurationMetadataTest::property)
                 .toList());
   }
 
-  /** So that the test of times without a unit has all of them. */
+  /** A new duration property must also be added to the test for durations without a unit. */
   @Test
-  void allTimesAreKnown() throws IOException {
+  void durationPropertyCountIsUnchanged() throws IOException {
     assertThat(properties())
         .filteredOn(property -> "java.time.Duration".equals(property.get("type")))
         .hasSize(14);
@@ -139,7 +139,7 @@ class MetadataTest {
   }
 
   @Test
-  void eachPropertyIsDocumentedWithItsDefault() throws IOException {
+  void everyPropertyIsDocumentedWithItsDefault() throws IOException {
     List<String> rows =
         Files.readAllLines(Path.of("../docs/configuration.md")).stream()
             .filter(line -> line.contains("| `monolock."))
@@ -157,7 +157,7 @@ class MetadataTest {
   }
 
   @Test
-  void theCheckForUnknownNamesKnowsEveryProperty() throws IOException {
+  void propertyNamesMatchMetadata() throws IOException {
     assertThat(PropertyNames.all()).containsExactlyInAnyOrderElementsOf(names());
     assertThat(properties())
         .filteredOn(property -> property.containsKey("deprecation"))

@@ -37,10 +37,10 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 
-/** Calls that do nothing while another holder has a key. */
-class SkippedTest {
+/** With {@code OnBusy.SKIP}, a call does nothing while another holder has the lock. */
+class OnBusySkipTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
       new ApplicationContextRunner()
@@ -73,7 +73,7 @@ class SkippedTest {
     }
 
     @Locked(keys = "'other'", onBusy = OnBusy.SKIP)
-    Mono<String> busyWithin() {
+    Mono<String> failOnInnerLock() {
       return Mono.error(
           new LockNotAcquiredException(Set.of("inner"), 1, Duration.ZERO, Duration.ZERO));
     }
@@ -83,12 +83,12 @@ class SkippedTest {
       return write("hourly");
     }
 
-    private Mono<String> write(String what) {
-      return Mono.fromCallable(() -> what + " " + runs.incrementAndGet());
+    private Mono<String> write(String name) {
+      return Mono.fromCallable(() -> name + " " + runs.incrementAndGet());
     }
   }
 
-  private void reports(ContextConsumer<AssertableApplicationContext> steps) {
+  private void withReports(ContextConsumer<AssertableApplicationContext> steps) {
     runner
         .withBean(Reports.class)
         .run(
@@ -99,12 +99,12 @@ class SkippedTest {
   }
 
   private static Lock hold(AssertableApplicationContext context, String key) {
-    Lock lock = context.getBean(ReactiveLocker.class).acquire(key, LIMIT).block(LIMIT);
+    Lock lock = context.getBean(ReactiveLocker.class).acquire(key, TIMEOUT).block(TIMEOUT);
     assertThat(lock).isNotNull();
     return lock;
   }
 
-  private static double skipped(AssertableApplicationContext context, String method) {
+  private static double skipCount(AssertableApplicationContext context, String method) {
     return context
         .getBean(MeterRegistry.class)
         .get("monolock.skipped")
@@ -115,49 +115,49 @@ class SkippedTest {
   }
 
   @Test
-  void aFreeKeyIsLockedAsEver() {
-    reports(
+  void callRunsWhenKeyIsFree() {
+    withReports(
         context -> {
           Reports reports = context.getBean(Reports.class);
-          assertThat(reports.write().block(LIMIT)).isEqualTo("report 1");
-          assertThat(reports.pages().collectList().block(LIMIT)).containsExactly("one", "two");
-          assertThat(skipped(context, "write")).isZero();
+          assertThat(reports.write().block(TIMEOUT)).isEqualTo("report 1");
+          assertThat(reports.pages().collectList().block(TIMEOUT)).containsExactly("one", "two");
+          assertThat(skipCount(context, "write")).isZero();
         });
   }
 
   @Test
-  void whileAnotherHasTheKeyACallEndsEmptyAtOnceAndIsCounted() {
-    reports(
+  void callOnBusyKeyCompletesEmptyAndIsCounted() {
+    withReports(
         context -> {
           Reports reports = context.getBean(Reports.class);
           Lock lock = hold(context, "report");
           StepVerifier.create(reports.write()).expectComplete().verify(Duration.ofSeconds(5));
           StepVerifier.create(reports.pages()).expectComplete().verify(Duration.ofSeconds(5));
-          Reports work = AopTestUtils.getTargetObject(reports);
-          assertThat(work.runs).hasValue(0);
-          assertThat(skipped(context, "write")).isEqualTo(1);
-          assertThat(skipped(context, "pages")).isEqualTo(1);
-          lock.release().block(LIMIT);
-          assertThat(reports.write().block(LIMIT)).isEqualTo("report 1");
+          Reports target = AopTestUtils.getTargetObject(reports);
+          assertThat(target.runs).hasValue(0);
+          assertThat(skipCount(context, "write")).isEqualTo(1);
+          assertThat(skipCount(context, "pages")).isEqualTo(1);
+          lock.release().block(TIMEOUT);
+          assertThat(reports.write().block(TIMEOUT)).isEqualTo("report 1");
         });
   }
 
   @Test
   @ExtendWith(OutputCaptureExtension.class)
-  void nothingIsLoggedAboveDebug(CapturedOutput output) {
-    reports(
+  void skipIsNotLoggedAboveDebug(CapturedOutput output) {
+    withReports(
         context -> {
           Lock lock = hold(context, "report");
           String before = output.getAll();
-          assertThat(context.getBean(Reports.class).write().block(LIMIT)).isNull();
+          assertThat(context.getBean(Reports.class).write().block(TIMEOUT)).isNull();
           assertThat(output.getAll().substring(before.length())).doesNotContain("INFO", "WARN");
-          lock.release().block(LIMIT);
+          lock.release().block(TIMEOUT);
         });
   }
 
   @Test
-  void aTimeToWaitOnTheAnnotationIsWaited() {
-    reports(
+  void callWaitsWhenWaitAtMostIsSet() {
+    withReports(
         context -> {
           Lock lock = hold(context, "report");
           StepVerifier.create(context.getBean(Reports.class).writeLater())
@@ -168,41 +168,42 @@ class SkippedTest {
                           .until(
                               () ->
                                   context.getBean(ReactiveLocker.class).activity().stream()
-                                      .anyMatch(one -> one.toString().contains("WAITING"))))
+                                      .anyMatch(
+                                          activity -> activity.toString().contains("WAITING"))))
               .then(() -> lock.release().subscribe())
               .expectNext("later 1")
               .expectComplete()
-              .verify(LIMIT);
+              .verify(TIMEOUT);
         });
   }
 
   @Test
-  void aLockThatTheMethodItselfCannotGetIsItsError() {
-    reports(
+  void innerLockFailureIsPropagatedInsteadOfSkipped() {
+    withReports(
         context ->
-            StepVerifier.create(context.getBean(Reports.class).busyWithin())
+            StepVerifier.create(context.getBean(Reports.class).failOnInnerLock())
                 .expectErrorSatisfies(
                     e ->
                         assertThat(e)
                             .isInstanceOfSatisfying(
                                 LockNotAcquiredException.class,
                                 busy -> assertThat(busy.keys()).containsExactly("inner")))
-                .verify(LIMIT));
+                .verify(TIMEOUT));
   }
 
   @Test
-  void withHoldAtLeastTheMethodRunsOnceInThatTime() {
-    reports(
+  void methodRunsOnceDuringHoldAtLeast() {
+    withReports(
         context -> {
           Reports reports = context.getBean(Reports.class);
-          assertThat(reports.hourly().block(LIMIT)).isEqualTo("hourly 1");
-          assertThat(reports.hourly().block(LIMIT)).isNull();
-          assertThat(skipped(context, "hourly")).isEqualTo(1);
+          assertThat(reports.hourly().block(TIMEOUT)).isEqualTo("hourly 1");
+          assertThat(reports.hourly().block(TIMEOUT)).isNull();
+          assertThat(skipCount(context, "hourly")).isEqualTo(1);
         });
   }
 
   @Test
-  void anObserverThatFailsDoesNotFailTheCall() {
+  void failingSkipObserverDoesNotFailCall() {
     runner
         .withBean(
             SkipObserver.class,
@@ -214,8 +215,8 @@ class SkippedTest {
         .run(
             context -> {
               Lock lock = hold(context, "report");
-              assertThat(context.getBean(Reports.class).write().block(LIMIT)).isNull();
-              lock.release().block(LIMIT);
+              assertThat(context.getBean(Reports.class).write().block(TIMEOUT)).isNull();
+              lock.release().block(TIMEOUT);
             });
   }
 
@@ -240,13 +241,13 @@ class SkippedTest {
   }
 
   @Test
-  void ofAllTicksOfAScheduleOneRunsTheJob() {
+  void scheduledJobRunsOnceAndSkipsLaterTriggers() {
     runner
         .withUserConfiguration(Schedule.class)
         .run(
             context -> {
               await()
-                  .atMost(LIMIT)
+                  .atMost(TIMEOUT)
                   .until(
                       () ->
                           context
@@ -256,7 +257,7 @@ class SkippedTest {
                                   .count()
                               >= 3);
               Job job = AopTestUtils.getTargetObject(context.getBean(Job.class));
-              await().atMost(LIMIT).untilAsserted(() -> assertThat(job.runs).hasValue(1));
+              await().atMost(TIMEOUT).untilAsserted(() -> assertThat(job.runs).hasValue(1));
             });
   }
 }

@@ -26,8 +26,8 @@ import org.springframework.context.annotation.Configuration
 import org.springframework.test.util.AopTestUtils
 import java.util.concurrent.atomic.AtomicInteger
 
-/** A lock around suspend functions that have other advice between the lock and the function. */
-class LockedAmongOthersTest {
+/** Locked suspend functions with other advice between the lock and the function. */
+class LockedSuspendAdviceTest {
   private val runner =
     ApplicationContextRunner()
       .withConfiguration(
@@ -65,19 +65,19 @@ class LockedAmongOthersTest {
   }
 
   @Test
-  fun aCachedValueComesBackAsItIsAndSoDoesACachedNull() {
+  fun cachedValueAndCachedNullAreReturnedUnchanged() {
     runner
       .withUserConfiguration(Caching::class.java)
       .withBean(Prices::class.java)
       .run { context: AssertableApplicationContext ->
         assertThat(context).hasNotFailed()
         val prices = context.getBean(Prices::class.java)
-        val work = AopTestUtils.getTargetObject<Prices>(prices)
+        val target = AopTestUtils.getTargetObject<Prices>(prices)
         runBlocking {
           repeat(3) { assertThat(prices.price(42)).isEqualTo("price 1") }
           repeat(3) { assertThat(prices.nothing(42)).isNull() }
         }
-        assertThat(work.calls).hasValue(2)
+        assertThat(target.calls).hasValue(2)
       }
   }
 
@@ -86,25 +86,25 @@ class LockedAmongOthersTest {
     open suspend fun price(id: Long): String? = "of the function"
   }
 
-  private fun answering(answer: Any?): Advisor {
+  private fun advisorReturning(result: Any?): Advisor {
     val pointcut = NameMatchMethodPointcut()
     pointcut.addMethodName("price")
-    return DefaultPointcutAdvisor(pointcut, MethodInterceptor { answer })
+    return DefaultPointcutAdvisor(pointcut, MethodInterceptor { result })
   }
 
   @Test
-  fun adviceThatAnswersWithoutTheFunctionIsBelieved() {
-    for (answer in listOf("of the advice", null)) {
+  fun resultOfShortCircuitingAdviceIsReturned() {
+    for (result in listOf("of the advice", null)) {
       runner
         .withBean(
           Advisor::class.java,
-          { answering(answer) },
+          { advisorReturning(result) },
           { it.role = BeanDefinition.ROLE_INFRASTRUCTURE },
         ).withBean(Plain::class.java)
         .run { context: AssertableApplicationContext ->
           assertThat(context).hasNotFailed()
           runBlocking {
-            assertThat(context.getBean(Plain::class.java).price(42)).isEqualTo(answer)
+            assertThat(context.getBean(Plain::class.java).price(42)).isEqualTo(result)
           }
         }
     }
@@ -120,24 +120,28 @@ class LockedAmongOthersTest {
     val text: String,
   )
 
-  open class GivesPrice {
+  open class ReturnsPrice {
     @Locked(keys = ["'price'"])
     open suspend fun find(): Price = Price(7)
   }
 
-  open class GivesName {
+  open class ReturnsName {
     @Locked(keys = ["'name'"])
     open suspend fun find(): Name? = Name("seven")
   }
 
-  open class GivesResult {
+  open class ReturnsResult {
     @Locked(keys = ["'result'"])
     open suspend fun find(): Result<String> = Result.success("seven")
   }
 
   @Test
-  fun valueClassesAsResultsFailTheStart() {
-    for (type in listOf(GivesPrice::class.java, GivesName::class.java, GivesResult::class.java)) {
+  fun valueClassResultFailsAtStartup() {
+    for (type in listOf(
+      ReturnsPrice::class.java,
+      ReturnsName::class.java,
+      ReturnsResult::class.java,
+    )) {
       runner.withBean(type).run { context: AssertableApplicationContext ->
         val failure = generateSequence(context.startupFailure) { it.cause }.last()
         assertThat(failure).hasMessageContainingAll("a value class", "underlying value")

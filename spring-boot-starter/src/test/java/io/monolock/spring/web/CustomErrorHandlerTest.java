@@ -15,8 +15,8 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** A handler that a user has written, tested with errors and without a store. */
-class OwnHandlerTest {
+/** Users can test their error handlers by constructing the exceptions, without a store. */
+class CustomErrorHandlerTest {
 
   private static final Set<String> KEYS = Set.of("order:42");
 
@@ -27,16 +27,16 @@ class OwnHandlerTest {
     if (error instanceof LockLostException lost) {
       return "stop, " + lost.reason();
     }
-    if (error instanceof LockStoreException trouble) {
-      return trouble.isTransient() ? "again" : "call the operator";
+    if (error instanceof LockStoreException storeError) {
+      return storeError.isTransient() ? "again" : "call the operator";
     }
     return "go to another instance";
   }
 
   @Test
-  void eachErrorCanBeMadeAndHandled() {
+  void everyLockExceptionCanBeConstructedAndHandled() {
     Duration waited = Duration.ofSeconds(2);
-    Map<LockException, String> advices =
+    Map<LockException, String> expectedAdvice =
         Map.of(
             new LockNotAcquiredException(KEYS, 3, waited, Duration.ofSeconds(5)), "again in 5 s",
             new LockNotAcquiredException(KEYS, 3, waited, null), "later",
@@ -47,7 +47,7 @@ class OwnHandlerTest {
                 "call the operator",
             new LockerClosedException(KEYS), "go to another instance");
 
-    assertThat(advices)
+    assertThat(expectedAdvice)
         .allSatisfy(
             (error, expected) -> {
               assertThat(advice(error)).isEqualTo(expected);
