@@ -37,7 +37,7 @@ import reactor.core.scheduler.Schedulers;
 @ExtendWith({RedisExtension.class, DroppedSignals.class})
 class AdapterOnRedisTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(10));
 
   private final RedisServer server;
@@ -51,23 +51,24 @@ class AdapterOnRedisTest {
 
   @BeforeEach
   void open() {
-    locker = another();
+    locker = newLocker();
   }
 
-  private ReactiveLocker another() {
+  private ReactiveLocker newLocker() {
     RedisClient client = RedisClient.create(server.uri());
     clients.add(client);
-    ReactiveLocker made =
-        ReactiveLocker.builder(RedisLockStore.create(client)).commandTimeout(LIMIT).build();
-    lockers.add(made);
-    made.withLock("warm up", OPTIONS, lock -> Mono.empty())
-        .block(LIMIT); // connects in its own time
-    return made;
+    ReactiveLocker created =
+        ReactiveLocker.builder(RedisLockStore.create(client)).commandTimeout(TIMEOUT).build();
+    lockers.add(created);
+    created
+        .withLock("warm up", OPTIONS, lock -> Mono.empty())
+        .block(TIMEOUT); // opens the connection in advance
+    return created;
   }
 
   @AfterEach
   void close() {
-    lockers.forEach(made -> made.close().block(LIMIT));
+    lockers.forEach(created -> created.close().block(TIMEOUT));
     clients.forEach(client -> client.shutdown(0, 0, TimeUnit.SECONDS));
   }
 
@@ -76,7 +77,7 @@ class AdapterOnRedisTest {
   }
 
   private void awaitNoKeys() {
-    await().atMost(LIMIT).untilAsserted(() -> assertThat(keys()).isEmpty());
+    await().atMost(TIMEOUT).untilAsserted(() -> assertThat(keys()).isEmpty());
   }
 
   @Test
@@ -98,7 +99,7 @@ class AdapterOnRedisTest {
       List<RecordedCommand> sent =
           reentrant
               .withLock(List.of("a", "b", "c"), OPTIONS, lock -> mark.then(inner))
-              .block(LIMIT);
+              .block(TIMEOUT);
 
       assertThat(sent).isEmpty();
       assertThat(recorder.since(marks[0])).isNotEmpty(); // the release of the outer scope
@@ -108,45 +109,45 @@ class AdapterOnRedisTest {
 
   @Test
   @Tag("thorough")
-  void flowsThatWantEachOthersKeysEndByTheirWaitAtMost() {
+  void deadlockedFlowsFailAfterWaitAtMost() {
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     AtomicInteger ready = new AtomicInteger();
 
     List<String> outcomes =
-        Flux.merge(crossing(reentrant, "a", "b", ready), crossing(reentrant, "b", "a", ready))
+        Flux.merge(lockInOrder(reentrant, "a", "b", ready), lockInOrder(reentrant, "b", "a", ready))
             .collectList()
-            .block(LIMIT);
+            .block(TIMEOUT);
 
     assertThat(outcomes).hasSize(2).contains("LockNotAcquiredException");
     awaitNoKeys();
   }
 
-  private Mono<String> crossing(
-      ReactiveLocker reentrant, String own, String other, AtomicInteger ready) {
+  private Mono<String> lockInOrder(
+      ReactiveLocker reentrant, String first, String second, AtomicInteger ready) {
     LockOptions limited = OPTIONS.waitAtMost(Duration.ofSeconds(2));
     Mono<String> inner =
-        reentrant.withLock(List.of(own, other), limited, lock -> Mono.just("both"));
-    Mono<Long> bothHoldTheirs =
+        reentrant.withLock(List.of(first, second), limited, lock -> Mono.just("both"));
+    Mono<Long> bothHoldFirstKey =
         Flux.interval(Duration.ofMillis(5)).filter(any -> ready.get() == 2).next();
     return reentrant
         .withLock(
-            own,
+            first,
             OPTIONS,
-            lock -> Mono.fromRunnable(ready::incrementAndGet).then(bothHoldTheirs).then(inner))
+            lock -> Mono.fromRunnable(ready::incrementAndGet).then(bothHoldFirstKey).then(inner))
         .onErrorResume(e -> Mono.just(e.getClass().getSimpleName()));
   }
 
-  /** Two processes work on the same keys. */
+  /** The two lockers stand for two processes that work on the same keys. */
   @Test
-  void workOfOneKeyExcludesItselfInAllProcessesAndKeepsItsOrderInEach() {
-    ReactiveLocker other = another();
-    Map<Integer, AtomicInteger> inWork = new ConcurrentHashMap<>();
-    AtomicInteger most = new AtomicInteger();
+  void lockEachIsExclusiveAcrossProcessesAndOrderedPerKey() {
+    ReactiveLocker other = newLocker();
+    Map<Integer, AtomicInteger> inFlight = new ConcurrentHashMap<>();
+    AtomicInteger maxInFlight = new AtomicInteger();
 
-    Flux<Integer> one = results(locker, inWork, most);
-    Flux<Integer> two = results(other, inWork, most);
+    Flux<Integer> one = results(locker, inFlight, maxInFlight);
+    Flux<Integer> two = results(other, inFlight, maxInFlight);
     List<List<Integer>> both =
-        Flux.merge(one.collectList(), two.collectList()).collectList().block(LIMIT);
+        Flux.merge(one.collectList(), two.collectList()).collectList().block(TIMEOUT);
 
     for (List<Integer> results : both) {
       assertThat(results).hasSize(200);
@@ -155,24 +156,26 @@ class AdapterOnRedisTest {
         assertThat(results.stream().filter(number -> number % 5 == wanted)).isSorted();
       }
     }
-    assertThat(most).hasValue(1);
+    assertThat(maxInFlight).hasValue(1);
     awaitNoKeys();
   }
 
   private Flux<Integer> results(
-      ReactiveLocker by, Map<Integer, AtomicInteger> inWork, AtomicInteger most) {
+      ReactiveLocker processLocker,
+      Map<Integer, AtomicInteger> inFlight,
+      AtomicInteger maxInFlight) {
     return Flux.range(0, 200)
         .transform(
             lockEach(
-                by,
+                processLocker,
                 number -> "key:" + number % 5,
-                OPTIONS.waitAtMost(LIMIT),
+                OPTIONS.waitAtMost(TIMEOUT),
                 number ->
                     Mono.defer(
                         () -> {
                           AtomicInteger count =
-                              inWork.computeIfAbsent(number % 5, key -> new AtomicInteger());
-                          most.accumulateAndGet(count.incrementAndGet(), Math::max);
+                              inFlight.computeIfAbsent(number % 5, key -> new AtomicInteger());
+                          maxInFlight.accumulateAndGet(count.incrementAndGet(), Math::max);
                           return Mono.delay(Duration.ofMillis(1))
                               .map(any -> number)
                               .doOnNext(any -> count.decrementAndGet());
@@ -181,7 +184,7 @@ class AdapterOnRedisTest {
   }
 
   @Test
-  void cancelAfterARandomTimeLeavesNoKey() {
+  void cancelAtRandomTimeLeavesNoKey() {
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     Leadership[] leaderships = new Leadership[300];
     for (int i = 0; i < leaderships.length; i++) {
@@ -210,7 +213,7 @@ class AdapterOnRedisTest {
           Flux.merge(each, nested, single, led).subscribe(any -> {}, Throwable::printStackTrace);
       Mono.delay(Duration.ofNanos(ThreadLocalRandom.current().nextLong(5_000_000)))
           .doOnNext(any -> all.dispose())
-          .block(LIMIT);
+          .block(TIMEOUT);
     }
 
     awaitNoKeys();
@@ -218,26 +221,26 @@ class AdapterOnRedisTest {
   }
 
   @Test
-  void oneInstanceLeadsAndAnotherFollowsWhenItsLockIsTaken() {
+  void anotherInstanceTakesOverWhenLeaderCancels() {
     Set<Integer> led = ConcurrentHashMap.newKeySet();
     List<Leadership> instances = new ArrayList<>();
     List<Disposable> running = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       int instance = i;
-      Leadership leadership = Leadership.of(another(), "leader", OPTIONS);
+      Leadership leadership = Leadership.of(newLocker(), "leader", OPTIONS);
       instances.add(leadership);
       running.add(
           leadership
               .whileLeader(Flux.never().doOnSubscribe(any -> led.add(instance)))
               .subscribe(any -> {}, Throwable::printStackTrace));
     }
-    await().atMost(LIMIT).until(() -> instances.stream().anyMatch(Leadership::isLeader));
+    await().atMost(TIMEOUT).until(() -> instances.stream().anyMatch(Leadership::isLeader));
     Leadership first = instances.stream().filter(Leadership::isLeader).findFirst().orElseThrow();
 
     running.get(instances.indexOf(first)).dispose();
 
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> led.size() > 1 && instances.stream().anyMatch(Leadership::isLeader));
     assertThat(first.isLeader()).isFalse();
     running.forEach(Disposable::dispose);
@@ -245,24 +248,24 @@ class AdapterOnRedisTest {
   }
 
   @Test
-  void jobRunsOnceAPeriodOnOneOfThreeInstances() {
+  void jobRunsOncePerPeriodAcrossThreeInstances() {
     Duration period = Duration.ofHours(1);
     List<Leadership> instances =
         List.of(
-            Leadership.of(another(), "nightly", OPTIONS),
-            Leadership.of(another(), "nightly", OPTIONS),
-            Leadership.of(another(), "nightly", OPTIONS));
+            Leadership.of(newLocker(), "nightly", OPTIONS),
+            Leadership.of(newLocker(), "nightly", OPTIONS),
+            Leadership.of(newLocker(), "nightly", OPTIONS));
     for (int tick = 0; tick < 20; tick++) {
       List<String> runs =
           Flux.fromIterable(instances)
               .flatMap(instance -> instance.oncePer(period, Mono.just("ran")))
               .collectList()
-              .block(LIMIT);
+              .block(TIMEOUT);
 
       assertThat(runs).containsExactly("ran");
       assertThat(server.commandAsLong("PTTL", "nightly"))
           .isBetween(Duration.ofMinutes(25).toMillis(), Duration.ofMinutes(30).toMillis());
-      server.command("DEL", "nightly"); // half of the period passes
+      server.command("DEL", "nightly"); // simulates the expiry after half of the period
     }
   }
 }

@@ -18,44 +18,44 @@ class CurrentLockTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(9));
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
 
-  private <T> Mono<T> under(String key, Mono<T> work) {
-    return work.transformDeferred(locked(v.locker, key, OPTIONS));
+  private <T> Mono<T> underLock(String key, Mono<T> work) {
+    return work.transformDeferred(locked(env.locker, key, OPTIONS));
   }
 
   @Test
-  void thereIsNoneOutsideOfAScope() {
-    SignalProbe<Lock> probe = v.run(CurrentLock.get());
+  void getIsEmptyOutsideScope() {
+    SignalProbe<Lock> probe = env.run(CurrentLock.get());
 
     assertThat(probe.values).isEmpty();
     assertThat(probe.error).isNull();
   }
 
   @Test
-  void thereIsNoneDownstreamOfTheScope() {
-    SignalProbe<Lock> probe = v.run(under("a", Mono.just("done")).then(CurrentLock.get()));
+  void getIsEmptyDownstreamOfScope() {
+    SignalProbe<Lock> probe = env.run(underLock("a", Mono.just("done")).then(CurrentLock.get()));
 
     assertThat(probe.values).isEmpty();
   }
 
   @Test
-  void innermostScopeIsTheCurrentOne() {
-    SignalProbe<Lock> probe = v.run(under("a", under("b", CurrentLock.get())));
+  void getReturnsInnermostLock() {
+    SignalProbe<Lock> probe = env.run(underLock("a", underLock("b", CurrentLock.get())));
 
     assertThat(probe.value().keys()).containsExactly("b");
   }
 
   @Test
-  void requireFindsTheKeyOfAnyScopeAround() {
-    SignalProbe<Lock> probe = v.run(under("a", under("b", CurrentLock.require("a"))));
+  void requireFindsKeyOfEnclosingScope() {
+    SignalProbe<Lock> probe = env.run(underLock("a", underLock("b", CurrentLock.require("a"))));
 
     assertThat(probe.value().keys()).containsExactly("a");
   }
 
   @Test
-  void requireOfAKeyThatIsNotHeldSaysWhatToDo() {
-    SignalProbe<Lock> probe = v.run(under("a", CurrentLock.require("b")));
+  void requireFailsWithHintWhenKeyIsNotHeld() {
+    SignalProbe<Lock> probe = env.run(underLock("a", CurrentLock.require("b")));
 
     assertThat(probe.error(IllegalStateException.class))
         .hasMessageContaining("does not hold b")
@@ -63,10 +63,10 @@ class CurrentLockTest {
   }
 
   @Test
-  void requireOfAReleasedLockIsItsLoss() {
+  void requireSignalsLossWhenLockWasReleased() {
     SignalProbe<Object> probe =
-        v.run(
-            under(
+        env.run(
+            underLock(
                 "a",
                 CurrentLock.get()
                     .flatMap(Lock::release)
@@ -77,17 +77,17 @@ class CurrentLockTest {
   }
 
   @Test
-  void requireOfAnExpiredLockIsItsLoss() {
-    Mono<Lock> late = Mono.delay(Duration.ofSeconds(9), v.time).then(CurrentLock.require("a"));
+  void requireSignalsLossWhenLockExpired() {
+    Mono<Lock> late = Mono.delay(Duration.ofSeconds(9), env.time).then(CurrentLock.require("a"));
     Mono<Lock> detached =
         Mono.deferContextual(
             context -> {
-              SignalProbe<Lock> probe = v.run(late.contextWrite(context));
+              SignalProbe<Lock> probe = env.run(late.contextWrite(context));
               return Mono.<Lock>never().doFinally(any -> this.detached = probe);
             });
-    v.run(detached.transformDeferred(locked(v.locker, "a", OPTIONS.autoRefresh(false))));
+    env.run(detached.transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
 
-    v.pass(Duration.ofSeconds(9));
+    env.pass(Duration.ofSeconds(9));
 
     assertThat(this.detached.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
   }
@@ -95,22 +95,22 @@ class CurrentLockTest {
   private SignalProbe<Lock> detached;
 
   @Test
-  void requirePrefersAScopeThatIsValid() {
+  void requirePrefersValidLock() {
     LockOptions shared = OPTIONS.token("0123456789012345678901");
     Mono<Boolean> nested =
         CurrentLock.get()
             .flatMap(Lock::release)
             .then(CurrentLock.require("a"))
             .map(Lock::isValid)
-            .transformDeferred(locked(v.another(), "a", shared));
+            .transformDeferred(locked(env.another(), "a", shared));
 
-    SignalProbe<Boolean> probe = v.run(nested.transformDeferred(locked(v.locker, "a", shared)));
+    SignalProbe<Boolean> probe = env.run(nested.transformDeferred(locked(env.locker, "a", shared)));
 
     assertThat(probe.value()).isTrue();
   }
 
   @Test
-  void badKeyFailsAtTheCall() {
+  void invalidKeyIsRejectedEagerly() {
     assertThatThrownBy(() -> CurrentLock.require("")).isInstanceOf(IllegalArgumentException.class);
   }
 }

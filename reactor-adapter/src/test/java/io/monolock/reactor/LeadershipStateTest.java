@@ -22,7 +22,7 @@ class LeadershipStateTest {
   }
 
   @Test
-  void changesOfAnEndedAttemptAreIgnored() {
+  void changesFromEndedAttemptAreIgnored() {
     recordStatuses();
     ElectionAttempt former = state.enter(new ElectionAttempt(state));
     state.leave(former);
@@ -37,7 +37,7 @@ class LeadershipStateTest {
   }
 
   @Test
-  void subscriberThatThrowsAFatalErrorDoesNotSilenceTheOthers() {
+  void fatalErrorInSubscriberDoesNotAffectOtherSubscribers() {
     Disposable failing =
         state
             .changes()
@@ -56,7 +56,7 @@ class LeadershipStateTest {
   }
 
   @Test
-  void changesOfTwoThreadsAreSignalledOneAfterTheOther() {
+  void concurrentChangesAreSignalledSerially() {
     Race.run(
         2_000,
         () -> {
@@ -66,7 +66,7 @@ class LeadershipStateTest {
           state
               .changes()
               .map(Change::status)
-              .doOnNext(any -> Thread.yield()) // so that the other one comes in between
+              .doOnNext(any -> Thread.yield()) // lets the other thread interleave
               .subscribe(statuses::add, Throwable::printStackTrace);
           return Race.between(
                   () -> state.changed(attempt, Status.LEADING, null), () -> state.leave(attempt))

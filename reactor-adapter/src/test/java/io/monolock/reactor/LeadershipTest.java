@@ -34,58 +34,58 @@ class LeadershipTest {
 
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(9));
-  private static final StoreFailure AWAY =
+  private static final StoreFailure UNAVAILABLE =
       new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "away", null);
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
-  private final Leadership leadership = over(v.locker);
-  private final List<String> work = new ArrayList<>();
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
+  private final Leadership leadership = newLeadership(env.locker);
+  private final List<String> workEvents = new ArrayList<>();
 
-  private Leadership over(ReactiveLocker locker) {
-    return over(locker, OPTIONS);
+  private Leadership newLeadership(ReactiveLocker locker) {
+    return newLeadership(locker, OPTIONS);
   }
 
-  private Leadership over(ReactiveLocker locker, LockOptions options) {
-    return Leadership.of(locker, "leader", options, v.time);
+  private Leadership newLeadership(ReactiveLocker locker, LockOptions options) {
+    return Leadership.of(locker, "leader", options, env.time);
   }
 
   private Flux<Long> ticks() {
-    return Flux.interval(SECOND, v.time)
-        .doOnSubscribe(any -> work.add("begun"))
-        .doOnCancel(() -> work.add("cancelled"));
+    return Flux.interval(SECOND, env.time)
+        .doOnSubscribe(any -> workEvents.add("begun"))
+        .doOnCancel(() -> workEvents.add("cancelled"));
   }
 
-  private List<Status> statuses(Leadership of) {
+  private List<Status> recordStatuses(Leadership source) {
     List<Status> statuses = new ArrayList<>();
-    of.changes().map(Change::status).subscribe(statuses::add, Throwable::printStackTrace);
+    source.changes().map(Change::status).subscribe(statuses::add, Throwable::printStackTrace);
     return statuses;
   }
 
   @Test
-  void announcedShutdownEndsTheCandidacyWhileOtherLocksStillWork() {
-    ReactiveLocker wrapped = ReentrantLocker.wrap(v.locker);
-    Leadership resigning = over(wrapped);
-    SignalProbe<Long> leader = v.run(resigning.whileLeader(ticks()));
-    Leadership other = over(v.another());
-    v.run(other.whileLeader(ticks()));
+  void announcedShutdownEndsCandidacyWhileOtherLocksStillWork() {
+    ReactiveLocker wrapped = ReentrantLocker.wrap(env.locker);
+    Leadership resigning = newLeadership(wrapped);
+    SignalProbe<Long> leader = env.run(resigning.whileLeader(ticks()));
+    Leadership other = newLeadership(env.another());
+    env.run(other.whileLeader(ticks()));
 
     wrapped.announceShutdown();
-    v.pass(Duration.ofMillis(10));
+    env.pass(Duration.ofMillis(10));
 
     assertThat(leader.error).isInstanceOf(LockerClosedException.class);
     assertThat(other.isLeader()).isTrue();
-    assertThat(v.run(resigning.whileLeader(ticks())).error)
+    assertThat(env.run(resigning.whileLeader(ticks())).error)
         .isInstanceOf(LockerClosedException.class);
-    assertThat(v.run(v.locker.withLock("job", Mono.just(1))).value()).isOne();
+    assertThat(env.run(env.locker.withLock("job", Mono.just(1))).value()).isOne();
   }
 
   @Test
-  void workRunsOnlyOnTheInstanceThatHoldsTheLock() {
-    SignalProbe<Long> first = v.run(leadership.whileLeader(ticks()));
-    Leadership other = over(v.another());
-    SignalProbe<Long> second = v.run(other.whileLeader(ticks()));
+  void workRunsOnlyOnLeader() {
+    SignalProbe<Long> first = env.run(leadership.whileLeader(ticks()));
+    Leadership other = newLeadership(env.another());
+    SignalProbe<Long> second = env.run(other.whileLeader(ticks()));
 
-    v.pass(Duration.ofMinutes(5));
+    env.pass(Duration.ofMinutes(5));
 
     assertThat(first.values).hasSize(300);
     assertThat(second.values).isEmpty();
@@ -94,191 +94,191 @@ class LeadershipTest {
   }
 
   @Test
-  void anotherInstanceFollowsWhenTheLeaderCancels() {
-    SignalProbe<Long> first = v.run(leadership.whileLeader(ticks()));
-    SignalProbe<Long> second = v.run(over(v.another()).whileLeader(ticks()));
+  void anotherInstanceTakesOverWhenLeaderCancels() {
+    SignalProbe<Long> first = env.run(leadership.whileLeader(ticks()));
+    SignalProbe<Long> second = env.run(newLeadership(env.another()).whileLeader(ticks()));
 
-    v.cancel(first);
-    v.pass(Duration.ofSeconds(5));
+    env.cancel(first);
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(second.values).isNotEmpty();
-    assertThat(work).containsExactly("begun", "cancelled", "begun");
+    assertThat(workEvents).containsExactly("begun", "cancelled", "begun");
   }
 
   @Test
-  void anotherInstanceFollowsADeadLeaderWhenItsTtlEnds() {
-    v.run(v.another().acquire("leader", OPTIONS)); // never refreshed
-    SignalProbe<Long> second = v.run(leadership.whileLeader(ticks()));
+  void anotherInstanceTakesOverWhenDeadLeaderLockExpires() {
+    env.run(env.another().acquire("leader", OPTIONS)); // never refreshed
+    SignalProbe<Long> second = env.run(leadership.whileLeader(ticks()));
 
-    v.pass(Duration.ofSeconds(11));
+    env.pass(Duration.ofSeconds(11));
 
     assertThat(second.values).isNotEmpty();
   }
 
   @Test
-  void waitAtMostOfTheOptionsDoesNotEndTheWaiting() {
-    Lock elsewhere = v.run(v.another().acquire("leader", OPTIONS)).value();
-    v.run(elsewhere.keepAlive());
+  void candidateWaitsBeyondWaitAtMost() {
+    Lock otherHolder = env.run(env.another().acquire("leader", OPTIONS)).value();
+    env.run(otherHolder.keepAlive());
     SignalProbe<Long> probe =
-        v.run(over(v.locker, OPTIONS.waitAtMost(Duration.ZERO)).whileLeader(ticks()));
+        env.run(newLeadership(env.locker, OPTIONS.waitAtMost(Duration.ZERO)).whileLeader(ticks()));
 
-    v.pass(Duration.ofHours(2));
+    env.pass(Duration.ofHours(2));
     assertThat(probe.end).isNull();
-    v.run(elsewhere.release());
-    v.pass(Duration.ofSeconds(5));
+    env.run(otherHolder.release());
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(probe.values).isNotEmpty();
   }
 
   @Test
-  void completionOfTheWorkEndsTheLeadershipAndTheResult() {
-    SignalProbe<Integer> probe = v.run(leadership.whileLeader(Flux.just(1, 2)));
+  void workCompletionCompletesResultAndEndsLeadership() {
+    SignalProbe<Integer> probe = env.run(leadership.whileLeader(Flux.just(1, 2)));
 
     assertThat(probe.values).containsExactly(1, 2);
     assertThat(probe.end).isNotNull();
-    assertThat(v.isFree("leader")).isTrue();
+    assertThat(env.isFree("leader")).isTrue();
     assertThat(leadership.isLeader()).isFalse();
   }
 
   @Test
-  void errorOfTheWorkIsPassedOnAndTheLockIsFree() {
-    Exception own = new Exception("own");
+  void workErrorIsPropagatedAndReleasesLock() {
+    Exception failure = new Exception("own");
 
-    assertThat(v.run(leadership.whileLeader(Flux.error(own))).error).isSameAs(own);
-    assertThat(v.isFree("leader")).isTrue();
+    assertThat(env.run(leadership.whileLeader(Flux.error(failure))).error).isSameAs(failure);
+    assertThat(env.isFree("leader")).isTrue();
   }
 
   @Test
-  void errorOfAnotherLockInTheWorkIsTheWorksOwn() {
-    v.run(v.another().acquire("other", OPTIONS));
+  void failureToAcquireAnotherLockInWorkIsPropagated() {
+    env.run(env.another().acquire("other", OPTIONS));
     Mono<String> inner =
-        v.locker.withLock("other", OPTIONS.waitAtMost(SECOND), lock -> Mono.just("inner"));
+        env.locker.withLock("other", OPTIONS.waitAtMost(SECOND), lock -> Mono.just("inner"));
 
-    SignalProbe<String> probe = v.run(leadership.whileLeader(inner.flux()));
-    v.pass(SECOND);
+    SignalProbe<String> probe = env.run(leadership.whileLeader(inner.flux()));
+    env.pass(SECOND);
 
     assertThat(probe.error(LockNotAcquiredException.class).keys()).containsExactly("other");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 2})
-  void fatalErrorOfTheWorkIsPassedOnToo(int elements) {
+  void fatalWorkErrorIsPropagated(int elements) {
     Error fatal = new NoClassDefFoundError("by test");
     Flux<Long> failing = ticks().take(elements).concatWith(Mono.error(fatal));
 
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(failing));
-    v.pass(SECOND.multipliedBy(elements));
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(failing));
+    env.pass(SECOND.multipliedBy(elements));
 
     assertThat(probe.values).hasSize(elements);
     assertThat(probe.error).isSameAs(fatal);
-    assertThat(v.isFree("leader")).isTrue();
+    assertThat(env.isFree("leader")).isTrue();
   }
 
   @Test
-  void workThatCannotBeCalledIsAnError() {
-    SignalProbe<Object> probe = v.run(leadership.whileLeader(lock -> null));
+  void nullWorkFailsAndReleasesLock() {
+    SignalProbe<Object> probe = env.run(leadership.whileLeader(lock -> null));
 
     probe.error(NullPointerException.class);
-    assertThat(v.isFree("leader")).isTrue();
+    assertThat(env.isFree("leader")).isTrue();
   }
 
   @Test
-  void lossCancelsTheWorkAndItBeginsAnewWhenTheLockIsHadAgain() {
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
-    v.pass(Duration.ofSeconds(1));
+  void lossCancelsWorkAndReacquisitionRestartsIt() {
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
+    env.pass(Duration.ofSeconds(1));
 
-    v.memory.forceRelease("leader").block();
-    Lock other = v.run(v.another().acquire("leader", OPTIONS)).value();
-    v.pass(Duration.ofSeconds(4));
-    assertThat(work).containsExactly("begun", "cancelled");
+    env.memory.forceRelease("leader").block();
+    Lock other = env.run(env.another().acquire("leader", OPTIONS)).value();
+    env.pass(Duration.ofSeconds(4));
+    assertThat(workEvents).containsExactly("begun", "cancelled");
     assertThat(leadership.isLeader()).isFalse();
-    v.run(other.release());
-    v.pass(Duration.ofSeconds(3));
+    env.run(other.release());
+    env.pass(Duration.ofSeconds(3));
 
-    assertThat(work).containsExactly("begun", "cancelled", "begun");
+    assertThat(workEvents).containsExactly("begun", "cancelled", "begun");
     assertThat(leadership.isLeader()).isTrue();
     assertThat(probe.end).isNull();
     assertThat(probe.values).startsWith(0L).contains(1L).filteredOn(tick -> tick == 0L).hasSize(2);
   }
 
   @Test
-  void workThatFailsByTheLossOfTheLeadersLockContendsAgain() {
-    Lock earlier = v.run(v.locker.acquire("leader", OPTIONS)).value();
-    v.run(earlier.release());
-    LockLostException loss = v.run(earlier.keepAlive()).error(LockLostException.class);
+  void candidateContendsAgainAfterWorkFailsWithLeaderLockLoss() {
+    Lock earlier = env.run(env.locker.acquire("leader", OPTIONS)).value();
+    env.run(earlier.release());
+    LockLostException loss = env.run(earlier.keepAlive()).error(LockLostException.class);
 
     SignalProbe<Object> probe =
-        v.run(
+        env.run(
             leadership.whileLeader(
                 lock -> {
-                  work.add("begun");
+                  workEvents.add("begun");
                   lock.release().subscribe(any -> {}, Throwable::printStackTrace);
                   return Flux.error(loss);
                 }));
-    v.pass(Duration.ofSeconds(5));
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(probe.end).isNull();
-    assertThat(work.size()).isGreaterThan(1);
+    assertThat(workEvents.size()).isGreaterThan(1);
   }
 
   @Test
-  void workThatFailsByTheLossOfALockOfItsOwnFails() {
-    Lock other = v.run(v.locker.acquire("other", OPTIONS)).value();
-    v.run(other.release());
+  void lossOfAnotherLockInWorkIsPropagated() {
+    Lock other = env.run(env.locker.acquire("other", OPTIONS)).value();
+    env.run(other.release());
 
-    SignalProbe<Object> probe = v.run(leadership.whileLeader(other.keepAlive().flux()));
+    SignalProbe<Object> probe = env.run(leadership.whileLeader(other.keepAlive().flux()));
 
     assertThat(probe.error(LockLostException.class).keys()).containsExactly("other");
   }
 
   @Test
-  void keepsItsPlaceInTheLine() {
-    Lock elsewhere = v.run(v.another().acquire("leader", OPTIONS)).value();
-    v.run(elsewhere.keepAlive());
-    Leadership first = over(v.locker, OPTIONS.waitAtMost(Duration.ZERO));
-    v.run(first.whileLeader(ticks()));
+  void candidateKeepsPositionInWaitQueue() {
+    Lock otherHolder = env.run(env.another().acquire("leader", OPTIONS)).value();
+    env.run(otherHolder.keepAlive());
+    Leadership first = newLeadership(env.locker, OPTIONS.waitAtMost(Duration.ZERO));
+    env.run(first.whileLeader(ticks()));
     SignalProbe<Lock> second =
-        v.run(v.locker.acquire("leader", OPTIONS.waitAtMost(Duration.ofMinutes(10))));
+        env.run(env.locker.acquire("leader", OPTIONS.waitAtMost(Duration.ofMinutes(10))));
 
-    v.pass(Duration.ofMinutes(1));
-    v.run(elsewhere.release());
-    v.pass(Duration.ofSeconds(5));
+    env.pass(Duration.ofMinutes(1));
+    env.run(otherHolder.release());
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(first.isLeader()).isTrue();
     assertThat(second.values).isEmpty();
   }
 
   @Test
-  void releaseOfItsLockResigns() {
+  void releasingLockResignsLeadership() {
     Flux<Long> resigning =
         ticks().concatMap(tick -> CurrentLock.get().flatMap(Lock::release).thenReturn(tick));
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(resigning));
-    Leadership other = over(v.another());
-    v.run(other.whileLeader(Flux.never()));
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(resigning));
+    Leadership other = newLeadership(env.another());
+    env.run(other.whileLeader(Flux.never()));
 
-    v.pass(Duration.ofSeconds(5));
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(other.isLeader()).isTrue();
     assertThat(leadership.isLeader()).isFalse();
     assertThat(probe.end).isNull();
-    assertThat(work).containsExactly("begun", "cancelled");
+    assertThat(workEvents).containsExactly("begun", "cancelled");
   }
 
   @Test
-  void changesBeginWithThePresentStatus() {
-    assertThat(statuses(leadership)).containsExactly(Status.IDLE);
-    v.run(leadership.whileLeader(ticks()));
+  void changesStartWithCurrentStatus() {
+    assertThat(recordStatuses(leadership)).containsExactly(Status.IDLE);
+    env.run(leadership.whileLeader(ticks()));
 
-    assertThat(statuses(leadership)).containsExactly(Status.LEADING);
+    assertThat(recordStatuses(leadership)).containsExactly(Status.LEADING);
   }
 
   @Test
-  void changesShowEachStatusInItsOrder() {
-    List<Status> statuses = statuses(leadership);
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
-    v.memory.forceRelease("leader").block();
-    v.pass(Duration.ofSeconds(10));
-    v.cancel(probe);
+  void changesEmitEachStatusInOrder() {
+    List<Status> statuses = recordStatuses(leadership);
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
+    env.memory.forceRelease("leader").block();
+    env.pass(Duration.ofSeconds(10));
+    env.cancel(probe);
 
     assertThat(statuses)
         .containsExactly(
@@ -291,59 +291,59 @@ class LeadershipTest {
   }
 
   @Test
-  void changesCarryTheReasonWhyTheLeadWasLost() {
+  void changesCarryReasonForLostLeadership() {
     List<Change> changes = new ArrayList<>();
     leadership.changes().subscribe(changes::add, Throwable::printStackTrace);
-    v.run(leadership.whileLeader(ticks()));
-    v.memory.forceRelease("leader").block();
+    env.run(leadership.whileLeader(ticks()));
+    env.memory.forceRelease("leader").block();
 
-    v.pass(Duration.ofSeconds(3));
+    env.pass(Duration.ofSeconds(3));
 
     assertThat(changes.get(3).status()).isEqualTo(Status.WAITING);
     assertThat(changes.get(3).reason()).get().isInstanceOf(LockLostException.class);
   }
 
   @Test
-  void afterCancelItIsIdleThoughItNeverLed() {
-    v.run(v.another().acquire("leader", OPTIONS));
-    List<Status> statuses = statuses(leadership);
+  void cancelledCandidateReturnsToIdleWithoutRunningWork() {
+    env.run(env.another().acquire("leader", OPTIONS));
+    List<Status> statuses = recordStatuses(leadership);
 
-    v.cancel(v.run(leadership.whileLeader(ticks())));
-    v.pass(Duration.ofMinutes(1));
+    env.cancel(env.run(leadership.whileLeader(ticks())));
+    env.pass(Duration.ofMinutes(1));
 
     assertThat(statuses).containsExactly(Status.IDLE, Status.WAITING, Status.IDLE);
-    assertThat(work).isEmpty();
-    assertThat(v.isFree("leader")).isTrue();
+    assertThat(workEvents).isEmpty();
+    assertThat(env.isFree("leader")).isTrue();
   }
 
   @Test
-  void troubleOfTheStoreIsReportedAndWaitedOut() {
-    v.store.trouble = AWAY;
+  void transientStoreErrorIsReportedAndRetried() {
+    env.store.failure = UNAVAILABLE;
     List<Change> changes = new ArrayList<>();
     leadership.changes().subscribe(changes::add, Throwable::printStackTrace);
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 
-    v.pass(Duration.ofMinutes(10));
+    env.pass(Duration.ofMinutes(10));
     assertThat(probe.end).isNull();
     assertThat(changes.stream().map(Change::status))
         .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED);
     assertThat(changes.get(2).reason()).get().isInstanceOf(LockStoreException.class);
-    v.store.trouble = null;
-    v.pass(Duration.ofSeconds(5));
+    env.store.failure = null;
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(probe.values).isNotEmpty();
     assertThat(changes).hasSize(4);
   }
 
   @Test
-  void troubleIsLoggedOnceEachTimeThatItBegins() {
+  void storeErrorIsLoggedOncePerOutage() {
     try (CapturedLog log = new CapturedLog()) {
-      v.run(leadership.whileLeader(ticks()));
+      env.run(leadership.whileLeader(ticks()));
       for (int outage = 0; outage < 2; outage++) {
-        v.store.trouble = AWAY;
-        v.pass(Duration.ofMinutes(10));
-        v.store.trouble = null;
-        v.pass(Duration.ofMinutes(1));
+        env.store.failure = UNAVAILABLE;
+        env.pass(Duration.ofMinutes(10));
+        env.store.failure = null;
+        env.pass(Duration.ofMinutes(1));
       }
 
       assertThat(log.lines("WARN").stream().filter(line -> line.contains("Leadership"))).hasSize(2);
@@ -351,44 +351,44 @@ class LeadershipTest {
   }
 
   @Test
-  void troubleIsOverWhenTheStoreSaysThatAnotherLeads() {
-    v.store.trouble = AWAY;
-    List<Status> statuses = statuses(leadership);
-    v.run(leadership.whileLeader(ticks()));
-    v.pass(Duration.ofSeconds(5));
-    v.run(v.run(v.another().acquire("leader", OPTIONS)).value().keepAlive());
+  void statusReturnsToWaitingWhenStoreRepliesBusy() {
+    env.store.failure = UNAVAILABLE;
+    List<Status> statuses = recordStatuses(leadership);
+    env.run(leadership.whileLeader(ticks()));
+    env.pass(Duration.ofSeconds(5));
+    env.run(env.run(env.another().acquire("leader", OPTIONS)).value().keepAlive());
 
-    v.store.trouble = null;
-    v.pass(Duration.ofSeconds(5));
+    env.store.failure = null;
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(statuses)
         .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED, Status.WAITING);
   }
 
-  /** Also when the spec of the options gives up at once. */
+  /** The backoff also applies if the configured retry spec gives up at once. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void troubleIsNeverAHotLoop(boolean givesUp) {
-    v.store.trouble = AWAY;
+  void storeErrorsAreRetriedWithBackoff(boolean givesUp) {
+    env.store.failure = UNAVAILABLE;
     LockOptions options = givesUp ? OPTIONS.retry(Retry.max(0)) : OPTIONS;
 
-    SignalProbe<Long> probe = v.run(over(v.locker, options).whileLeader(ticks()));
-    v.pass(Duration.ofMinutes(1));
+    SignalProbe<Long> probe = env.run(newLeadership(env.locker, options).whileLeader(ticks()));
+    env.pass(Duration.ofMinutes(1));
 
-    assertThat(v.store.calls("acquire")).hasSizeBetween(10, 150);
+    assertThat(env.store.calls("acquire")).hasSizeBetween(10, 150);
     assertThat(probe.end).isNull();
   }
 
   @Test
-  void troubleWhileLeadingLosesTheLeadAndWinsItBack() {
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
-    List<Status> statuses = statuses(leadership);
+  void leadershipIsLostDuringOutageAndRegainedAfterwards() {
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
+    List<Status> statuses = recordStatuses(leadership);
 
-    v.store.trouble = AWAY;
-    v.pass(Duration.ofSeconds(20));
-    assertThat(work).containsExactly("begun", "cancelled");
-    v.store.trouble = null;
-    v.pass(Duration.ofSeconds(10));
+    env.store.failure = UNAVAILABLE;
+    env.pass(Duration.ofSeconds(20));
+    assertThat(workEvents).containsExactly("begun", "cancelled");
+    env.store.failure = null;
+    env.pass(Duration.ofSeconds(10));
 
     assertThat(statuses)
         .containsExactly(Status.LEADING, Status.WAITING, Status.TROUBLED, Status.LEADING);
@@ -396,71 +396,71 @@ class LeadershipTest {
   }
 
   @Test
-  void refusalThatWaitingCannotMendIsPassedOn() {
-    v.store.trouble = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null);
+  void permanentStoreErrorIsPropagated() {
+    env.store.failure = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null);
 
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 
     assertThat(probe.error(LockStoreException.class).isTransient()).isFalse();
   }
 
   @Test
-  void closedLockerEndsIt() {
-    SignalProbe<Long> probe = v.run(leadership.whileLeader(ticks()));
+  void closingLockerCancelsWorkAndSignalsError() {
+    SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 
-    v.run(v.locker.close());
-    v.pass(Duration.ofSeconds(10));
+    env.run(env.locker.close());
+    env.pass(Duration.ofSeconds(10));
 
     probe.error(LockerClosedException.class);
-    assertThat(work).containsExactly("begun", "cancelled");
+    assertThat(workEvents).containsExactly("begun", "cancelled");
   }
 
   @Test
-  void secondSubscriptionIsRefusedUntilTheFirstHasEnded() {
-    SignalProbe<Long> first = v.run(leadership.whileLeader(ticks()));
+  void secondSubscriptionIsRejectedUntilFirstEnds() {
+    SignalProbe<Long> first = env.run(leadership.whileLeader(ticks()));
 
-    assertThat(v.run(leadership.whileLeader(ticks())).error(IllegalStateException.class))
+    assertThat(env.run(leadership.whileLeader(ticks())).error(IllegalStateException.class))
         .hasMessageContaining("leader already has a subscriber");
-    v.cancel(first);
+    env.cancel(first);
 
-    assertThat(v.run(leadership.whileLeader(Flux.just(1))).value()).isEqualTo(1);
+    assertThat(env.run(leadership.whileLeader(Flux.just(1))).value()).isEqualTo(1);
   }
 
   @Test
-  void canBeRepeated() {
-    Flux<Integer> once = Flux.just(1).delayElements(SECOND, v.time);
-    SignalProbe<Integer> probe = v.run(leadership.whileLeader(once).repeat(2));
+  void whileLeaderCanBeRepeated() {
+    Flux<Integer> once = Flux.just(1).delayElements(SECOND, env.time);
+    SignalProbe<Integer> probe = env.run(leadership.whileLeader(once).repeat(2));
 
-    v.pass(Duration.ofSeconds(3));
+    env.pass(Duration.ofSeconds(3));
 
     assertThat(probe.values).containsExactly(1, 1, 1);
     assertThat(probe.error).isNull();
   }
 
   @Test
-  void workFindsItsLockInItsContext() {
-    SignalProbe<Lock> probe = v.run(leadership.whileLeader(CurrentLock.require("leader").flux()));
+  void currentLockIsAvailableInWork() {
+    SignalProbe<Lock> probe = env.run(leadership.whileLeader(CurrentLock.require("leader").flux()));
 
     assertThat(probe.value().keys()).containsExactly("leader");
   }
 
   @Test
-  void demandIsThatOfTheSubscriberAcrossLeads() {
+  void subscriberDemandIsHonored() {
     SignalProbe<Long> probe =
-        v.run(leadership.whileLeader(Flux.range(0, 100).map(Long::valueOf)), 3);
+        env.run(leadership.whileLeader(Flux.range(0, 100).map(Long::valueOf)), 3);
 
     assertThat(probe.values).containsExactly(0L, 1L, 2L);
     probe.request(2);
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(probe.values).hasSize(5);
   }
 
   @Test
-  void badInputFailsAtTheCall() {
-    assertThatThrownBy(() -> Leadership.of(v.locker, "", OPTIONS))
+  void invalidArgumentsAreRejectedEagerly() {
+    assertThatThrownBy(() -> Leadership.of(env.locker, "", OPTIONS))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> Leadership.of(v.locker, "a", Duration.ZERO))
+    assertThatThrownBy(() -> Leadership.of(env.locker, "a", Duration.ZERO))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }

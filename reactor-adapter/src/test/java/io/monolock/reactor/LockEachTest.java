@@ -16,7 +16,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.reactivestreams.Publisher;
@@ -32,115 +31,116 @@ class LockEachTest {
   private static final LockOptions OPTIONS = LockOptions.of(TTL);
   private static final Duration SECOND = Duration.ofSeconds(1);
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
-  private final List<String> begun = new ArrayList<>();
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
+  private final List<String> started = new ArrayList<>();
 
   private static String key(String word) {
     return word.substring(0, 1);
   }
 
   private Mono<String> slow(String word) {
-    begun.add(word);
-    return Mono.delay(SECOND, v.time).thenReturn(word);
+    started.add(word);
+    return Mono.delay(SECOND, env.time).thenReturn(word);
   }
 
-  private Flux<String> each(Flux<String> words, int concurrency) {
-    return words.transform(lockEach(v.locker, LockEachTest::key, OPTIONS, this::slow, concurrency));
+  private Flux<String> lockEachWord(Flux<String> words, int concurrency) {
+    return words.transform(
+        lockEach(env.locker, LockEachTest::key, OPTIONS, this::slow, concurrency));
   }
 
   @Test
-  void lambdasNeedNoTypes() {
+  void lambdaTypesAreInferred() {
     Flux<Integer> lengths =
         Flux.just("a1", "b22")
             .transform(
-                lockEach(v.locker, word -> key(word), TTL, word -> Mono.just(word.length()), 4));
+                lockEach(env.locker, word -> key(word), TTL, word -> Mono.just(word.length()), 4));
 
-    assertThat(v.run(lengths).values).containsExactlyInAnyOrder(2, 3);
+    assertThat(env.run(lengths).values).containsExactlyInAnyOrder(2, 3);
   }
 
   @Test
-  void whatMustNotBeNullIsNamed() {
+  void nullWorkOrKeyIsNamedInError() {
     Flux<String> word = Flux.just("a1");
     Flux<String> withoutWork =
-        word.transform(lockEach(v.locker, LockEachTest::key, TTL, any -> null, 4));
-    Flux<String> withoutKey = word.transform(lockEach(v.locker, any -> null, TTL, this::slow, 4));
+        word.transform(lockEach(env.locker, LockEachTest::key, TTL, any -> null, 4));
+    Flux<String> withoutKey = word.transform(lockEach(env.locker, any -> null, TTL, this::slow, 4));
 
-    assertThat(v.run(withoutWork).error).hasMessageContaining("the work for an element");
-    assertThat(v.run(withoutKey).error).hasMessageContaining("key");
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.run(withoutWork).error).hasMessageContaining("the work for an element");
+    assertThat(env.run(withoutKey).error).hasMessageContaining("key");
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void elementsOfDifferentKeysAreInWorkAtTheSameTime() {
-    SignalProbe<String> probe = v.run(each(Flux.just("a1", "b1", "c1"), 8));
+  void differentKeysAreProcessedConcurrently() {
+    SignalProbe<String> probe = env.run(lockEachWord(Flux.just("a1", "b1", "c1"), 8));
 
-    assertThat(begun).containsExactly("a1", "b1", "c1");
-    assertThat(v.isFree("c")).isFalse();
-    v.pass(SECOND);
+    assertThat(started).containsExactly("a1", "b1", "c1");
+    assertThat(env.isFree("c")).isFalse();
+    env.pass(SECOND);
 
     assertThat(probe.values).containsExactlyInAnyOrder("a1", "b1", "c1");
     assertThat(probe.end).isNotNull();
-    assertThat(v.isFree("c")).isTrue();
+    assertThat(env.isFree("c")).isTrue();
   }
 
   @Test
-  void elementsOfOneKeyAreInWorkOneAfterTheOther() {
-    SignalProbe<String> probe = v.run(each(Flux.just("a1", "a2", "b1", "a3"), 8));
+  void sameKeyIsProcessedSequentially() {
+    SignalProbe<String> probe = env.run(lockEachWord(Flux.just("a1", "a2", "b1", "a3"), 8));
 
-    assertThat(begun).containsExactly("a1", "b1");
-    v.pass(SECOND);
-    assertThat(begun).containsExactly("a1", "b1", "a2");
-    v.pass(Duration.ofSeconds(2));
+    assertThat(started).containsExactly("a1", "b1");
+    env.pass(SECOND);
+    assertThat(started).containsExactly("a1", "b1", "a2");
+    env.pass(Duration.ofSeconds(2));
 
-    assertThat(begun).containsExactly("a1", "b1", "a2", "a3");
+    assertThat(started).containsExactly("a1", "b1", "a2", "a3");
     assertThat(probe.values).containsExactlyInAnyOrder("a1", "b1", "a2", "a3");
   }
 
   @Test
-  void laterElementsOfABusyKeyAskTheStoreOnlyInTheirTurn() {
-    v.run(each(Flux.just("a1", "a2", "a3"), 8));
+  void queuedElementsSendNoCommandUntilPredecessorEnds() {
+    env.run(lockEachWord(Flux.just("a1", "a2", "a3"), 8));
 
-    assertThat(v.store.calls).containsExactly("acquire [a]");
-    v.pass(SECOND);
+    assertThat(env.store.calls).containsExactly("acquire [a]");
+    env.pass(SECOND);
 
-    assertThat(v.store.calls).containsExactly("acquire [a]", "release [a]", "acquire [a]");
+    assertThat(env.store.calls).containsExactly("acquire [a]", "release [a]", "acquire [a]");
   }
 
   @Test
-  void notMoreThanTheConcurrencyAreInWork() {
-    v.run(each(Flux.just("a1", "b1", "c1", "d1", "e1"), 2));
+  void activeElementsDoNotExceedConcurrency() {
+    env.run(lockEachWord(Flux.just("a1", "b1", "c1", "d1", "e1"), 2));
 
-    assertThat(begun).containsExactly("a1", "b1");
-    v.pass(SECOND);
-    assertThat(begun).containsExactly("a1", "b1", "c1", "d1");
-    v.pass(SECOND);
+    assertThat(started).containsExactly("a1", "b1");
+    env.pass(SECOND);
+    assertThat(started).containsExactly("a1", "b1", "c1", "d1");
+    env.pass(SECOND);
 
-    assertThat(begun).hasSize(5);
+    assertThat(started).hasSize(5);
   }
 
   @Test
-  void busyKeyDoesNotStandInTheWayOfOthers() {
-    v.run(each(Flux.just("a1", "a2", "a3", "a4", "b1"), 2));
+  void busyKeyDoesNotBlockOtherKeys() {
+    env.run(lockEachWord(Flux.just("a1", "a2", "a3", "a4", "b1"), 2));
 
-    assertThat(begun).containsExactly("a1", "b1");
+    assertThat(started).containsExactly("a1", "b1");
   }
 
   @Test
-  void resultsOfOneKeyComeInOrderThoughTheyAreRequestedLate() {
+  void resultsOfOneKeyStayInOrderUnderBackpressure() {
     Flux<String> results =
         Flux.just("a1", "b1", "a2", "b2")
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     LockEachTest::key,
                     OPTIONS,
                     word -> Flux.just(word + "x", word + "y", word + "z"),
                     8));
-    SignalProbe<String> probe = v.run(results, 0);
+    SignalProbe<String> probe = env.run(results, 0);
 
     for (int i = 0; i < 12; i++) {
       probe.request(1);
-      v.time.advanceTime();
+      env.time.advanceTime();
     }
 
     assertThat(probe.values.stream().filter(word -> word.startsWith("a")))
@@ -150,50 +150,50 @@ class LockEachTest {
   }
 
   @Test
-  void completionNeedsNoMoreDemandThanThereAreResults() {
-    SignalProbe<String> probe = v.run(each(Flux.just("a1", "a2"), 8), 2);
+  void completionNeedsNoExtraDemand() {
+    SignalProbe<String> probe = env.run(lockEachWord(Flux.just("a1", "a2"), 8), 2);
 
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(probe.values).containsExactly("a1", "a2");
     assertThat(probe.end).isNotNull();
   }
 
   @Test
-  void noMoreIsTakenInThanMayBeInWorkOrWait() {
+  void prefetchIsLimitedToConcurrencyPlusBuffer() {
     AtomicLong requested = new AtomicLong();
     Flux<String> many = Flux.range(0, 1_000).map(i -> "a" + i).doOnRequest(requested::addAndGet);
 
-    v.run(each(many, 3), 0);
+    env.run(lockEachWord(many, 3), 0);
     assertThat(requested).hasValue(3 + 32);
-    v.pass(SECOND);
+    env.pass(SECOND);
 
-    assertThat(requested).hasValue(3 + 32); // its result was not passed on yet
+    assertThat(requested).hasValue(3 + 32); // the first result has not been emitted yet
   }
 
   @Test
-  void oneMoreIsTakenInForEachThatHasEnded() {
+  void oneElementIsRequestedPerFinishedElement() {
     AtomicLong requested = new AtomicLong();
     Flux<String> many = Flux.range(0, 1_000).map(i -> "a" + i).doOnRequest(requested::addAndGet);
 
-    v.run(each(many, 100));
+    env.run(lockEachWord(many, 100));
     assertThat(requested).hasValue(100 + 100);
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(requested).hasValue(100 + 100 + 2);
   }
 
   @Test
-  void workIsAskedForMoreResultsOnlyAsTheyArePassedOn() {
+  void workIsRequestedOnlyAsResultsAreEmitted() {
     AtomicLong requested = new AtomicLong();
     Publisher<Integer> work = Flux.range(0, 1_000).doOnRequest(requested::addAndGet);
     Flux<Integer> results =
-        Flux.just("a1").transform(lockEach(v.locker, LockEachTest::key, OPTIONS, any -> work, 8));
+        Flux.just("a1").transform(lockEach(env.locker, LockEachTest::key, OPTIONS, any -> work, 8));
 
-    SignalProbe<Integer> probe = v.run(results, 0);
+    SignalProbe<Integer> probe = env.run(results, 0);
     assertThat(requested).hasValue(32);
     probe.request(5);
-    v.time.advanceTime();
+    env.time.advanceTime();
 
     assertThat(requested).hasValue(32 + 5);
     assertThat(probe.values).hasSize(5);
@@ -201,20 +201,21 @@ class LockEachTest {
 
   @Test
   void emptySourceCompletes() {
-    assertThat(v.run(each(Flux.empty(), 1)).end).isNotNull();
+    assertThat(env.run(lockEachWord(Flux.empty(), 1)).end).isNotNull();
   }
 
   @Test
-  void workWithoutResultsLetsTheNextOneOfItsKeyBegin() {
+  void emptyWorkLetsNextElementOfKeyStart() {
     Flux<String> results =
         Flux.just("a1", "a2")
             .transform(
-                lockEach(v.locker, LockEachTest::key, OPTIONS, word -> slow(word).then(none()), 8));
-    SignalProbe<String> probe = v.run(results);
+                lockEach(
+                    env.locker, LockEachTest::key, OPTIONS, word -> slow(word).then(none()), 8));
+    SignalProbe<String> probe = env.run(results);
 
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
-    assertThat(begun).containsExactly("a1", "a2");
+    assertThat(started).containsExactly("a1", "a2");
     assertThat(probe.end).isNotNull();
   }
 
@@ -223,142 +224,141 @@ class LockEachTest {
   }
 
   @Test
-  void errorOfTheWorkEndsAllAndFreesAllLocks() {
-    Exception own = new Exception("own");
+  void workErrorTerminatesAndReleasesAllLocks() {
+    Exception failure = new Exception("own");
     TestPublisher<String> words = TestPublisher.create();
     Flux<String> results =
         words
             .flux()
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     LockEachTest::key,
                     OPTIONS,
-                    word -> word.equals("b1") ? slow(word).then(Mono.error(own)) : Mono.never(),
+                    word -> word.equals("b1") ? slow(word).then(Mono.error(failure)) : Mono.never(),
                     8));
-    SignalProbe<String> probe = v.run(results);
+    SignalProbe<String> probe = env.run(results);
     words.next("a1", "a2", "b1");
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    v.pass(SECOND);
+    env.pass(SECOND);
 
-    assertThat(probe.error).isSameAs(own);
+    assertThat(probe.error).isSameAs(failure);
     words.assertCancelled();
-    assertThat(v.isFree("a")).isTrue();
-    assertThat(v.isFree("b")).isTrue();
-    assertThat(v.store.calls("acquire")).containsExactly("acquire [a]", "acquire [b]");
+    assertThat(env.isFree("a")).isTrue();
+    assertThat(env.isFree("b")).isTrue();
+    assertThat(env.store.calls("acquire")).containsExactly("acquire [a]", "acquire [b]");
   }
 
   @Test
-  void errorOfTheSourceEndsAllAndFreesAllLocks() {
-    Exception own = new Exception("own");
+  void sourceErrorTerminatesAndReleasesAllLocks() {
+    Exception failure = new Exception("own");
     TestPublisher<String> words = TestPublisher.create();
-    SignalProbe<String> probe = v.run(each(words.flux(), 8));
+    SignalProbe<String> probe = env.run(lockEachWord(words.flux(), 8));
     words.next("a1");
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    words.error(own);
-    v.time.advanceTime();
+    words.error(failure);
+    env.time.advanceTime();
 
-    assertThat(probe.error).isSameAs(own);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(probe.error).isSameAs(failure);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void lockThatCannotBeHadEndsAll() {
-    v.run(v.another().acquire("b", OPTIONS));
+  void acquisitionFailureTerminatesAndReleasesAllLocks() {
+    env.run(env.another().acquire("b", OPTIONS));
     Flux<String> results =
         Flux.just("a1", "b1")
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     LockEachTest::key,
                     OPTIONS.waitAtMost(Duration.ZERO),
                     any -> Mono.<String>never(),
                     8));
 
-    SignalProbe<String> probe = v.run(results);
+    SignalProbe<String> probe = env.run(results);
 
     assertThat(probe.error(LockNotAcquiredException.class).keys()).containsExactly("b");
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void lockThatIsLostEndsAll() {
+  void lockLossTerminatesWithError() {
     Flux<String> results =
         Flux.just("a1")
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     LockEachTest::key,
                     OPTIONS.autoRefresh(false),
                     any -> Mono.<String>never(),
                     8));
-    SignalProbe<String> probe = v.run(results);
+    SignalProbe<String> probe = env.run(results);
 
-    v.pass(TTL);
+    env.pass(TTL);
 
     probe.error(LockLostException.class);
   }
 
   @Test
-  void cancelEndsAllAndFreesAllLocks() {
+  void cancelStopsAllWorkAndReleasesAllLocks() {
     TestPublisher<String> words = TestPublisher.create();
     List<Object> discarded = new ArrayList<>();
     SignalProbe<String> probe =
-        v.run(each(words.flux(), 8).doOnDiscard(String.class, discarded::add));
+        env.run(lockEachWord(words.flux(), 8).doOnDiscard(String.class, discarded::add));
     words.next("a1", "a2", "b1");
-    v.time.advanceTime();
+    env.time.advanceTime();
 
-    v.cancel(probe);
+    env.cancel(probe);
 
     words.assertCancelled();
-    assertThat(v.isFree("a")).isTrue();
-    assertThat(v.isFree("b")).isTrue();
-    v.pass(Duration.ofMinutes(1));
-    assertThat(begun).containsExactly("a1", "b1");
+    assertThat(env.isFree("a")).isTrue();
+    assertThat(env.isFree("b")).isTrue();
+    env.pass(Duration.ofMinutes(1));
+    assertThat(started).containsExactly("a1", "b1");
     assertThat(discarded).containsExactly("a2");
   }
 
   @Test
-  void resultsThatWereNotRequestedAreDiscardedUponCancel() {
+  void unrequestedResultsAreDiscardedOnCancel() {
     List<Object> discarded = new ArrayList<>();
     SignalProbe<String> probe =
-        v.run(each(Flux.just("a1"), 8).doOnDiscard(String.class, discarded::add), 0);
-    v.pass(SECOND);
+        env.run(lockEachWord(Flux.just("a1"), 8).doOnDiscard(String.class, discarded::add), 0);
+    env.pass(SECOND);
 
-    v.cancel(probe);
+    env.cancel(probe);
 
     assertThat(discarded).containsExactly("a1");
   }
 
   @Test
-  void badKeyIsAnErrorAndFreesAllLocks() {
+  void invalidKeyFailsAndReleasesAllLocks() {
     for (String bad : new String[] {"", null}) {
       Flux<String> results =
           Flux.just("a1", "b1")
               .transform(
                   lockEach(
-                      v.locker,
+                      env.locker,
                       word -> word.equals("b1") ? bad : key(word),
                       OPTIONS,
                       this::slow,
                       8));
 
-      v.run(results).error(IllegalArgumentException.class);
-      assertThat(v.isFree("a")).isTrue();
+      env.run(results).error(IllegalArgumentException.class);
+      assertThat(env.isFree("a")).isTrue();
     }
   }
 
   @Test
-  @DisplayName("B124: an error that Reactor takes for fatal ends all and frees all locks")
-  void keyFunctionThatThrowsEndsAllAndFreesAllLocks() {
+  void fatalErrorInKeyFunctionTerminatesAndReleasesAllLocks() {
     LinkageError fatal = new LinkageError("fatal");
     Flux<String> results =
         Flux.just("a1", "b1")
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     word -> {
                       if (word.equals("b1")) {
                         throw fatal;
@@ -369,37 +369,37 @@ class LockEachTest {
                     this::slow,
                     8));
 
-    assertThat(v.run(results).error).isSameAs(fatal);
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.run(results).error).isSameAs(fatal);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void workThatIsNullIsAnErrorAndFreesTheLock() {
+  void nullWorkFailsAndReleasesLock() {
     Flux<String> results =
         Flux.just("a1")
             .transform(
-                lockEach(v.locker, LockEachTest::key, OPTIONS, word -> (Mono<String>) null, 8));
+                lockEach(env.locker, LockEachTest::key, OPTIONS, word -> (Mono<String>) null, 8));
 
-    v.run(results).error(NullPointerException.class);
-    assertThat(v.isFree("a")).isTrue();
+    env.run(results).error(NullPointerException.class);
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void concurrencyOutOfRangeFailsAtTheCall() {
+  void concurrencyOutOfRangeIsRejectedEagerly() {
     for (int concurrency : new int[] {0, -1, 100_001}) {
-      assertThatThrownBy(() -> each(Flux.empty(), concurrency))
+      assertThatThrownBy(() -> lockEachWord(Flux.empty(), concurrency))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessage("concurrency must be between 1 and 100,000, was " + concurrency);
     }
   }
 
   @Test
-  void workFindsItsLockInItsContextAndTheContextOfTheSubscriber() {
+  void workSeesCurrentLockAndSubscriberContext() {
     Flux<String> results =
         Flux.just("a1", "b1")
             .transform(
                 lockEach(
-                    v.locker,
+                    env.locker,
                     LockEachTest::key,
                     OPTIONS,
                     word ->
@@ -412,32 +412,32 @@ class LockEachTest {
                                             Mono.just(keys + context.get("user").toString()))),
                     8));
 
-    SignalProbe<String> probe = v.run(results.contextWrite(context -> context.put("user", "me")));
+    SignalProbe<String> probe = env.run(results.contextWrite(context -> context.put("user", "me")));
 
     assertThat(probe.values).containsExactlyInAnyOrder("[a]me", "[b]me");
   }
 
   @Test
-  void eachSubscriptionHasAQueueOfItsOwn() {
-    Flux<String> results = each(Flux.just("a1"), 1);
+  void eachSubscriptionHasItsOwnQueue() {
+    Flux<String> results = lockEachWord(Flux.just("a1"), 1);
 
-    SignalProbe<String> first = v.run(results);
-    v.cancel(first);
-    SignalProbe<String> second = v.run(results);
-    v.pass(SECOND);
+    SignalProbe<String> first = env.run(results);
+    env.cancel(first);
+    SignalProbe<String> second = env.run(results);
+    env.pass(SECOND);
 
     assertThat(first.values).isEmpty();
     assertThat(second.value()).isEqualTo("a1");
   }
 
   @Test
-  void longLineOfQuickWorkDoesNotGrowTheStack() {
+  void longQueueOfSynchronousWorkDoesNotOverflowStack() {
     List<Integer> all = IntStream.range(0, 20_000).boxed().toList();
 
     SignalProbe<Integer> probe =
-        v.run(
+        env.run(
             Flux.fromIterable(all)
-                .transform(lockEach(v.locker, any -> "a", OPTIONS, Mono::just, 4)));
+                .transform(lockEach(env.locker, any -> "a", OPTIONS, Mono::just, 4)));
 
     assertThat(probe.values).hasSameSizeAs(all);
     assertThat(probe.values).isSorted();

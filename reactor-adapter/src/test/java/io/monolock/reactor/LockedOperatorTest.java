@@ -24,136 +24,139 @@ class LockedOperatorTest {
   private static final Duration TTL = Duration.ofSeconds(9);
   private static final LockOptions OPTIONS = LockOptions.of(TTL);
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
 
   private <T> Mono<T> slow(T value) {
-    return Mono.delay(Duration.ofSeconds(1), v.time).thenReturn(value);
+    return Mono.delay(Duration.ofSeconds(1), env.time).thenReturn(value);
   }
 
   @Test
-  void monoRunsUnderTheLockAndFreesItBeforeItsValueComes() {
+  void monoRunsUnderLockAndReleasesBeforeEmitting() {
     SignalProbe<Boolean> probe =
-        v.run(
+        env.run(
             slow("done")
-                .transformDeferred(locked(v.locker, "a", OPTIONS))
-                .map(value -> v.isFree("a")));
+                .transformDeferred(locked(env.locker, "a", OPTIONS))
+                .map(value -> env.isFree("a")));
 
-    assertThat(v.isFree("a")).isFalse();
-    v.pass(Duration.ofSeconds(1));
+    assertThat(env.isFree("a")).isFalse();
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isTrue();
   }
 
   @Test
-  void fluxRunsUnderTheLockAndPassesElementsOnAsTheyCome() {
+  void fluxRunsUnderLockAndEmitsElementsImmediately() {
     SignalProbe<Long> probe =
-        v.run(
-            Flux.interval(Duration.ofSeconds(1), v.time)
+        env.run(
+            Flux.interval(Duration.ofSeconds(1), env.time)
                 .take(2)
-                .transformDeferred(locked(v.locker, List.of("a", "b"), OPTIONS)));
+                .transformDeferred(locked(env.locker, List.of("a", "b"), OPTIONS)));
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
     assertThat(probe.values).containsExactly(0L);
-    assertThat(v.isFree("b")).isFalse();
-    v.pass(Duration.ofSeconds(1));
+    assertThat(env.isFree("b")).isFalse();
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(probe.values).containsExactly(0L, 1L);
     assertThat(probe.end).isNotNull();
-    assertThat(v.isFree("b")).isTrue();
+    assertThat(env.isFree("b")).isTrue();
   }
 
   @Test
   void emptyMonoStaysEmpty() {
-    SignalProbe<Object> probe = v.run(Mono.empty().transformDeferred(locked(v.locker, "a", TTL)));
+    SignalProbe<Object> probe =
+        env.run(Mono.empty().transformDeferred(locked(env.locker, "a", TTL)));
 
     assertThat(probe.error).isNull();
     assertThat(probe.end).isNotNull();
-    assertThat(v.store.calls).containsExactly("acquire [a]", "release [a]");
+    assertThat(env.store.calls).containsExactly("acquire [a]", "release [a]");
   }
 
   @Test
-  void nothingIsSentBeforeItIsSubscribed() {
-    Mono<String> unused = slow("done").transformDeferred(locked(v.locker, List.of("a"), TTL));
+  void noCommandIsSentBeforeSubscription() {
+    Mono<String> unused = slow("done").transformDeferred(locked(env.locker, List.of("a"), TTL));
 
-    v.pass(Duration.ofSeconds(5));
+    env.pass(Duration.ofSeconds(5));
 
-    assertThat(v.store.calls).isEmpty();
+    assertThat(env.store.calls).isEmpty();
   }
 
   @Test
-  void eachSubscriptionTakesTheLockAnew() {
-    Mono<String> work = slow("done").transformDeferred(locked(v.locker, "a", OPTIONS));
+  void eachSubscriptionAcquiresLock() {
+    Mono<String> work = slow("done").transformDeferred(locked(env.locker, "a", OPTIONS));
 
-    SignalProbe<String> first = v.run(work);
-    SignalProbe<String> second = v.run(work);
-    v.pass(Duration.ofSeconds(1));
+    SignalProbe<String> first = env.run(work);
+    SignalProbe<String> second = env.run(work);
+    env.pass(Duration.ofSeconds(1));
     assertThat(second.values).isEmpty();
-    v.pass(Duration.ofSeconds(2));
+    env.pass(Duration.ofSeconds(2));
 
     assertThat(first.value()).isEqualTo(second.value());
   }
 
   @Test
-  void sourceIsNotSubscribedWhenTheLockIsHeldElsewhere() {
-    v.run(v.another().acquire("a", OPTIONS));
+  void sourceIsNotSubscribedWhenLockIsBusy() {
+    env.run(env.another().acquire("a", OPTIONS));
 
     SignalProbe<Object> probe =
-        v.run(
+        env.run(
             Mono.error(new AssertionError("subscribed"))
                 .transformDeferred(
-                    locked(v.locker, "a", OPTIONS.waitAtMost(Duration.ofSeconds(1)))));
-    v.pass(Duration.ofSeconds(1));
+                    locked(env.locker, "a", OPTIONS.waitAtMost(Duration.ofSeconds(1)))));
+    env.pass(Duration.ofSeconds(1));
 
     probe.error(LockNotAcquiredException.class);
   }
 
   @Test
-  void lossOfTheLockCancelsTheSource() {
+  void lockLossFailsWithLockLostException() {
     SignalProbe<Object> probe =
-        v.run(Flux.never().transformDeferred(locked(v.locker, "a", OPTIONS.autoRefresh(false))));
+        env.run(
+            Flux.never().transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
 
-    v.pass(TTL);
+    env.pass(TTL);
 
     assertThat(probe.error(LockLostException.class).keys()).containsExactly("a");
   }
 
   @Test
-  void cancelFreesTheLock() {
+  void cancelReleasesLock() {
     SignalProbe<Object> probe =
-        v.run(Mono.never().transformDeferred(locked(v.locker, "a", OPTIONS)));
+        env.run(Mono.never().transformDeferred(locked(env.locker, "a", OPTIONS)));
 
-    v.cancel(probe);
+    env.cancel(probe);
 
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void badInputFailsAtTheCall() {
-    assertThatThrownBy(() -> locked(v.locker, "", OPTIONS))
+  void invalidArgumentsAreRejectedEagerly() {
+    assertThatThrownBy(() -> locked(env.locker, "", OPTIONS))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> locked(v.locker, List.of(), OPTIONS))
+    assertThatThrownBy(() -> locked(env.locker, List.of(), OPTIONS))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> locked(v.locker, "a", Duration.ZERO))
+    assertThatThrownBy(() -> locked(env.locker, "a", Duration.ZERO))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void laterChangesOfTheCollectionOfKeysDoNotCount() {
+  void keyCollectionIsCopied() {
     java.util.ArrayList<String> keys = new java.util.ArrayList<>(List.of("a"));
-    Mono<String> work = Mono.just("done").transformDeferred(locked(v.locker, keys, OPTIONS));
+    Mono<String> work = Mono.just("done").transformDeferred(locked(env.locker, keys, OPTIONS));
 
     keys.set(0, "b");
-    v.run(work);
+    env.run(work);
 
-    assertThat(v.store.calls).containsExactly("acquire [a]", "release [a]");
+    assertThat(env.store.calls).containsExactly("acquire [a]", "release [a]");
   }
 
   @Test
-  void sourceFindsItsLockInItsContext() {
+  void currentLockIsAvailableInSource() {
     Mono<Lock> source = CurrentLock.get();
 
-    SignalProbe<Lock> mono = v.run(source.transformDeferred(locked(v.locker, "a", OPTIONS)));
-    SignalProbe<Lock> flux = v.run(source.flux().transformDeferred(locked(v.locker, "b", OPTIONS)));
+    SignalProbe<Lock> mono = env.run(source.transformDeferred(locked(env.locker, "a", OPTIONS)));
+    SignalProbe<Lock> flux =
+        env.run(source.flux().transformDeferred(locked(env.locker, "b", OPTIONS)));
 
     assertThat(mono.value().keys()).containsExactly("a");
     assertThat(flux.value().keys()).containsExactly("b");

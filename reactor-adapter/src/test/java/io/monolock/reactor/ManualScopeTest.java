@@ -17,47 +17,47 @@ import reactor.util.context.Context;
 
 class ManualScopeTest {
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
-  private final Lock lock = v.run(v.locker.acquire("a")).value();
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
+  private final Lock lock = env.run(env.locker.acquire("a")).value();
   private final AtomicInteger aborts = new AtomicInteger();
 
   private ManualScope open(Lock handle) {
-    return ManualScope.open(v.locker, handle, Context.empty(), aborts::incrementAndGet);
+    return ManualScope.open(env.locker, handle, Context.empty(), aborts::incrementAndGet);
   }
 
   @Test
-  void lockThatExpiredBeforeOpeningAbortsTheScope() {
-    v.pass(Duration.ofMinutes(1));
+  void scopeAbortsIfLockExpiredBeforeOpening() {
+    env.pass(Duration.ofMinutes(1));
 
     ManualScope scope = open(lock);
 
     assertThat(scope.isHeld()).isFalse();
-    assertThat(v.run(scope.close()).error).isInstanceOf(LockLostException.class);
+    assertThat(env.run(scope.close()).error).isInstanceOf(LockLostException.class);
     assertThat(aborts).hasValue(1);
   }
 
   @Test
-  void lockerThatClosedBeforeOpeningAbortsTheScope() {
-    v.run(v.locker.close());
+  void scopeAbortsIfLockerClosedBeforeOpening() {
+    env.run(env.locker.close());
 
-    assertThat(v.run(open(lock).close()).error).isInstanceOf(LockerClosedException.class);
+    assertThat(env.run(open(lock).close()).error).isInstanceOf(LockerClosedException.class);
   }
 
   @Test
-  void reentrantWorkThatOutlivesTheScopeIsCancelledBeforeTheRelease() {
+  void reentrantWorkOutlivingScopeIsCancelledBeforeRelease() {
     ManualScope scope = open(lock);
     AtomicBoolean heldAtCancellation = new AtomicBoolean();
     Mono<Object> work = Mono.never().doOnCancel(() -> heldAtCancellation.set(lock.isValid()));
-    v.run(ReentrantLocker.wrap(v.locker).withLock("a", work).contextWrite(scope.context()));
+    env.run(ReentrantLocker.wrap(env.locker).withLock("a", work).contextWrite(scope.context()));
 
-    assertThat(v.run(scope.close()).error).isNull();
+    assertThat(env.run(scope.close()).error).isNull();
 
     assertThat(heldAtCancellation).isTrue();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.isFree("a")).isTrue();
   }
 
   @Test
-  void customHandleIsRefreshedAndReleasedByTheDefaultMethods() {
+  void customHandleIsRefreshedAndReleasedByDefaultMethods() {
     InvocationHandler forward =
         (proxy, method, args) ->
             method.isDefault()
@@ -69,11 +69,11 @@ class ManualScopeTest {
                 Proxy.newProxyInstance(
                     Lock.class.getClassLoader(), new Class<?>[] {Lock.class}, forward));
 
-    v.pass(Duration.ofMinutes(5));
+    env.pass(Duration.ofMinutes(5));
     assertThat(scope.isHeld()).isTrue();
 
-    assertThat(v.run(scope.close()).error).isNull();
-    assertThat(v.isFree("a")).isTrue();
+    assertThat(env.run(scope.close()).error).isNull();
+    assertThat(env.isFree("a")).isTrue();
     assertThat(aborts).hasValue(0);
   }
 }

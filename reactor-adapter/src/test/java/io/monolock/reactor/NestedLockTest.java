@@ -23,14 +23,14 @@ class NestedLockTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(9));
 
-  private final LockerInVirtualTime v = new LockerInVirtualTime();
-  private final ReactiveLocker locker = ReentrantLocker.wrap(v.locker);
+  private final VirtualTimeFixture env = new VirtualTimeFixture();
+  private final ReactiveLocker locker = ReentrantLocker.wrap(env.locker);
   private Lock outer;
 
-  /** The handle of an inner scope that does not end, in a scope on {@code held}. */
+  /** Opens a scope on {@code held} and returns the handle of an endless scope nested in it. */
   private Lock inner(List<String> held, List<String> wanted, LockOptions options) {
     AtomicReference<Lock> inner = new AtomicReference<>();
-    v.run(
+    env.run(
         locker.withLock(
             held,
             options,
@@ -39,26 +39,26 @@ class NestedLockTest {
               return locker.withLock(
                   wanted,
                   OPTIONS.metadata("inner"),
-                  own -> {
-                    inner.set(own);
+                  handle -> {
+                    inner.set(handle);
                     return Mono.never();
                   });
             }));
-    v.store.calls.clear();
+    env.store.calls.clear();
     return inner.get();
   }
 
-  private Lock whole() {
+  private Lock fullyReentered() {
     return inner(List.of("a", "b"), List.of("a"), OPTIONS.metadata("outer"));
   }
 
-  private Lock partly() {
+  private Lock partlyReentered() {
     return inner(List.of("a"), List.of("a", "b"), OPTIONS.metadata("outer"));
   }
 
   @Test
-  void showsItsOwnKeysAndTheProofOfTheOuterLock() {
-    Lock lock = whole();
+  void handleHasOwnKeysAndOuterTokenAndMetadata() {
+    Lock lock = fullyReentered();
 
     assertThat(lock.keys()).isEqualTo(Set.of("a"));
     assertThat(lock.token()).isEqualTo(outer.token());
@@ -68,8 +68,8 @@ class NestedLockTest {
   }
 
   @Test
-  void showsTheProofOfWhatWasTakenForIt() {
-    Lock lock = partly();
+  void handleWithAdditionalKeysHasOwnTokenAndMetadata() {
+    Lock lock = partlyReentered();
 
     assertThat(lock.keys()).containsExactly("a", "b");
     assertThat(lock.token()).isNotEqualTo(outer.token());
@@ -77,71 +77,72 @@ class NestedLockTest {
   }
 
   @Test
-  void fencingTokenIsThatOfTheLockThatHoldsAllKeys() {
+  void fencingTokenComesFromLockHoldingAllKeys() {
     Lock lock = inner(List.of("a", "b"), List.of("a"), OPTIONS.fenced(true));
 
     assertThat(lock.fencingToken()).isPresent().isEqualTo(outer.fencingToken());
   }
 
   @Test
-  void keysOfTwoLocksHaveNoCommonFencingToken() {
+  void keysFromTwoLocksHaveNoFencingToken() {
     LockOptions fenced = OPTIONS.fenced(true);
     Mono<Boolean> inner =
         locker.withLock(
             List.of("a", "b"), OPTIONS, lock -> Mono.just(lock.fencingToken().isPresent()));
 
     SignalProbe<Boolean> probe =
-        v.run(locker.withLock("a", fenced, lock -> locker.withLock("b", fenced, second -> inner)));
+        env.run(
+            locker.withLock("a", fenced, lock -> locker.withLock("b", fenced, second -> inner)));
 
     assertThat(probe.value()).isFalse();
   }
 
   @Test
-  void isValidAsLongAsTheShortestOfItsParts() {
+  void handleExpiresWithItsShortestPart() {
     Lock lock =
         inner(
             List.of("a"), List.of("a", "b"), OPTIONS.ttl(Duration.ofSeconds(5)).autoRefresh(false));
 
     assertThat(lock.remaining()).isEqualTo(outer.remaining()).isPositive();
     assertThat(lock.isValid()).isTrue();
-    assertThat(v.run(lock.ttl()).value()).isEqualTo(Duration.ofSeconds(5));
-    v.pass(Duration.ofSeconds(5));
+    assertThat(env.run(lock.ttl()).value()).isEqualTo(Duration.ofSeconds(5));
+    env.pass(Duration.ofSeconds(5));
 
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
 
   @Test
-  void extendExtendsItsOwnKeysOnly() {
-    Lock lock = whole();
+  void extendAffectsOnlyOwnKeys() {
+    Lock lock = fullyReentered();
 
-    SignalProbe<Void> probe = v.run(lock.extend(Duration.ofMinutes(1)));
+    SignalProbe<Void> probe = env.run(lock.extend(Duration.ofMinutes(1)));
 
     assertThat(probe.error).isNull();
-    assertThat(v.store.calls).containsExactly("extend [a]");
+    assertThat(env.store.calls).containsExactly("extend [a]");
     assertThat(ttl("a")).isEqualTo(Duration.ofMinutes(1));
     assertThat(ttl("b")).isLessThan(Duration.ofSeconds(10));
   }
 
   private Duration ttl(String key) {
-    return v.run(v.memory.inspect(key)).value().remaining().orElseThrow();
+    return env.run(env.memory.inspect(key)).value().remaining().orElseThrow();
   }
 
   @Test
-  void extendExtendsEachPartByItsOwner() {
-    Lock lock = partly();
+  void extendSendsOneCommandPerAffectedPart() {
+    Lock lock = partlyReentered();
 
-    v.run(lock.extend(Duration.ofMinutes(1)));
-    assertThat(v.store.calls).containsExactly("extend [b]", "extend [a]");
-    v.store.calls.clear();
-    v.run(lock.extend(List.of("b"), Duration.ofMinutes(2)));
+    env.run(lock.extend(Duration.ofMinutes(1)));
+    assertThat(env.store.calls).containsExactly("extend [b]", "extend [a]");
+    env.store.calls.clear();
+    env.run(lock.extend(List.of("b"), Duration.ofMinutes(2)));
 
-    assertThat(v.store.calls).containsExactly("extend [b]");
+    assertThat(env.store.calls).containsExactly("extend [b]");
   }
 
   @Test
-  void extendChecksItsInputAtTheCall() {
-    Lock lock = whole();
+  void extendRejectsInvalidArgumentsEagerly() {
+    Lock lock = fullyReentered();
 
     assertThatThrownBy(() -> lock.extend(Duration.ZERO))
         .isInstanceOf(IllegalArgumentException.class);
@@ -151,73 +152,73 @@ class NestedLockTest {
   }
 
   @Test
-  void releaseFreesNothingThatAnOuterScopeHolds() {
-    Lock lock = whole();
+  void releaseKeepsKeysOfOuterScope() {
+    Lock lock = fullyReentered();
 
-    assertThat(v.run(lock.release()).value()).isTrue();
+    assertThat(env.run(lock.release()).value()).isTrue();
 
-    assertThat(v.store.calls).isEmpty();
+    assertThat(env.store.calls).isEmpty();
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
-    assertThat(v.run(lock.ttl()).value()).isZero();
+    assertThat(env.run(lock.ttl()).value()).isZero();
     assertThat(outer.isValid()).isTrue();
-    assertThat(v.run(lock.release()).value()).isTrue();
+    assertThat(env.run(lock.release()).value()).isTrue();
   }
 
   @Test
-  void releaseFreesWhatWasTakenForTheScope() {
-    Lock lock = partly();
+  void releaseFreesKeysAcquiredByInnerScope() {
+    Lock lock = partlyReentered();
 
-    assertThat(v.run(lock.release()).value()).isTrue();
+    assertThat(env.run(lock.release()).value()).isTrue();
 
-    assertThat(v.store.calls).containsExactly("release [b]");
-    assertThat(v.isFree("b")).isTrue();
-    assertThat(v.isFree("a")).isFalse();
+    assertThat(env.store.calls).containsExactly("release [b]");
+    assertThat(env.isFree("b")).isTrue();
+    assertThat(env.isFree("a")).isFalse();
     assertThat(lock.isValid()).isFalse();
   }
 
   @Test
-  void releaseAfterTheLossOfTheOuterLockIsFalse() {
+  void releaseReturnsFalseAfterOuterLockIsLost() {
     for (boolean partly : new boolean[] {false, true}) {
-      Lock lock = partly ? partly() : whole();
-      v.run(outer.release());
+      Lock lock = partly ? partlyReentered() : fullyReentered();
+      env.run(outer.release());
 
-      assertThat(v.run(lock.release()).value()).isFalse();
-      assertThat(v.run(lock.release()).value()).isFalse();
+      assertThat(env.run(lock.release()).value()).isFalse();
+      assertThat(env.run(lock.release()).value()).isFalse();
     }
   }
 
   @Test
-  void scopeGoesOnAfterItsHandleWasReleased() {
+  void scopeContinuesAfterItsHandleIsReleased() {
     Mono<String> inner =
         locker.withLock(
             List.of("a", "b"),
             OPTIONS,
             lock ->
                 lock.release()
-                    .then(Mono.delay(Duration.ofSeconds(1), v.time))
+                    .then(Mono.delay(Duration.ofSeconds(1), env.time))
                     .thenReturn("to its end"));
-    SignalProbe<String> probe = v.run(locker.withLock("a", OPTIONS, lock -> inner));
+    SignalProbe<String> probe = env.run(locker.withLock("a", OPTIONS, lock -> inner));
 
-    v.pass(Duration.ofSeconds(1));
+    env.pass(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isEqualTo("to its end");
   }
 
   @Test
-  void keyWhoseInnerHandleWasReleasedIsStillHeldByTheFlow() {
+  void keyCanBeReenteredAfterInnerHandleIsReleased() {
     Mono<String> inner =
         locker.withLock(
             "a",
             OPTIONS,
             lock -> lock.release().then(locker.withLock("a", OPTIONS, any -> Mono.just("in"))));
 
-    assertThat(v.run(locker.withLock("a", OPTIONS, lock -> inner)).value()).isEqualTo("in");
-    assertThat(v.store.calls("acquire")).hasSize(1);
+    assertThat(env.run(locker.withLock("a", OPTIONS, lock -> inner)).value()).isEqualTo("in");
+    assertThat(env.store.calls("acquire")).hasSize(1);
   }
 
   @Test
-  void handleEndsWithItsScope() {
+  void handleBecomesInvalidWhenItsScopeEnds() {
     AtomicReference<Lock> inner = new AtomicReference<>();
     Mono<Boolean> scope =
         locker.withLock(
@@ -229,7 +230,7 @@ class NestedLockTest {
             });
 
     SignalProbe<List<Boolean>> probe =
-        v.run(
+        env.run(
             locker.withLock(
                 "a",
                 OPTIONS,
@@ -240,61 +241,61 @@ class NestedLockTest {
   }
 
   @Test
-  void keepAliveSignalsTheLossOfAnyPart() {
-    Lock lock = partly();
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
+  void keepAliveSignalsLossOfOuterLock() {
+    Lock lock = partlyReentered();
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    v.run(outer.release());
-
-    assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
-  }
-
-  @Test
-  void keepAliveSignalsTheReleaseOfItsOwnPart() {
-    Lock lock = partly();
-    SignalProbe<Object> probe = v.run(lock.keepAlive());
-
-    v.run(lock.release());
+    env.run(outer.release());
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
   }
 
   @Test
-  void nothingCanBeDoneWithAHandleThatHasEnded() {
-    Lock lock = whole();
-    SignalProbe<Object> before = v.run(lock.keepAlive());
-    SignalProbe<Object> during = v.run(lock.whileHeld(Mono.never()));
-    v.run(lock.release());
+  void keepAliveSignalsReleaseOfOwnPart() {
+    Lock lock = partlyReentered();
+    SignalProbe<Object> probe = env.run(lock.keepAlive());
+
+    env.run(lock.release());
+
+    assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
+  }
+
+  @Test
+  void releasedHandleSignalsLossForEveryOperation() {
+    Lock lock = fullyReentered();
+    SignalProbe<Object> before = env.run(lock.keepAlive());
+    SignalProbe<Object> during = env.run(lock.whileHeld(Mono.never()));
+    env.run(lock.release());
 
     LockLostException lost = before.error(LockLostException.class);
     assertThat(lost.reason()).isEqualTo(Reason.RELEASED);
     assertThat(lost.keys()).containsExactly("a");
     during.error(LockLostException.class);
-    v.run(lock.keepAlive()).error(LockLostException.class);
-    v.run(lock.extend(Duration.ofSeconds(1))).error(LockLostException.class);
-    v.run(lock.whileHeld(Mono.error(new AssertionError("subscribed"))))
+    env.run(lock.keepAlive()).error(LockLostException.class);
+    env.run(lock.extend(Duration.ofSeconds(1))).error(LockLostException.class);
+    env.run(lock.whileHeld(Mono.error(new AssertionError("subscribed"))))
         .error(LockLostException.class);
-    assertThat(v.store.calls).isEmpty();
+    assertThat(env.store.calls).isEmpty();
   }
 
   @Test
-  void lossOfAnOuterLockIsSignalledByAHandleThatHasEnded() {
-    Lock lock = whole();
-    v.run(lock.release());
-    v.run(outer.release());
+  void keepAliveSignalsLossAfterInnerAndOuterRelease() {
+    Lock lock = fullyReentered();
+    env.run(lock.release());
+    env.run(outer.release());
 
-    SignalProbe<Object> probe = v.run(Mono.defer(lock::keepAlive).subscribeOn(v.time));
+    SignalProbe<Object> probe = env.run(Mono.defer(lock::keepAlive).subscribeOn(env.time));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
   }
 
   @Test
-  void bodyRunsAsLongAsItsPartsAreHeld() {
-    Lock lock = partly();
-    SignalProbe<Integer> probe = v.run(lock.whileHeldMany(Flux.just(1, 2)));
-    SignalProbe<Object> pending = v.run(lock.whileHeld(Mono.never()));
+  void bodyRunsOnlyWhileAllPartsAreHeld() {
+    Lock lock = partlyReentered();
+    SignalProbe<Integer> probe = env.run(lock.whileHeldMany(Flux.just(1, 2)));
+    SignalProbe<Object> pending = env.run(lock.whileHeld(Mono.never()));
 
-    v.run(outer.release());
+    env.run(outer.release());
 
     assertThat(probe.values).containsExactly(1, 2);
     assertThat(probe.end).isNotNull();

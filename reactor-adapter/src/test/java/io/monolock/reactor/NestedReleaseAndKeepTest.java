@@ -17,7 +17,7 @@ class NestedReleaseAndKeepTest {
   private static final Duration HOUR = Duration.ofHours(1);
 
   @Test
-  void onlyTheKeysOfTheNestedHandleAreKept() {
+  void onlyKeysAcquiredByNestedHandleAreKept() {
     VirtualTimeScheduler time = VirtualTimeScheduler.create();
     LockStore store = InMemoryLockStore.create(time);
     ReactiveLocker locker =

@@ -16,32 +16,34 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** A downstream {@code onErrorContinue} affects the caller's work and nothing of the adapter. */
+/**
+ * A downstream {@code onErrorContinue} affects the caller's work but not the adapter's operators.
+ */
 class OnErrorContinueTest {
 
   /** Creates the target while a lock is held, and then makes the store fail permanently. */
-  private static Subject failing(BiFunction<LockerInVirtualTime, Lock, Object> target) {
-    LockerInVirtualTime v = new LockerInVirtualTime();
-    Object created = target.apply(v, v.run(v.locker.acquire(KEY)).value());
-    v.store.trouble = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "denied", null);
+  private static Subject failing(BiFunction<VirtualTimeFixture, Lock, Object> target) {
+    VirtualTimeFixture env = new VirtualTimeFixture();
+    Object created = target.apply(env, env.run(env.locker.acquire(KEY)).value());
+    env.store.failure = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "denied", null);
     return new Subject(
         created,
         call -> {
-          var probe = v.run(call);
-          v.pass(Duration.ofMinutes(1));
+          var probe = env.run(call);
+          env.pass(Duration.ofMinutes(1));
           return probe;
         });
   }
 
-  private static Lock nested(LockerInVirtualTime v, Lock outer) {
-    Mono<Lock> acquisition = ReentrantLocker.wrap(v.locker).acquire(KEY);
-    return v.run(acquisition.contextWrite(CurrentLock.with(v.locker, outer))).value();
+  private static Lock nested(VirtualTimeFixture env, Lock outer) {
+    Mono<Lock> acquisition = ReentrantLocker.wrap(env.locker).acquire(KEY);
+    return env.run(acquisition.contextWrite(CurrentLock.with(env.locker, outer))).value();
   }
 
   @Test
   void reentrantLockerSignalsItsErrors() {
     assertImmuneToOnErrorContinue(
-        ReactiveLocker.class, () -> failing((v, lock) -> ReentrantLocker.wrap(v.locker)));
+        ReactiveLocker.class, () -> failing((env, lock) -> ReentrantLocker.wrap(env.locker)));
   }
 
   @Test
@@ -53,28 +55,31 @@ class OnErrorContinueTest {
   void leadershipSignalsItsErrors() {
     assertImmuneToOnErrorContinue(
         Leadership.class,
-        () -> failing((v, lock) -> Leadership.of(v.locker, "leader", v.locker.defaults(), v.time)));
+        () ->
+            failing(
+                (env, lock) ->
+                    Leadership.of(env.locker, "leader", env.locker.defaults(), env.time)));
   }
 
   @Test
-  void leaderWhoseWorkFailsPassesTheErrorOnAndLeaves() {
-    LockerInVirtualTime v = new LockerInVirtualTime();
-    Leadership leadership = Leadership.of(v.locker, "leader", v.locker.defaults(), v.time);
+  void leaderPropagatesWorkErrorAndResigns() {
+    VirtualTimeFixture env = new VirtualTimeFixture();
+    Leadership leadership = Leadership.of(env.locker, "leader", env.locker.defaults(), env.time);
     Flux<Object> broken = Flux.create(sink -> sink.error(new ArithmeticException()));
 
-    var leader = v.run(leadership.whileLeader(broken).onErrorContinue((error, element) -> {}));
+    var leader = env.run(leadership.whileLeader(broken).onErrorContinue((error, element) -> {}));
 
     assertThat(leader.error).isInstanceOf(ArithmeticException.class);
-    assertThat(v.run(leadership.changes()).value().status()).isEqualTo(Leadership.Status.IDLE);
+    assertThat(env.run(leadership.changes()).value().status()).isEqualTo(Leadership.Status.IDLE);
   }
 
   @Test
-  void leadersWorkStillSkipsItsFailedElements() {
-    LockerInVirtualTime v = new LockerInVirtualTime();
-    Leadership leadership = Leadership.of(v.locker, "leader", v.locker.defaults(), v.time);
+  void leaderWorkStillSkipsFailedElements() {
+    VirtualTimeFixture env = new VirtualTimeFixture();
+    Leadership leadership = Leadership.of(env.locker, "leader", env.locker.defaults(), env.time);
     Flux<Integer> quotients = Flux.just(1, 0, 2).map(divisor -> 2 / divisor);
 
-    var leader = v.run(leadership.whileLeader(quotients).onErrorContinue((error, zero) -> {}));
+    var leader = env.run(leadership.whileLeader(quotients).onErrorContinue((error, zero) -> {}));
 
     assertThat(leader.values).containsExactly(2, 1);
   }

@@ -18,25 +18,26 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import reactor.core.publisher.Mono;
 
-/** Scopes within scopes that share their keys. */
+/** Nested scopes with read locks and permits. */
 class SharedNestingTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(20);
-  private static final LockOptions ALONE = LockOptions.of(LIMIT).waitAtMost(Duration.ZERO);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
+  private static final LockOptions EXCLUSIVE_OPTIONS =
+      LockOptions.of(TIMEOUT).waitAtMost(Duration.ZERO);
 
   private final ReactiveLocker plain = ReactiveLocker.create(InMemoryLockStore.create());
   private final ReactiveLocker locker = ReentrantLocker.wrap(plain);
 
   @AfterEach
   void close() {
-    locker.close().block(LIMIT);
+    locker.close().block(TIMEOUT);
   }
 
-  private static LockOptions in(LockMode mode) {
+  private static LockOptions optionsFor(LockMode mode) {
     return switch (mode) {
-      case EXCLUSIVE -> ALONE;
-      case SHARED -> ALONE.shared(true);
-      case PERMIT -> ALONE.permits(3);
+      case EXCLUSIVE -> EXCLUSIVE_OPTIONS;
+      case SHARED -> EXCLUSIVE_OPTIONS.shared(true);
+      case PERMIT -> EXCLUSIVE_OPTIONS.permits(3);
     };
   }
 
@@ -47,77 +48,92 @@ class SharedNestingTest {
 
   @ParameterizedTest
   @EnumSource
-  void anExclusiveScopeLetsEachInnerOneIn(LockMode inner) {
-    assertThat(nested(ALONE, in(inner)).block(LIMIT)).isEqualTo(LockMode.EXCLUSIVE);
+  void exclusiveScopeCanBeReenteredInAnyMode(LockMode inner) {
+    assertThat(nested(EXCLUSIVE_OPTIONS, optionsFor(inner)).block(TIMEOUT))
+        .isEqualTo(LockMode.EXCLUSIVE);
   }
 
   @ParameterizedTest
   @EnumSource(names = "EXCLUSIVE", mode = EnumSource.Mode.EXCLUDE)
-  void aSharedScopeLetsThoseInThatShare(LockMode inner) {
-    assertThat(nested(in(LockMode.SHARED), in(inner)).block(LIMIT)).isEqualTo(LockMode.SHARED);
-    assertThat(nested(in(LockMode.PERMIT), in(inner)).block(LIMIT)).isEqualTo(LockMode.PERMIT);
+  void nonExclusiveScopeCanBeReenteredByReadersAndPermits(LockMode inner) {
+    assertThat(nested(optionsFor(LockMode.SHARED), optionsFor(inner)).block(TIMEOUT))
+        .isEqualTo(LockMode.SHARED);
+    assertThat(nested(optionsFor(LockMode.PERMIT), optionsFor(inner)).block(TIMEOUT))
+        .isEqualTo(LockMode.PERMIT);
   }
 
   @ParameterizedTest
   @EnumSource(names = "EXCLUSIVE", mode = EnumSource.Mode.EXCLUDE)
-  void anExclusiveScopeInASharedOneIsAMistakeAtOnce(LockMode outer) {
+  void exclusiveScopeInsideNonExclusiveScopeFailsImmediately(LockMode outer) {
     assertThatIllegalStateException()
-        .isThrownBy(() -> nested(in(outer), ALONE).block(LIMIT))
+        .isThrownBy(() -> nested(optionsFor(outer), EXCLUSIVE_OPTIONS).block(TIMEOUT))
         .withMessageContaining("Cannot lock [a] exclusively");
     assertThatIllegalStateException()
         .isThrownBy(
             () ->
                 locker
-                    .withLock("a", in(outer), any -> locker.acquire(List.of("a", "b"), ALONE))
-                    .block(LIMIT));
-    assertThat(plain.inspect("b").blockOptional(LIMIT)).isEmpty();
+                    .withLock(
+                        "a",
+                        optionsFor(outer),
+                        any -> locker.acquire(List.of("a", "b"), EXCLUSIVE_OPTIONS))
+                    .block(TIMEOUT));
+    assertThat(plain.inspect("b").blockOptional(TIMEOUT)).isEmpty();
   }
 
   @Test
-  void aScopeThatHoldsOneKeyExclusivelyAndSharesAnotherIsShared() {
+  void scopeWithExclusiveAndSharedKeysReportsSharedMode() {
     Mono<LockMode> mode =
         locker.withLock(
             "a",
-            ALONE,
+            EXCLUSIVE_OPTIONS,
             any ->
                 locker.withLock(
-                    List.of("a", "b"), in(LockMode.SHARED), lock -> Mono.just(lock.mode())));
+                    List.of("a", "b"),
+                    optionsFor(LockMode.SHARED),
+                    lock -> Mono.just(lock.mode())));
 
-    assertThat(mode.block(LIMIT)).isEqualTo(LockMode.SHARED);
+    assertThat(mode.block(TIMEOUT)).isEqualTo(LockMode.SHARED);
   }
 
   @Test
-  void aLockThatIsRequiredIsExclusive() {
+  void requireNeedsExclusiveLockAndRequireSharedDoesNot() {
     Mono<Lock> required = CurrentLock.require("a");
     Mono<Lock> any = CurrentLock.requireShared("a");
 
-    assertThat(locker.withLock("a", ALONE, lock -> required).block(LIMIT)).isNotNull();
-    assertThat(locker.withLock("a", ALONE, lock -> any).block(LIMIT)).isNotNull();
-    assertThat(locker.withLock("a", in(LockMode.SHARED), lock -> any).block(LIMIT)).isNotNull();
+    assertThat(locker.withLock("a", EXCLUSIVE_OPTIONS, lock -> required).block(TIMEOUT))
+        .isNotNull();
+    assertThat(locker.withLock("a", EXCLUSIVE_OPTIONS, lock -> any).block(TIMEOUT)).isNotNull();
+    assertThat(locker.withLock("a", optionsFor(LockMode.SHARED), lock -> any).block(TIMEOUT))
+        .isNotNull();
     assertThatIllegalStateException()
-        .isThrownBy(() -> locker.withLock("a", in(LockMode.SHARED), lock -> required).block(LIMIT))
+        .isThrownBy(
+            () ->
+                locker.withLock("a", optionsFor(LockMode.SHARED), lock -> required).block(TIMEOUT))
         .withMessageContaining("only shares a");
   }
 
   @Test
-  void aNestedSharerWithoutReentrancyStandsBehindAWriterThatWaits() {
+  void nonReentrantNestedReaderDoesNotCompleteWithWaitingWriter() {
     Mono<String> nested =
         plain.withLock(
             "a",
-            in(LockMode.SHARED),
+            optionsFor(LockMode.SHARED),
             outer ->
                 Mono.when(
-                        plain.acquire("a", ALONE.waitAtMost(LIMIT)).timeout(Duration.ofSeconds(1)),
-                        plain.withLock("a", in(LockMode.SHARED), inner -> Mono.just("inner")))
+                        plain
+                            .acquire("a", EXCLUSIVE_OPTIONS.waitAtMost(TIMEOUT))
+                            .timeout(Duration.ofSeconds(1)),
+                        plain.withLock(
+                            "a", optionsFor(LockMode.SHARED), inner -> Mono.just("inner")))
                     .thenReturn("both")
                     .onErrorReturn("given up"));
 
-    assertThat(nested.block(LIMIT)).isEqualTo("given up");
+    assertThat(nested.block(TIMEOUT)).isEqualTo("given up");
   }
 
   @Test
-  void nestedScopeCannotWeighMoreThanTheOuterOne() {
-    LockOptions two = ALONE.permits(5).weight(2);
+  void nestedScopeCannotExceedOuterWeight() {
+    LockOptions two = EXCLUSIVE_OPTIONS.permits(5).weight(2);
 
     assertThat(
             locker
@@ -126,10 +142,10 @@ class SharedNestingTest {
                     two,
                     outer ->
                         locker.withLock("a", two.weight(1), inner -> Mono.just(inner.weight())))
-                .block(LIMIT))
+                .block(TIMEOUT))
         .isEqualTo(2);
-    assertThat(nested(ALONE, two).block(LIMIT)).isEqualTo(LockMode.EXCLUSIVE);
-    assertThatThrownBy(() -> nested(two, two.weight(3)).block(LIMIT))
+    assertThat(nested(EXCLUSIVE_OPTIONS, two).block(TIMEOUT)).isEqualTo(LockMode.EXCLUSIVE);
+    assertThatThrownBy(() -> nested(two, two.weight(3)).block(TIMEOUT))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("weight(3)");
   }

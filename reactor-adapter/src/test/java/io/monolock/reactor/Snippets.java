@@ -35,11 +35,11 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.StepVerifier;
 
-/** The code that documents and javadoc of this module show, run. */
+/** Runs the examples of this module's manual pages and Javadoc. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration LIMIT = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final Duration ttl = Duration.ofSeconds(30);
   private final LockOptions options = LockOptions.of(ttl);
@@ -65,16 +65,16 @@ class Snippets {
   void open() {
     client = RedisClient.create(server.uri());
     locker = ReactiveLocker.create(RedisLockStore.create(client));
-    locker.withLock("warm up", ttl, Mono.empty()).block(LIMIT); // connects in its own time
+    locker.withLock("warm up", ttl, Mono.empty()).block(TIMEOUT); // opens the connection in advance
   }
 
   @AfterEach
   void close() {
-    locker.close().block(LIMIT);
+    locker.close().block(TIMEOUT);
     client.shutdown(0, 0, TimeUnit.SECONDS);
   }
 
-  /** A class of a user that locks. */
+  /** An application class that uses a locker. */
   private record Orders(ReactiveLocker locker) {
     Mono<Receipt> pay(String order) {
       return locker.withLock(order, Mono.just(new Receipt(order)));
@@ -82,15 +82,15 @@ class Snippets {
   }
 
   @Test
-  void inMemory() {
+  void inMemoryLockerStartsEmpty() {
     ReactiveLocker locker = ReactiveLocker.create(InMemoryLockStore.create());
 
-    assertThat(locker.inspect("order:42").blockOptional(LIMIT)).isEmpty();
-    locker.close().block(LIMIT);
+    assertThat(locker.inspect("order:42").blockOptional(TIMEOUT)).isEmpty();
+    locker.close().block(TIMEOUT);
   }
 
   @Test
-  void aServerForOneTest() {
+  void serviceLocksOnTestServer() {
     try (RedisServer server = RedisServer.start()) {
       RedisClient client = RedisClient.create(server.uri());
       Orders orders = new Orders(ReactiveLocker.create(RedisLockStore.create(client)));
@@ -101,7 +101,7 @@ class Snippets {
   }
 
   @Test
-  void virtualTime() {
+  void waitTimesOutInVirtualTime() {
     StepVerifier.withVirtualTime(
             () -> {
               ReactiveLocker locker = ReactiveLocker.create(InMemoryLockStore.create());
@@ -114,7 +114,7 @@ class Snippets {
   }
 
   @Test
-  void aLossOnPurpose() {
+  void forceReleaseSimulatesLoss() {
     Mono<Boolean> work = locker.forceRelease("order:42").then(Mono.never());
 
     StepVerifier.create(locker.withLock("order:42", Duration.ofSeconds(1), work))
@@ -122,7 +122,7 @@ class Snippets {
   }
 
   @Test
-  void errorsToConstruct() {
+  void lockExceptionsCanBeConstructed() {
     Set<String> keys = Set.of("order:42");
     Duration waited = Duration.ofSeconds(10);
     Duration retryAfter = Duration.ofSeconds(5);
@@ -138,25 +138,25 @@ class Snippets {
   }
 
   @Test
-  void operators() {
+  void lockedOperatorWrapsMonoAndFlux() {
     Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
     Flux<Row> export = Flux.just(new Row(1), new Row(2));
 
     Mono<Receipt> receipt = charge.transformDeferred(locked(locker, "order:42", ttl));
     Flux<Row> rows = export.transformDeferred(locked(locker, "export", ttl));
 
-    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
-    assertThat(rows.collectList().block(LIMIT)).hasSize(2);
+    assertThat(receipt.block(TIMEOUT)).isEqualTo(new Receipt("order:42"));
+    assertThat(rows.collectList().block(TIMEOUT)).hasSize(2);
   }
 
   @Test
-  void each() {
+  void lockEachProcessesEveryElement() {
     Flux<Order> orders = Flux.just(new Order("order:1"), new Order("order:2"));
 
     Flux<Receipt> receipts =
         orders.transform(lockEach(locker, Order::key, options, order -> ship(order), 8));
 
-    StepVerifier.create(receipts).expectNextCount(2).expectComplete().verify(LIMIT);
+    StepVerifier.create(receipts).expectNextCount(2).expectComplete().verify(TIMEOUT);
   }
 
   private static Mono<Receipt> ship(Order order) {
@@ -164,45 +164,45 @@ class Snippets {
   }
 
   @Test
-  void currentLock() {
+  void requireFailsOutsideScopeAndSucceedsInside() {
     AtomicInteger written = new AtomicInteger();
     Mono<Void> write = Mono.fromRunnable(written::incrementAndGet);
 
     Mono<Void> debit = CurrentLock.require("account:1").then(write);
 
-    assertThatThrownBy(() -> debit.block(LIMIT)).isInstanceOf(IllegalStateException.class);
-    debit.transformDeferred(locked(locker, "account:1", ttl)).block(LIMIT);
+    assertThatThrownBy(() -> debit.block(TIMEOUT)).isInstanceOf(IllegalStateException.class);
+    debit.transformDeferred(locked(locker, "account:1", ttl)).block(TIMEOUT);
     assertThat(written).hasValue(1);
   }
 
   @Test
-  void reentrant() {
+  void reentrantLockerAllowsNesting() {
     Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
 
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     Mono<Receipt> receipt =
         reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, charge));
 
-    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
+    assertThat(receipt.block(TIMEOUT)).isEqualTo(new Receipt("order:42"));
   }
 
   @Test
-  void leadership() {
+  void leaderRunsWork() {
     Flux<Event> events = Flux.just(new Event(1), new Event(2));
 
     Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(10));
     Flux<Event> applied = leadership.whileLeader(events);
 
-    assertThat(applied.collectList().block(LIMIT)).isEqualTo(List.of(new Event(1), new Event(2)));
+    assertThat(applied.collectList().block(TIMEOUT)).isEqualTo(List.of(new Event(1), new Event(2)));
   }
 
   @Test
-  void leaderWithAFencingToken() {
+  void leaderHasFencingToken() {
     Leadership leadership = Leadership.of(locker, "projection", options.fenced(true));
 
     Flux<Long> numbers = leadership.whileLeader(lock -> apply(lock.fencingToken().getAsLong()));
 
-    assertThat(numbers.blockLast(LIMIT)).isPositive();
+    assertThat(numbers.blockLast(TIMEOUT)).isPositive();
   }
 
   private static Flux<Long> apply(long fencingToken) {
@@ -210,7 +210,7 @@ class Snippets {
   }
 
   @Test
-  void crons() {
+  void hourlyJobRunsAndBlocksSecondRun() {
     Leadership nightly = Leadership.of(locker, "nightly", Duration.ofMinutes(1));
     Mono<Report> report = Mono.just(new Report("done"));
 
@@ -218,12 +218,12 @@ class Snippets {
         .thenAwait(Duration.ofHours(1))
         .expectNextCount(1)
         .expectComplete()
-        .verify(LIMIT);
-    assertThat(nightly.oncePer(Duration.ofHours(1), report).blockOptional(LIMIT)).isEmpty();
+        .verify(TIMEOUT);
+    assertThat(nightly.oncePer(Duration.ofHours(1), report).blockOptional(TIMEOUT)).isEmpty();
   }
 
   @Test
-  void cronGoesOnAfterAJobThatFailed() {
+  void hourlyJobContinuesAfterFailure() {
     AtomicInteger runs = new AtomicInteger();
     Mono<Report> report =
         Mono.fromSupplier(
@@ -242,7 +242,7 @@ class Snippets {
         .thenAwait(Duration.ofHours(2))
         .expectNextCount(1)
         .expectComplete()
-        .verify(LIMIT);
+        .verify(TIMEOUT);
     assertThat(runs).hasValue(2);
   }
 
@@ -261,7 +261,7 @@ class Snippets {
   }
 
   @Test
-  void cronRunsOncePerPeriodOnInstancesThatStartAtDifferentTimes() {
+  void hourlyJobRunsOncePerPeriodAcrossStaggeredInstances() {
     AtomicInteger runs = new AtomicInteger();
     Mono<Report> report = Mono.fromRunnable(runs::incrementAndGet);
 
@@ -275,7 +275,7 @@ class Snippets {
             })
         .thenAwait(Duration.ofHours(10).plusMinutes(59))
         .thenCancel()
-        .verify(LIMIT);
+        .verify(TIMEOUT);
 
     assertThat(runs).hasValue(10);
   }
@@ -285,16 +285,16 @@ class Snippets {
   }
 
   @Test
-  void changes() {
+  void changesEmitLeadershipStatuses() {
     Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(10));
 
     Flux<Leadership.Status> statuses = leadership.changes().map(Leadership.Change::status);
 
     StepVerifier.create(statuses)
         .expectNext(Leadership.Status.IDLE)
-        .then(() -> leadership.whileLeader(Flux.empty()).blockLast(LIMIT))
+        .then(() -> leadership.whileLeader(Flux.empty()).blockLast(TIMEOUT))
         .expectNext(Leadership.Status.WAITING, Leadership.Status.LEADING, Leadership.Status.IDLE)
         .thenCancel()
-        .verify(LIMIT);
+        .verify(TIMEOUT);
   }
 }

@@ -5,8 +5,8 @@ import io.monolock.ReactiveLocker;
 import io.monolock.store.InVirtualTime;
 
 /** A locker in virtual time over a store whose calls are recorded. */
-final class LockerInVirtualTime extends InVirtualTime {
+final class VirtualTimeFixture extends InVirtualTime {
 
-  final TestStore store = new TestStore(memory);
+  final RecordingStore store = new RecordingStore(memory);
   final ReactiveLocker locker = builder(store).build();
 }

@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import reactor.core.publisher.Mono;
 
-/** Records the calls of a locker, and fails them while there is trouble. */
-final class TestStore extends DelegatingLockStore {
+/** Records the calls of a locker, and fails them while {@code failure} is set. */
+final class RecordingStore extends DelegatingLockStore {
 
   final List<String> calls = new CopyOnWriteArrayList<>();
-  volatile StoreFailure trouble;
+  volatile StoreFailure failure;
 
-  TestStore(LockStore store) {
+  RecordingStore(LockStore store) {
     super(store);
   }
 
@@ -25,7 +25,7 @@ final class TestStore extends DelegatingLockStore {
     return Mono.defer(
         () -> {
           calls.add(name + " " + keys.asSet());
-          return trouble == null ? call : Mono.error(trouble);
+          return failure == null ? call : Mono.error(failure);
         });
   }
 
