@@ -40,18 +40,18 @@ class BusyDispatcherTest {
 
   @ParameterizedTest
   @ValueSource(strings = ["withLock", "tryWithLock", "mutex", "tryMutex", "flow"])
-  fun lockIsRefreshedUntilTheCoroutineResumes(form: String) =
-    virtually { v ->
+  fun lockIsRefreshedUntilCoroutineResumes(form: String) =
+    runLockTest { env ->
       val dispatcher = StalledDispatcher()
       val result =
         async(dispatcher) {
           runCatching {
             when (form) {
-              "withLock" -> v.locker.withLock("a", TTL) { "done" }
-              "tryWithLock" -> v.locker.tryWithLock("a", TTL) { "done" }
-              "mutex" -> v.locker.mutex("a", TTL).withLock { "done" }
-              "tryMutex" -> v.locker.mutex("a", TTL).tryWithLock { "done" }
-              else -> flowOf("done").withLock(v.locker, "a", TTL).single()
+              "withLock" -> env.locker.withLock("a", TTL) { "done" }
+              "tryWithLock" -> env.locker.tryWithLock("a", TTL) { "done" }
+              "mutex" -> env.locker.mutex("a", TTL).withLock { "done" }
+              "tryMutex" -> env.locker.mutex("a", TTL).tryWithLock { "done" }
+              else -> flowOf("done").withLock(env.locker, "a", TTL).single()
             }
           }
         }
@@ -62,17 +62,17 @@ class BusyDispatcherTest {
       }
 
       assertThat(result.await().getOrThrow()).isEqualTo("done")
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun closingLockerReleasesOnlyAfterTheCancelledBlockHasEnded() =
-    virtually { v ->
+  fun closingLockerReleasesOnlyAfterCancelledBlockEnds() =
+    runLockTest { env ->
       var releases = 0
-      v.store.onRelease = { release -> release.doOnSuccess { releases++ } }
+      env.store.onRelease = { release -> release.doOnSuccess { releases++ } }
       launch {
         runCatching {
-          v.locker.withLock(
+          env.locker.withLock(
             "a",
             TTL,
           ) { withContext(NonCancellable) { delay(3.seconds) } }
@@ -81,7 +81,7 @@ class BusyDispatcherTest {
       delay(1.seconds)
       val closing =
         launch {
-          v.locker.reactive
+          env.locker.reactive
             .close()
             .awaitSingleOrNull()
         }

@@ -14,8 +14,8 @@ class CompatibilityTest {
   @Test
   @Suppress("DEPRECATION")
   fun deprecatedExtensionsAcquireLocks() =
-    virtually { v ->
-      val locker = v.locker.reactive
+    runLockTest { env ->
+      val locker = env.locker.reactive
       val locks =
         listOf(
           locker.acquire("a", TTL) { metadata = "1" },
@@ -30,8 +30,8 @@ class CompatibilityTest {
     }
 
   @Test
-  fun hiddenExtensionsStillServeCompiledCallers() =
-    virtually { v ->
+  fun hiddenExtensionsRemainBinaryCompatible() =
+    runLockTest { env ->
       val keysByType = mapOf(String::class.java to "a", Collection::class.java to listOf("a"))
       for (name in listOf("acquire", "tryAcquire")) {
         for ((type, keys) in keysByType) {
@@ -46,7 +46,7 @@ class CompatibilityTest {
 
           val lock =
             suspendCoroutineUninterceptedOrReturn<Lock> {
-              method.invoke(null, v.locker.reactive, keys, options(), it)
+              method.invoke(null, env.locker.reactive, keys, options(), it)
             }
 
           assertThat(lock.releaseAndJoin()).isTrue()
@@ -55,7 +55,7 @@ class CompatibilityTest {
     }
 
   @Test
-  fun unsupportedVersionsNameTheRequiredOne() {
+  fun unsupportedVersionErrorNamesRequiredVersion() {
     val kotlin =
       assertFailsWith<IllegalStateException> { SupportedVersions.verify(KotlinVersion(1, 8, 21)) }
     val coroutines =

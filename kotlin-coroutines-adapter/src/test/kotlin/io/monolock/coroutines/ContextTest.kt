@@ -26,16 +26,16 @@ import kotlin.coroutines.ContinuationInterceptor
 import kotlin.time.Duration.Companion.milliseconds
 
 class ContextTest {
-  private val store = TroubledStore(InMemoryLockStore.create())
+  private val store = InterceptingStore(InMemoryLockStore.create())
   private val locker = ReactiveLocker.create(store).suspending()
 
   @Test
-  fun dispatcherAndElementsOfTheCallerAreKept() {
+  fun callerDispatcherAndContextElementsAreKept() {
     val local = ThreadLocal<String>()
     val thread = Executors.newSingleThreadExecutor { Thread(it, "the-callers") }
     thread.asCoroutineDispatcher().use { dispatcher ->
       runBlocking(dispatcher + CoroutineName("caller") + local.asContextElement("here")) {
-        suspend fun check() {
+        suspend fun assertCallerContext() {
           assertThat(Thread.currentThread().name).startsWith("the-callers")
           assertThat(currentCoroutineContext()[CoroutineName]?.name).isEqualTo("caller")
           assertThat(currentCoroutineContext()[ContinuationInterceptor]).isSameAs(dispatcher)
@@ -44,27 +44,27 @@ class ContextTest {
 
         for (finishing in listOf(false, true)) {
           locker.withLock("a", options { finishOnCancel = finishing }) {
-            check()
+            assertCallerContext()
             delay(1.milliseconds)
-            launch { check() }
-            launch(Dispatchers.IO) { delay(5.milliseconds) } // ends last, elsewhere
-            check()
+            launch { assertCallerContext() }
+            launch(Dispatchers.IO) { delay(5.milliseconds) } // ends last, on another thread
+            assertCallerContext()
           }
-          check()
+          assertCallerContext()
         }
         val lock = locker.acquire("a", TTL)
-        check()
+        assertCallerContext()
         lock.extend(TTL)
-        check()
+        assertCallerContext()
         lock.releaseAndJoin()
-        check()
+        assertCallerContext()
       }
     }
     locker.reactive.close().block()
   }
 
   @Test
-  fun storeSeesTheReactorContextOfTheCaller() {
+  fun blockAndStoreSeeCallerReactorContext() {
     val seen = CopyOnWriteArrayList<String>()
     store.onAcquire = recording(seen, "acquire")
     store.onExtend = recording(seen, "extend")
@@ -103,7 +103,7 @@ class ContextTest {
     }
 
   @Test
-  fun reactorContextOfAMonoReachesTheBlockInsideIt() {
+  fun reactorContextOfMonoReachesBlock() {
     val seen =
       mono {
         locker.withLock("a", TTL) {

@@ -16,7 +16,6 @@ import kotlinx.coroutines.withTimeoutOrNull
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.awaitility.Awaitility.await
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Tag
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.extension.ExtendWith
@@ -34,13 +33,13 @@ import kotlin.time.Duration.Companion.seconds
 import kotlin.time.measureTime
 
 /**
- * Coroutines cancelled at a random moment leave nothing in Redis (G4), and exclude each other all
- * the while. `-Dmonolock.storm.rounds` says how many.
+ * Coroutines that are cancelled at a random moment leave nothing in Redis and never violate mutual
+ * exclusion. `-Dmonolock.storm.rounds` sets their number.
  */
 @ExtendWith(DroppedSignals::class)
 class CoroutineCancelStormTest(
   server: RedisServer,
-) : LockerOnRedis(server) {
+) : RedisLockerFixture(server) {
   private val options =
     lockOptions(1.minutes) {
       waitAtMost = 30.seconds
@@ -48,14 +47,14 @@ class CoroutineCancelStormTest(
         reactor.util.retry.Retry
           .fixedDelay(Long.MAX_VALUE, java.time.Duration.ofMillis(5))
     }
-  private var trip = Duration.ZERO
+  private var scopeDuration = Duration.ZERO
   private val inside = AtomicInteger()
   private val overlaps = AtomicInteger()
   private val granted = AtomicInteger()
   private val held = AtomicInteger()
   private val ended = AtomicInteger()
 
-  /** What is cancelled, given a locker and the number of the round. */
+  /** The calls to cancel. Each takes a locker and the round number. */
   private val kinds: List<suspend (SuspendingLocker, Int) -> Unit> =
     listOf(
       { locker, i ->
@@ -104,42 +103,44 @@ class CoroutineCancelStormTest(
     )
 
   @Test
-  @DisplayName(
-    "G4, B27, B122: cancelled after a random time, coroutines leave no key and never overlap",
-  )
-  fun leaveNothingBehind(dropped: DroppedSignals) = storm(dropped, ROUNDS / 5)
+  fun randomCancellationLeavesNoKeysAndNoOverlap(dropped: DroppedSignals) =
+    storm(
+      dropped,
+      ROUNDS / 5,
+    )
 
   @Test
   @Tag("thorough")
-  fun longStormLeavesNothingBehind(dropped: DroppedSignals) = storm(dropped, ROUNDS)
+  fun longRandomCancellationLeavesNoKeysAndNoOverlap(dropped: DroppedSignals) =
+    storm(dropped, ROUNDS)
 
   private fun storm(
     dropped: DroppedSignals,
     rounds: Int,
   ) {
-    dropped.allow() // the outcome of a release that has no subscriber any longer
+    dropped.allow() // the result of a release whose subscriber is gone
     val lockers = listOf(locker(), locker())
     var started = 0
     runBlocking(Dispatchers.Default) {
       lockers.forEach { it.withLock("warm-up", options) { } }
-      trip =
+      scopeDuration =
         measureTime { repeat(50) { lockers[0].withLock("warm-up", options) { } } } / 50
-      val room = Semaphore(IN_FLIGHT)
-      // on a busy machine it takes more rounds until some coroutines get as far as their block
+      val slots = Semaphore(IN_FLIGHT)
+      // On a busy machine, it takes more rounds until some coroutines reach their block.
       while (started < rounds || granted.get() == 0 || held.get() == 0) {
         val i = started++
-        room.acquire()
+        slots.acquire()
         val job =
           launch {
             try {
               kinds[i % kinds.size](lockers[i / kinds.size % 2], i)
             } catch (_: LockException) {
-              // a waiter may time out in a storm
+              // a waiter may time out under this load
             }
           }
         job.invokeOnCompletion {
           ended.incrementAndGet()
-          room.release()
+          slots.release()
         }
         Schedulers.single().schedule(job::cancel, randomDelay(), NANOSECONDS)
       }
@@ -167,9 +168,9 @@ class CoroutineCancelStormTest(
     }
   }
 
-  /** From a small part of the time that a scope takes to many times that, so all stages are met. */
+  /** Ranges from a fraction to a multiple of a scope's duration, so that every stage is hit. */
   private fun randomDelay(): Long =
-    (trip * 2.0.pow(Random.nextDouble(-5.0, 6.0))).inWholeNanoseconds
+    (scopeDuration * 2.0.pow(Random.nextDouble(-5.0, 6.0))).inWholeNanoseconds
 
   private fun spin() {
     val end = System.nanoTime() + NANOSECONDS.convert(1, TimeUnit.MILLISECONDS)

@@ -12,7 +12,6 @@ import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeout
 import kotlinx.coroutines.withTimeoutOrNull
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import reactor.core.publisher.Sinks
@@ -23,65 +22,65 @@ import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
-@DisplayName("G4: a cancelled caller leaves nothing behind")
+/** A cancelled caller leaves no lock behind. */
 class CoroutineCancelTest {
   @Test
-  fun cancelledWhileItWaitsNothingIsTaken() =
-    virtually { v ->
-      val holder = v.other.acquire("a", 1.hours)
-      val waiter = launch { v.locker.withLock("a", TTL) { fail("the block ran") } }
+  fun cancelWhileWaitingStopsAttempts() =
+    runLockTest { env ->
+      val holder = env.other.acquire("a", 1.hours)
+      val waiter = launch { env.locker.withLock("a", TTL) { fail("the block ran") } }
       delay(1.seconds)
 
       waiter.cancel()
       waiter.join()
-      val asked = v.store.calls
+      val callsAtCancel = env.store.calls
       delay(5.seconds)
-      assertThat(v.store.calls).isEqualTo(asked)
+      assertThat(env.store.calls).isEqualTo(callsAtCancel)
       holder.releaseAndJoin()
       delay(1.seconds)
 
-      assertThat(v.time.passed()).isEqualTo(7.seconds)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(7.seconds)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun cancelledWhileTheStoreIsAskedTheKeyIsFreed() =
-    virtually { v ->
-      val letThrough = Sinks.empty<Any>()
-      v.store.onAcquire = { call -> call.delayUntil { letThrough.asMono() } }
-      val caller = launch { v.locker.withLock("a", TTL) { fail("the block ran") } }
+  fun cancelDuringAcquireReleasesKey() =
+    runLockTest { env ->
+      val reply = Sinks.empty<Any>()
+      env.store.onAcquire = { call -> call.delayUntil { reply.asMono() } }
+      val caller = launch { env.locker.withLock("a", TTL) { fail("the block ran") } }
       delay(1.milliseconds)
-      assertThat(v.isFree("a")).isFalse()
+      assertThat(env.isFree("a")).isFalse()
 
       caller.cancel()
       caller.join()
-      letThrough.tryEmitEmpty()
+      reply.tryEmitEmpty()
       delay(1.milliseconds)
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun cancelledBeforeItStartsNothingIsSent() =
-    virtually { v ->
+  fun cancelBeforeStartSendsNoCommand() =
+    runLockTest { env ->
       val caller =
         launch {
           coroutineContext.cancelJob()
-          v.locker.withLock("a", TTL) { fail("the block ran") }
+          env.locker.withLock("a", TTL) { fail("the block ran") }
         }
 
       caller.join()
 
-      assertThat(v.store.calls).isZero()
+      assertThat(env.store.calls).isZero()
     }
 
   @Test
-  fun cancelledWhileTheBlockRunsTheBlockIsCancelledAndTheKeyFree() =
-    virtually { v ->
+  fun cancelDuringBlockCancelsBlockAndReleasesKey() =
+    runLockTest { env ->
       var cancelled = false
       val caller =
         launch {
-          v.locker.withLock("a", TTL) {
+          env.locker.withLock("a", TTL) {
             try {
               awaitCancellation()
             } catch (e: CancellationException) {
@@ -96,24 +95,23 @@ class CoroutineCancelTest {
       caller.join()
 
       assertThat(cancelled).isTrue()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  @DisplayName("B31: a cancelled caller waits for its block, whose lock is refreshed meanwhile")
-  fun lockIsKeptUntilTheBlockHasReallyEnded() =
-    virtually { v ->
+  fun lockIsRefreshedUntilCancelledBlockEnds() =
+    runLockTest { env ->
       var running = true
       val caller =
         launch {
-          v.locker.withLock("a", TTL) {
+          env.locker.withLock("a", TTL) {
             withContext(NonCancellable) { delay(5.minutes) }
             running = false
           }
         }
       val next =
         launch {
-          v.other.withLock(
+          env.other.withLock(
             "a",
             options =
               options {
@@ -127,20 +125,20 @@ class CoroutineCancelTest {
       delay(4.minutes)
       assertThat(running).isTrue()
       assertThat(caller.isCompleted).isFalse()
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       caller.join()
       next.join()
 
-      assertThat(v.time.passed()).isGreaterThanOrEqualTo(5.minutes)
+      assertThat(env.time.elapsed()).isGreaterThanOrEqualTo(5.minutes)
       assertThat(next.isCancelled).isFalse()
     }
 
   @Test
-  fun childrenThatIgnoreTheirCancellationAreJoinedBeforeTheRelease() =
-    virtually { v ->
+  fun childrenThatIgnoreCancellationAreJoinedBeforeRelease() =
+    runLockTest { env ->
       val caller =
         launch {
-          v.locker.withLock("a", TTL) {
+          env.locker.withLock("a", TTL) {
             launch {
               try {
                 awaitCancellation()
@@ -154,38 +152,36 @@ class CoroutineCancelTest {
 
       caller.cancel()
       delay(1.minutes - 1.milliseconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       caller.join()
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  @DisplayName("B30: a release cannot be cancelled, and the caller gets the value")
-  fun cancelledDuringTheReleaseTheKeyIsFreedAndTheValueStays() =
-    virtually { v ->
-      v.store.onRelease =
-        { call -> Mono.delay(java.time.Duration.ofMillis(500), v.time).then(call) }
+  fun cancelDuringReleaseStillReleasesAndReturnsValue() =
+    runLockTest { env ->
+      env.store.onRelease =
+        { call -> Mono.delay(java.time.Duration.ofMillis(500), env.time).then(call) }
       var value: String? = null
-      val caller = launch { value = v.locker.withLock("a", TTL) { "done" } }
+      val caller = launch { value = env.locker.withLock("a", TTL) { "done" } }
       delay(1.milliseconds)
-      assertThat(v.isFree("a")).isFalse()
+      assertThat(env.isFree("a")).isFalse()
 
       caller.cancel()
       caller.join()
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
       assertThat(value).isEqualTo("done")
     }
 
   @Test
-  @DisplayName("B30: a lock in the hand can be released by a cancelled coroutine")
-  fun releaseAndJoinWorksInACancelledCoroutine() =
-    virtually { v ->
+  fun releaseAndJoinWorksInCancelledCoroutine() =
+    runLockTest { env ->
       var released: Boolean? = null
       val caller =
         launch {
-          val lock = v.locker.acquire("a", TTL)
+          val lock = env.locker.acquire("a", TTL)
           try {
             awaitCancellation()
           } finally {
@@ -198,44 +194,41 @@ class CoroutineCancelTest {
       caller.join()
 
       assertThat(released).isTrue()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun timeoutAroundALockIsATimeoutAndTheKeyIsFree() =
-    virtually { v ->
+  fun timeoutAroundScopePropagatesAndReleasesKey() =
+    runLockTest { env ->
       assertFailsWith<TimeoutCancellationException> {
-        withTimeout(1.seconds) { v.locker.withLock("a", TTL) { awaitCancellation() } }
+        withTimeout(1.seconds) { env.locker.withLock("a", TTL) { awaitCancellation() } }
       }
       assertThat(
-        withTimeoutOrNull(1.seconds) { v.locker.withLock("a", TTL) { delay(1.hours) } },
+        withTimeoutOrNull(1.seconds) { env.locker.withLock("a", TTL) { delay(1.hours) } },
       ).isNull()
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun timeoutInsideABlockIsItsOwnFailure() =
-    virtually { v ->
+  fun timeoutInsideBlockPropagatesAndReleasesKey() =
+    runLockTest { env ->
       assertFailsWith<TimeoutCancellationException> {
-        v.locker.withLock("a", TTL) { withTimeout(1.seconds) { delay(1.hours) } }
+        env.locker.withLock("a", TTL) { withTimeout(1.seconds) { delay(1.hours) } }
       }
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  @DisplayName(
-    "B31: with finishOnCancel a cancelled block runs to its end, its value is dropped",
-  )
-  fun blockThatIsToFinishRunsToItsEnd() =
-    virtually { v ->
+  fun finishOnCancelCompletesBlockAndDiscardsValue() =
+    runLockTest { env ->
       var done = false
       var value: Any? = null
       val caller =
         launch {
           value =
-            v.locker.withLock("a", options { finishOnCancel = true }) {
+            env.locker.withLock("a", options { finishOnCancel = true }) {
               launch { delay(1.minutes) }
               delay(2.minutes)
               done = true
@@ -245,22 +238,22 @@ class CoroutineCancelTest {
 
       caller.cancel()
       delay(2.minutes - 2.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       caller.join()
 
       assertThat(done).isTrue()
       assertThat(value).isNull()
-      assertThat(v.time.passed()).isEqualTo(2.minutes)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(2.minutes)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun blockThatIsToFinishDoesNotBeginAfterCancel() =
-    virtually { v ->
-      val holder = v.other.acquire("a", 1.hours)
+  fun finishOnCancelBlockDoesNotStartAfterCancel() =
+    runLockTest { env ->
+      val holder = env.other.acquire("a", 1.hours)
       val caller =
         launch {
-          v.locker.withLock(
+          env.locker.withLock(
             "a",
             options { finishOnCancel = true },
           ) { fail("the block ran") }
@@ -272,15 +265,15 @@ class CoroutineCancelTest {
       caller.join()
       delay(1.milliseconds)
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun lossCancelsABlockThatIsToFinish() =
-    virtually { v ->
+  fun lossCancelsBlockDespiteFinishOnCancel() =
+    runLockTest { env ->
       val caller =
         launch {
-          v.locker.withLock(
+          env.locker.withLock(
             "a",
             options { finishOnCancel = true },
           ) { awaitCancellation() }
@@ -288,13 +281,13 @@ class CoroutineCancelTest {
       delay(1.seconds)
 
       caller.cancel()
-      v.forceRelease("a")
+      env.forceRelease("a")
       caller.join()
 
-      assertThat(v.time.passed()).isLessThan(TTL)
+      assertThat(env.time.elapsed()).isLessThan(TTL)
       assertFailsWith<LockLostException> {
-        v.locker.withLock("b", options { finishOnCancel = true }) {
-          v.forceRelease("b")
+        env.locker.withLock("b", options { finishOnCancel = true }) {
+          env.forceRelease("b")
           awaitCancellation()
         }
       }

@@ -22,7 +22,6 @@ import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.supervisorScope
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import java.util.concurrent.atomic.AtomicBoolean
 import kotlin.test.assertFailsWith
@@ -35,12 +34,11 @@ import kotlin.time.toJavaDuration
 
 class CoroutinesOnRedisTest(
   server: RedisServer,
-) : LockerOnRedis(server) {
+) : RedisLockerFixture(server) {
   private val waiting = lockOptions(1.minutes) { waitAtMost = 30.seconds }
 
   @Test
-  @DisplayName("B121: a closed connection is a failure, not a cancellation")
-  fun troubleOfTheStoreIsNoCancellation() =
+  fun closedConnectionFailsCallerInsteadOfCancellingIt() =
     runBlocking<Unit> {
       FaultProxy.before(server).use { proxy ->
         val locker = locker(proxy.uri())
@@ -56,8 +54,8 @@ class CoroutinesOnRedisTest(
                 options { waitAtMost = 500.milliseconds },
               ) { }
             }
-          val trouble = assertFailsWith<LockStoreException> { caller.await() }
-          assertThat(trouble).isNotInstanceOf(CancellationException::class.java)
+          val error = assertFailsWith<LockStoreException> { caller.await() }
+          assertThat(error).isNotInstanceOf(CancellationException::class.java)
         }
         val job = launch { assertFailsWith<LockStoreException> { locker.tryAcquire("a", TTL) } }
         job.join()
@@ -66,8 +64,7 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  @DisplayName("B121: a locker that closes fails its callers, and cancels no job")
-  fun closingIsNoCancellation() =
+  fun closingLockerFailsCallersInsteadOfCancellingThem() =
     runBlocking<Unit> {
       val locker = locker()
       locker().acquire("held", 1.minutes)
@@ -85,7 +82,6 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  @DisplayName("B123: when withLock returns, the key is free at that moment")
   fun keyIsFreeWhenWithLockReturns() =
     runBlocking<Unit>(Dispatchers.IO) {
       FaultProxy.before(server).use { proxy ->
@@ -108,8 +104,7 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  @DisplayName("B31: no other caller has the lock while the block of a cancelled caller runs")
-  fun blockNeverRunsOnceAnotherHasTheLock() =
+  fun cancelledBlockEndsBeforeNextHolderStarts() =
     runBlocking<Unit>(Dispatchers.IO) {
       val locker = locker()
       val other = locker()
@@ -123,7 +118,7 @@ class CoroutinesOnRedisTest(
             locker.withLock(key, waiting) {
               running.set(true)
               started.complete(Unit)
-              spin(5.milliseconds) // and does not look whether it is cancelled
+              spin(5.milliseconds) // ignores the cancellation
               running.set(false)
             }
           }
@@ -149,7 +144,7 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  fun lostLockCancelsTheBlockAndJoinsIt() =
+  fun lossCancelsAndJoinsBlock() =
     runBlocking<Unit> {
       val locker = locker()
       var ended = false
@@ -173,7 +168,7 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  fun busyKeyIsNullOrAnErrorThatSaysWhenToTryAgain() =
+  fun busyKeyYieldsNullOrErrorWithRetryAfter() =
     runBlocking<Unit> {
       val locker = locker()
       val holder = locker().acquire(listOf("a", "b"), 1.minutes)
@@ -191,7 +186,7 @@ class CoroutinesOnRedisTest(
     }
 
   @Test
-  fun flowIsCollectedUnderTheLock() =
+  fun flowIsCollectedUnderLock() =
     runBlocking<Unit> {
       val rows =
         flow {

@@ -33,34 +33,34 @@ import kotlin.time.Duration.Companion.seconds
 
 class FlowWithLockTest {
   @Test
-  fun elementsArePassedOnUnderTheLockAndTheKeyIsFreeAfterwards() =
-    virtually { v ->
+  fun elementsAreEmittedUnderLockAndKeysAreReleased() =
+    runLockTest { env ->
       val seen = mutableListOf<Int>()
 
-      flowOf(1, 2, 3).withLock(v.locker, listOf("a", "b"), TTL).collect {
-        assertThat(v.isFree("a") || v.isFree("b")).isFalse()
+      flowOf(1, 2, 3).withLock(env.locker, listOf("a", "b"), TTL).collect {
+        assertThat(env.isFree("a") || env.isFree("b")).isFalse()
         seen += it
       }
 
       assertThat(seen).containsExactly(1, 2, 3)
-      assertThat(v.isFree("a") && v.isFree("b")).isTrue()
+      assertThat(env.isFree("a") && env.isFree("b")).isTrue()
     }
 
   @Test
-  fun eachCollectionTakesALockOfItsOwn() =
-    virtually { v ->
+  fun eachCollectionAcquiresItsOwnLock() =
+    runLockTest { env ->
       val tokens =
         flow {
           emit(currentCoroutineContext()[HeldLock]!!.lock.token())
-        }.withLock(v.locker, "a", TTL)
-      assertThat(v.isFree("a")).isTrue()
+        }.withLock(env.locker, "a", TTL)
+      assertThat(env.isFree("a")).isTrue()
 
       assertThat(tokens.first()).isNotEqualTo(tokens.first())
     }
 
   @Test
-  fun upstreamSeesTheLockAndTheCollectorItsOwnContext() =
-    virtually { v ->
+  fun upstreamSeesLockAndCollectorKeepsItsContext() =
+    runLockTest { env ->
       withContext(CoroutineName("collector")) {
         val upstream =
           flow {
@@ -71,12 +71,12 @@ class FlowWithLockTest {
             emit(2)
           }
 
-        upstream.withLock(v.locker, "a", options()).collect {
+        upstream.withLock(env.locker, "a", options()).collect {
           assertThat(currentCoroutineContext()[HeldLock]).isNull()
           assertThat(currentCoroutineContext()[CoroutineName]?.name).isEqualTo("collector")
         }
         upstream
-          .withLock(v.locker, "a", TTL)
+          .withLock(env.locker, "a", TTL)
           .flowOn(CoroutineName("collector"))
           .buffer(1)
           .map { it + 1 }
@@ -85,44 +85,44 @@ class FlowWithLockTest {
     }
 
   @Test
-  fun lockIsRefreshedWhileTheCollectorWorks() =
-    virtually { v ->
-      flowOf(1, 2).withLock(v.locker, "a", TTL).collect {
+  fun lockIsRefreshedWhileCollectorWorks() =
+    runLockTest { env ->
+      flowOf(1, 2).withLock(env.locker, "a", TTL).collect {
         delay(1.minutes)
-        assertThat(v.other.tryAcquire("a", TTL)).isNull()
+        assertThat(env.other.tryAcquire("a", TTL)).isNull()
       }
     }
 
   @Test
-  fun failureOfTheUpstreamIsTheOutcomeAndTheKeyIsFree() =
-    virtually { v ->
+  fun upstreamFailurePropagatesAndReleasesKey() =
+    runLockTest { env ->
       val failing =
         flow {
           emit(1)
           throw ArithmeticException()
         }
 
-      assertFailsWith<ArithmeticException> { failing.withLock(v.locker, "a", TTL).collect() }
+      assertFailsWith<ArithmeticException> { failing.withLock(env.locker, "a", TTL).collect() }
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
       assertThat(
-        failing.withLock(v.locker, "a", TTL).catch { emit(2) }.toList(),
+        failing.withLock(env.locker, "a", TTL).catch { emit(2) }.toList(),
       ).containsExactly(1, 2)
     }
 
   @Test
-  fun failureOfTheCollectorIsTheOutcomeAndTheKeyIsFree() =
-    virtually { v ->
+  fun collectorFailurePropagatesAndReleasesKey() =
+    runLockTest { env ->
       assertFailsWith<ArithmeticException> {
-        flowOf(1).withLock(v.locker, "a", TTL).collect { throw ArithmeticException() }
+        flowOf(1).withLock(env.locker, "a", TTL).collect { throw ArithmeticException() }
       }
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun keyIsFreeAtOnceAfterACollectionThatEndsEarly() =
-    virtually { v ->
+  fun earlyEndOfCollectionReleasesKeyImmediately() =
+    runLockTest { env ->
       val endless =
         flow {
           while (true) {
@@ -130,68 +130,68 @@ class FlowWithLockTest {
           }
         }
 
-      assertThat(endless.withLock(v.locker, "a", TTL).first()).isEqualTo(1)
-      assertThat(v.isFree("a")).isTrue()
-      assertThat(endless.withLock(v.locker, "a", TTL).take(2).toList()).hasSize(2)
-      assertThat(v.isFree("a")).isTrue()
-      assertThat(endless.take(2).withLock(v.locker, "a", TTL).toList()).hasSize(2)
-      assertThat(v.isFree("a")).isTrue()
-      assertThat(emptyFlow<Int>().withLock(v.locker, "a", TTL).toList()).isEmpty()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(endless.withLock(env.locker, "a", TTL).first()).isEqualTo(1)
+      assertThat(env.isFree("a")).isTrue()
+      assertThat(endless.withLock(env.locker, "a", TTL).take(2).toList()).hasSize(2)
+      assertThat(env.isFree("a")).isTrue()
+      assertThat(endless.take(2).withLock(env.locker, "a", TTL).toList()).hasSize(2)
+      assertThat(env.isFree("a")).isTrue()
+      assertThat(emptyFlow<Int>().withLock(env.locker, "a", TTL).toList()).isEmpty()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun cancelledCollectionWaitsForTheUpstream() =
-    virtually { v ->
-      val stubborn = flow<Int> { withContext(NonCancellable) { delay(1.minutes) } }
-      val collection = launch { stubborn.withLock(v.locker, "a", TTL).collect() }
+  fun cancelledCollectionKeepsLockUntilUpstreamEnds() =
+    runLockTest { env ->
+      val nonCancellable = flow<Int> { withContext(NonCancellable) { delay(1.minutes) } }
+      val collection = launch { nonCancellable.withLock(env.locker, "a", TTL).collect() }
       delay(1.seconds)
 
       collection.cancel()
       delay(58.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       collection.join()
 
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun lossCancelsTheUpstreamAndIsThrown() =
-    virtually { v ->
+  fun lossCancelsUpstreamAndIsThrown() =
+    runLockTest { env ->
       val loss =
         assertFailsWith<LockLostException> {
           flow<Int> {
-            v.forceRelease("a")
+            env.forceRelease("a")
             awaitCancellation()
-          }.withLock(v.locker, "a", TTL).collect()
+          }.withLock(env.locker, "a", TTL).collect()
         }
 
       assertThat(loss.suppressed).isEmpty()
     }
 
   @Test
-  fun lossCancelsTheCollectorThatWorksOnAnElement() =
-    virtually { v ->
+  fun lossCancelsCollectorDuringElement() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        flowOf(1).withLock(v.locker, "a", TTL).collect {
-          v.forceRelease("a")
+        flowOf(1).withLock(env.locker, "a", TTL).collect {
+          env.forceRelease("a")
           awaitCancellation()
         }
       }
     }
 
   @Test
-  fun elementPastTheDeadlineIsNotPassedOn() =
-    virtually { v ->
+  fun elementAfterDeadlineIsNotEmitted() =
+    runLockTest { env ->
       val seen = mutableListOf<Int>()
 
       val loss =
         assertFailsWith<LockLostException> {
           flow {
             emit(1)
-            v.time.pause(TTL)
+            env.time.pause(TTL)
             emit(2)
-          }.withLock(v.locker, "a", TTL).onEach { seen += it }.collect()
+          }.withLock(env.locker, "a", TTL).onEach { seen += it }.collect()
         }
 
       assertThat(seen).containsExactly(1)
@@ -199,30 +199,30 @@ class FlowWithLockTest {
     }
 
   @Test
-  fun completionPastTheDeadlineIsALoss() =
-    virtually { v ->
+  fun completionAfterDeadlineThrowsLoss() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        flow<Int> { v.time.pause(TTL) }.withLock(v.locker, "a", TTL).collect()
+        flow<Int> { env.time.pause(TTL) }.withLock(env.locker, "a", TTL).collect()
       }
     }
 
   @Test
-  fun upstreamIsNotCollectedWithoutTheLock() =
-    virtually { v ->
-      v.other.acquire("a", 1.hours)
+  fun upstreamIsNotCollectedWithoutLock() =
+    runLockTest { env ->
+      env.other.acquire("a", 1.hours)
 
       assertFailsWith<LockNotAcquiredException> {
-        flow<Int> { fail("collected") }.withLock(v.locker, "a", TTL).collect()
+        flow<Int> { fail("collected") }.withLock(env.locker, "a", TTL).collect()
       }
     }
 
   @Test
-  fun badInputFailsWhenTheFlowIsMade() =
-    virtually { v ->
+  fun invalidArgumentsAreRejectedEagerly() =
+    runLockTest { env ->
       val upstream: Flow<Int> = flowOf(1)
 
-      assertFailsWith<IllegalArgumentException> { upstream.withLock(v.locker, "", TTL) }
-      assertFailsWith<IllegalArgumentException> { upstream.withLock(v.locker, emptyList(), TTL) }
-      assertFailsWith<IllegalArgumentException> { upstream.withLock(v.locker, "a", -TTL) }
+      assertFailsWith<IllegalArgumentException> { upstream.withLock(env.locker, "", TTL) }
+      assertFailsWith<IllegalArgumentException> { upstream.withLock(env.locker, emptyList(), TTL) }
+      assertFailsWith<IllegalArgumentException> { upstream.withLock(env.locker, "a", -TTL) }
     }
 }

@@ -47,7 +47,7 @@ class LockOptionsBuilderTest {
     LockOptions::class.java.methods.filter {
       it.returnType == LockOptions::class.java &&
         it.name != "of" &&
-        it.name != "shared" // another name of some permits
+        it.name != "shared" // shared is an alias for unlimited permits
     }
 
   @Test
@@ -78,7 +78,7 @@ class LockOptionsBuilderTest {
   }
 
   @Test
-  fun sharedIsAnyNumberOfPermits() {
+  fun sharedMeansUnlimitedPermits() {
     val readers = lockOptions(TTL) { shared = true }
 
     assertThat(readers.permits()).isEqualTo(LockOptions.UNLIMITED)
@@ -86,7 +86,7 @@ class LockOptionsBuilderTest {
   }
 
   @Test
-  fun optionsThatOthersStartFromStayAsTheyAre() {
+  fun baseOptionsAreNotModified() {
     val template = lockOptions(TTL) { fenced = true }
 
     val changed = lockOptions(template) { metadata = "m" }
@@ -102,7 +102,7 @@ class LockOptionsBuilderTest {
   }
 
   @Test
-  fun valuesOutOfRangeAreRefusedAtTheAssignment() {
+  fun invalidValuesAreRejected() {
     for (bad in listOf(
       Duration.ZERO,
       -TTL,
@@ -111,8 +111,8 @@ class LockOptionsBuilderTest {
       366.days,
       9.milliseconds,
     )) {
-      val complaint = assertFailsWith<IllegalArgumentException> { lockOptions(bad) }
-      assertThat(complaint).hasMessageStartingWith("ttl must be between 10 ms and 365 days, was PT")
+      val error = assertFailsWith<IllegalArgumentException> { lockOptions(bad) }
+      assertThat(error).hasMessageStartingWith("ttl must be between 10 ms and 365 days, was PT")
     }
     assertFailsWith<IllegalArgumentException> { lockOptions(TTL) { token = "short" } }
     assertFailsWith<IllegalArgumentException> { lockOptions(TTL) { token = null } }

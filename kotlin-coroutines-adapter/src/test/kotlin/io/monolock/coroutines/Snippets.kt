@@ -44,11 +44,11 @@ import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
-/** The code that documents and KDoc show, run; a test of the core compares the texts. */
+/** Runs the examples of the manual and the KDoc. A test in core checks that the texts match. */
 @OptIn(ExperimentalCoroutinesApi::class)
 class Snippets(
   server: RedisServer,
-) : LockerOnRedis(server) {
+) : RedisLockerFixture(server) {
   private val locker = locker()
   private val reactive = locker.reactive
   private val rows = flowOf("1", "2")
@@ -66,7 +66,7 @@ class Snippets(
   private fun reserve(item: String) = assertThat(item).isNotEmpty()
 
   @Test
-  fun firstSteps() {
+  fun quickStartRunsBlockUnderLock() {
     val uri = RedisURI.create(server.uri())
     runBlocking<Unit> {
       val client = RedisClient.create()
@@ -81,7 +81,7 @@ class Snippets(
   }
 
   @Test
-  fun scope() =
+  fun multiKeyScopeReleasesAllKeys() =
     runBlocking<Unit> {
       locker.withLock(listOf("stock:7", "order:42"), ttl = 10.seconds) { lock ->
         launch { reserve("stock:7") }
@@ -92,7 +92,7 @@ class Snippets(
     }
 
   @Test
-  fun optionsOfACall() =
+  fun perCallOptionsEnableFencing() =
     runBlocking<Unit> {
       val options = lockOptions(from = locker.reactive.defaults()) { fenced = true }
       val receipt =
@@ -104,7 +104,7 @@ class Snippets(
     }
 
   @Test
-  fun reactiveLocker() {
+  fun reactiveLockerOffersSuspendingWithLock() {
     val locker = reactive
     runBlocking<Unit> {
       val receipt = locker.withLock("order:42", 10.seconds) { charge("order:42") }
@@ -140,7 +140,7 @@ class Snippets(
     }
 
   @Test
-  fun twoProcesses() =
+  fun lockersOnSharedStoreExcludeEachOther() =
     runTest {
       val store = InMemoryLockStore.create(testScheduler.asReactorScheduler())
       val here = virtualLocker(store).suspending()
@@ -152,13 +152,13 @@ class Snippets(
     }
 
   @Test
-  fun declared() =
+  fun serviceUsesInjectedLocker() =
     runBlocking<Unit> {
       assertThat(Orders(locker).pay(42)).isEqualTo("order:42")
     }
 
   @Test
-  fun atOnce() =
+  fun tryWithLockRunsBlockWhenKeyIsFree() =
     runBlocking<Unit> {
       var reports = 0
       val report = { reports++ }
@@ -168,13 +168,13 @@ class Snippets(
     }
 
   @Test
-  fun onOneInstance() =
+  fun leaderLoopResumesAfterLoss() =
     runTest {
       val locker = virtualLocker().suspending()
-      var turns = 0
+      var terms = 0
 
       suspend fun project() {
-        turns++
+        terms++
         delay(1.days)
       }
 
@@ -194,12 +194,12 @@ class Snippets(
       delay(1.minutes)
       instance.cancelAndJoin()
 
-      assertThat(turns).isEqualTo(2)
+      assertThat(terms).isEqualTo(2)
       assertThat(locker.tryAcquire("projection")).isNotNull()
     }
 
   @Test
-  fun mutex() =
+  fun mutexRunsBlockAndReleasesKey() =
     runBlocking<Unit> {
       val mutex = locker.mutex("order:42")
       val receipt = mutex.withLock { charge("order:42") }
@@ -209,7 +209,7 @@ class Snippets(
     }
 
   @Test
-  fun options() {
+  fun lockOptionsDslSetsOptions() {
     val options =
       lockOptions(ttl = 30.seconds) {
         waitAtMost = 2.seconds
@@ -224,7 +224,7 @@ class Snippets(
   }
 
   @Test
-  fun inTheHand() =
+  fun manuallyManagedLockIsReleased() =
     runBlocking<Unit> {
       val lock = locker.acquire("report", ttl = 30.seconds) { fenced = true }
       try {
@@ -238,7 +238,7 @@ class Snippets(
     }
 
   @Test
-  fun once() =
+  fun secondTryAcquireReturnsNull() =
     runBlocking<Unit> {
       val lock = locker.tryAcquire("nightly", ttl = 30.seconds)
 
@@ -247,7 +247,7 @@ class Snippets(
     }
 
   @Test
-  fun limitedWait() =
+  fun acquireAcceptsWaitAtMost() =
     runBlocking<Unit> {
       locker.withLock("warm-up") { }
       val lock = locker.acquire("report") { waitAtMost = 2.seconds }
@@ -256,7 +256,7 @@ class Snippets(
     }
 
   @Test
-  fun flows() =
+  fun flowIsCollectedUnderLock() =
     runBlocking<Unit> {
       val exported: Flow<String> = rows.withLock(locker, "export", 30.seconds)
 
@@ -264,7 +264,7 @@ class Snippets(
     }
 
   @Test
-  fun heldLock() =
+  fun heldLockIsVisibleInCalledFunctions() =
     runBlocking<Unit> {
       val fenced = lockOptions(30.seconds) { this.fenced = true }
       locker.withLock("order:42", fenced) {
@@ -284,7 +284,7 @@ class Snippets(
   }
 
   @Test
-  fun meetingReactor() =
+  fun locksAreSharedWithReactorOperators() =
     runBlocking<Unit> {
       val debit = Mono.just("debited")
       locker.withLock("order:42") {
@@ -301,7 +301,7 @@ class Snippets(
     }
 
   @Test
-  fun reentrancy() =
+  fun reentrantLockerAllowsNesting() =
     runBlocking<Unit> {
       val reentrant = ReentrantLocker.wrap(locker.reactive).suspending()
       reentrant.withLock("order:42") {
@@ -312,7 +312,7 @@ class Snippets(
     }
 
   @Test
-  fun errors() =
+  fun busyLockIsCaughtWithRetryAfter() =
     runBlocking<Unit> {
       locker.acquire("order:42", 30.seconds)
       val options = lockOptions(ttl = 30.seconds) { waitAtMost = Duration.ZERO }

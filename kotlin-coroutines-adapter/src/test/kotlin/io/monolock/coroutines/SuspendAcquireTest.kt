@@ -15,7 +15,6 @@ import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.test.runTest
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import reactor.core.publisher.Sinks
@@ -28,37 +27,37 @@ import kotlin.time.toJavaDuration
 
 class SuspendAcquireTest {
   @Test
-  fun tryAcquireIsNullWhenAnotherHolderHasTheKey() =
-    virtually { v ->
-      val holder = v.other.acquire("a", TTL)
+  fun tryAcquireReturnsNullWhenKeyIsBusy() =
+    runLockTest { env ->
+      val holder = env.other.acquire("a", TTL)
 
-      assertThat(v.locker.tryAcquire("a", TTL)).isNull()
-      assertThat(v.locker.tryAcquire(listOf("a", "b"), TTL)).isNull()
-      assertThat(v.locker.tryAcquire("a", options())).isNull()
-      assertThat(v.locker.tryAcquire(listOf("b", "a"), options())).isNull()
+      assertThat(env.locker.tryAcquire("a", TTL)).isNull()
+      assertThat(env.locker.tryAcquire(listOf("a", "b"), TTL)).isNull()
+      assertThat(env.locker.tryAcquire("a", options())).isNull()
+      assertThat(env.locker.tryAcquire(listOf("b", "a"), options())).isNull()
 
       holder.releaseAndJoin()
-      assertThat(v.locker.tryAcquire("a", TTL)).isNotNull()
+      assertThat(env.locker.tryAcquire("a", TTL)).isNotNull()
     }
 
   @Test
-  fun acquireWaitsForTheHolder() =
-    virtually { v ->
-      v.other.acquire("a", TTL)
+  fun acquireWaitsForHolder() =
+    runLockTest { env ->
+      env.other.acquire("a", TTL)
 
-      val lock = v.locker.acquire("a", TTL)
+      val lock = env.locker.acquire("a", TTL)
 
-      assertThat(v.time.passed()).isBetween(TTL, TTL + 1.seconds)
+      assertThat(env.time.elapsed()).isBetween(TTL, TTL + 1.seconds)
       assertThat(lock.keys()).containsExactly("a")
       assertThat(lock.isValid).isTrue()
     }
 
   @Test
-  fun releaseGivesWhetherTheLockWasOurs() =
-    virtually { v ->
-      val lock = v.locker.acquire(listOf("a", "b"), TTL)
-      val lost = v.locker.acquire("c", TTL)
-      v.forceRelease("c")
+  fun releaseReturnsWhetherLockWasStillHeld() =
+    runLockTest { env ->
+      val lock = env.locker.acquire(listOf("a", "b"), TTL)
+      val lost = env.locker.acquire("c", TTL)
+      env.forceRelease("c")
 
       assertThat(lock.releaseAndJoin()).isTrue()
       assertThat(lock.releaseAndJoin()).isTrue()
@@ -66,9 +65,9 @@ class SuspendAcquireTest {
     }
 
   @Test
-  fun extendHoldsForAtLeastTheTtl() =
-    virtually { v ->
-      val lock = v.locker.acquire("a", TTL)
+  fun extendSetsTtlAndReportsLoss() =
+    runLockTest { env ->
+      val lock = env.locker.acquire("a", TTL)
 
       lock.extend(1.minutes)
 
@@ -76,26 +75,25 @@ class SuspendAcquireTest {
         lock.remaining(),
       ).isBetween(59.seconds.toJavaDuration(), 60.seconds.toJavaDuration())
       assertFailsWith<IllegalArgumentException> { lock.extend(0.seconds) }
-      v.forceRelease("a")
+      env.forceRelease("a")
       assertFailsWith<LockLostException> { lock.extend(1.minutes) }
     }
 
   @Test
-  @DisplayName("all four kinds of errors arrive as themselves, not as copies")
-  fun errorsArriveAsThemselves() =
-    virtually { v ->
-      v.other.acquire("a", 1.hours)
-      val busy = assertFailsWith<LockNotAcquiredException> { v.locker.acquire("a", TTL) }
-      val own = v.locker.acquire("b", TTL)
-      v.forceRelease("b")
-      val lost = assertFailsWith<LockLostException> { own.extend(TTL) }
+  fun lockExceptionsAreThrownWithoutCopying() =
+    runLockTest { env ->
+      env.other.acquire("a", 1.hours)
+      val busy = assertFailsWith<LockNotAcquiredException> { env.locker.acquire("a", TTL) }
+      val held = env.locker.acquire("b", TTL)
+      env.forceRelease("b")
+      val lost = assertFailsWith<LockLostException> { held.extend(TTL) }
       val failure = StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null)
-      v.store.onAcquire = { Mono.error<Any>(failure) }
-      val broken = assertFailsWith<LockStoreException> { v.locker.tryAcquire("c", TTL) }
-      v.locker.reactive
+      env.store.onAcquire = { Mono.error<Any>(failure) }
+      val broken = assertFailsWith<LockStoreException> { env.locker.tryAcquire("c", TTL) }
+      env.locker.reactive
         .close()
         .awaitSingleOrNull()
-      val closed = assertFailsWith<LockerClosedException> { v.locker.acquire("d", TTL) }
+      val closed = assertFailsWith<LockerClosedException> { env.locker.acquire("d", TTL) }
 
       assertThat(listOf(busy, lost, closed)).allMatch { it.cause == null }
       assertThat(broken.cause).isSameAs(failure)
@@ -104,51 +102,48 @@ class SuspendAcquireTest {
     }
 
   @Test
-  @DisplayName(
-    "B122: a lock that is granted but not dispatched yet is freed when the job is cancelled",
-  )
-  fun grantIsNotLostBetweenResumeAndDispatch() {
-    for (taking in waysToTake()) {
-      assertThat(keyIsFreeAfterAGrantThatIsNotDispatched(options(), taking)).isTrue()
+  fun undispatchedGrantIsReleasedOnCancel() {
+    for (acquisition in acquisitionCalls()) {
+      assertThat(isKeyFreeAfterCancellingUndispatchedGrant(options(), acquisition)).isTrue()
     }
   }
 
   @Test
-  @DisplayName("B122: with a token of the caller's it is left to its ttl, as others may hold it")
-  fun grantOfAKnownTokenIsLeftToItsTtl() {
+  fun undispatchedGrantWithSuppliedTokenIsLeftToExpire() {
+    // Other callers may hold the lock with the same token.
     val known = options { token = "a".repeat(22) }
 
-    for (taking in waysToTake()) {
-      assertThat(keyIsFreeAfterAGrantThatIsNotDispatched(known, taking)).isFalse()
+    for (acquisition in acquisitionCalls()) {
+      assertThat(isKeyFreeAfterCancellingUndispatchedGrant(known, acquisition)).isFalse()
     }
   }
 
-  private fun waysToTake(): List<suspend (SuspendingLocker, LockOptions) -> Any?> =
+  private fun acquisitionCalls(): List<suspend (SuspendingLocker, LockOptions) -> Any?> =
     listOf(
       { locker, options -> locker.acquire("a", options) },
       { locker, options -> locker.tryAcquire("a", options) },
       { locker, options -> locker.withLock("a", options) { error("the block ran") } },
     )
 
-  private fun keyIsFreeAfterAGrantThatIsNotDispatched(
+  private fun isKeyFreeAfterCancellingUndispatchedGrant(
     options: LockOptions,
-    taking: suspend (SuspendingLocker, LockOptions) -> Any?,
+    acquisition: suspend (SuspendingLocker, LockOptions) -> Any?,
   ): Boolean {
     val time = VirtualTimeScheduler.create()
-    val store = TroubledStore(InMemoryLockStore.create(time))
+    val store = InterceptingStore(InMemoryLockStore.create(time))
     val builder = ReactiveLocker.builder(store).timer(time).publishOn(time)
     val locker = builder.build().suspending()
-    val letThrough = Sinks.empty<Any>()
-    store.onAcquire = { call -> call.delayUntil { letThrough.asMono() } }
+    val reply = Sinks.empty<Any>()
+    store.onAcquire = { call -> call.delayUntil { reply.asMono() } }
     var lock: Any? = null
     runTest {
-      val taker = launch { lock = taking(locker, options) }
+      val caller = launch { lock = acquisition(locker, options) }
       testScheduler.runCurrent()
-      letThrough.tryEmitEmpty()
+      reply.tryEmitEmpty()
       time.advanceTime()
       assertThat(locker.reactive.activity().map { it.state })
         .containsExactly(LockActivity.State.HELD)
-      taker.cancel()
+      caller.cancel()
     }
     time.advanceTime()
     assertThat(lock).isNull()

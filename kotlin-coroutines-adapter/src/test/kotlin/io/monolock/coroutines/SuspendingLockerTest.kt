@@ -17,7 +17,6 @@ import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import kotlin.test.assertFailsWith
@@ -31,9 +30,9 @@ import kotlin.time.toKotlinDuration
 
 class SuspendingLockerTest {
   @Test
-  fun withoutOptionsTheDefaultsOfTheLockerCount() =
-    virtually { v ->
-      val locker = lockerWithDefaults(v)
+  fun lockerDefaultsApplyWithoutOptions() =
+    runLockTest { env ->
+      val locker = lockerWithDefaults(env)
 
       locker.withLock("a") { lock -> assertHasDefaults(lock) }
       locker.tryWithLock("a") { lock -> assertHasDefaults(lock) }
@@ -45,19 +44,19 @@ class SuspendingLockerTest {
 
   @Test
   fun listIsForwardedThroughWrappers() =
-    virtually { v ->
-      v.locker.acquire(listOf("order:1", "stock:1"))
+    runLockTest { env ->
+      env.locker.acquire(listOf("order:1", "stock:1"))
 
-      val wrapped = ReentrantLocker.wrap(v.other.reactive).suspending()
+      val wrapped = ReentrantLocker.wrap(env.other.reactive).suspending()
 
       assertThat(wrapped.list("order:").single().key).isEqualTo("order:1")
     }
 
-  private fun lockerWithDefaults(v: TestScopeLocker): SuspendingLocker =
+  private fun lockerWithDefaults(env: TestScopeLocker): SuspendingLocker =
     ReactiveLocker
-      .builder(v.store.store)
-      .timer(v.time)
-      .publishOn(v.time)
+      .builder(env.store.store)
+      .timer(env.time)
+      .publishOn(env.time)
       .defaults(lockOptions(1.hours) { fenced = true })
       .build()
       .suspending()
@@ -68,97 +67,96 @@ class SuspendingLockerTest {
   }
 
   @Test
-  fun tryWithLockGivesTheValueOfTheBlockAndFreesTheKey() =
-    virtually { v ->
+  fun tryWithLockReturnsBlockValueAndReleasesKey() =
+    runLockTest { env ->
       val value =
-        v.locker.tryWithLock("a") {
-          assertThat(v.isFree("a")).isFalse()
+        env.locker.tryWithLock("a") {
+          assertThat(env.isFree("a")).isFalse()
           "done"
         }
 
       assertThat(value).isEqualTo("done")
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun tryWithLockIsNullAtOnceWhenAnotherHolderHasAKey() =
-    virtually { v ->
-      v.other.acquire("a", 1.hours)
-      val patient = options { waitAtMost = 1.hours }
+  fun tryWithLockReturnsNullImmediatelyWhenKeyIsBusy() =
+    runLockTest { env ->
+      env.other.acquire("a", 1.hours)
+      val longWait = options { waitAtMost = 1.hours }
 
       val values =
         listOf<Any?>(
-          v.locker.tryWithLock("a") { fail("the block ran") },
-          v.locker.tryWithLock("a", patient) { fail("the block ran") },
-          v.locker.tryWithLock(listOf("b", "a"), TTL) { fail("the block ran") },
-          v.locker.mutex("a", patient).tryWithLock { fail("the block ran") },
+          env.locker.tryWithLock("a") { fail("the block ran") },
+          env.locker.tryWithLock("a", longWait) { fail("the block ran") },
+          env.locker.tryWithLock(listOf("b", "a"), TTL) { fail("the block ran") },
+          env.locker.mutex("a", longWait).tryWithLock { fail("the block ran") },
         )
 
       assertThat(values).hasSize(4).containsOnlyNulls()
-      assertThat(v.time.passed()).isEqualTo(Duration.ZERO)
-      assertThat(v.isFree("b")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(Duration.ZERO)
+      assertThat(env.isFree("b")).isTrue()
     }
 
   @Test
-  fun lockIsRefreshedWhileABlockRunsThatHadItAtOnce() =
-    virtually { v ->
-      val block = launch { v.locker.tryWithLock("a", TTL) { delay(5.minutes) } }
+  fun tryWithLockRefreshesLockWhileBlockRuns() =
+    runLockTest { env ->
+      val block = launch { env.locker.tryWithLock("a", TTL) { delay(5.minutes) } }
 
       delay(5.minutes - 1.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       block.join()
 
       assertThat(block.isCancelled).isFalse()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  @DisplayName("G4: a cancelled caller waits for a block that had its lock at once")
-  fun cancelledTryWithLockKeepsTheLockUntilTheBlockHasEnded() =
-    virtually { v ->
+  fun cancelledTryWithLockKeepsLockUntilBlockEnds() =
+    runLockTest { env ->
       val caller =
         launch {
-          v.locker.tryWithLock("a", TTL) { withContext(NonCancellable) { delay(1.minutes) } }
+          env.locker.tryWithLock("a", TTL) { withContext(NonCancellable) { delay(1.minutes) } }
         }
       delay(1.seconds)
 
       caller.cancel()
       delay(58.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       caller.join()
 
-      assertThat(v.time.passed()).isEqualTo(1.minutes)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(1.minutes)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  @DisplayName("G5: a loss cancels a block that had its lock at once, and is thrown, not null")
-  fun lossIsThrownByTryWithLock() =
-    virtually { v ->
+  fun tryWithLockThrowsLossInsteadOfReturningNull() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        v.locker.tryWithLock("a", TTL) {
-          v.forceRelease("a")
+        env.locker.tryWithLock("a", TTL) {
+          env.forceRelease("a")
           awaitCancellation()
         }
       }
     }
 
   @Test
-  fun troubleIsThrownByTryWithLock() =
-    virtually { v ->
-      v.store.onAcquire =
+  fun tryWithLockThrowsStoreAndClosedErrors() =
+    runLockTest { env ->
+      env.store.onAcquire =
         { Mono.error<Any>(StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "no", null)) }
-      assertFailsWith<LockStoreException> { v.locker.tryWithLock("a") { } }
-      v.locker.reactive
+      assertFailsWith<LockStoreException> { env.locker.tryWithLock("a") { } }
+      env.locker.reactive
         .close()
         .awaitSingleOrNull()
-      assertFailsWith<LockerClosedException> { v.locker.tryWithLock("a") { } }
+      assertFailsWith<LockerClosedException> { env.locker.tryWithLock("a") { } }
     }
 
   @Test
-  fun blocksOfMutexesOfTheSameKeyExcludeEachOther() =
-    virtually { v ->
-      val mutexes = listOf(v.locker.mutex("a", TTL), v.locker.mutex("a", TTL), v.other.mutex("a"))
+  fun mutexesOnSameKeyExcludeEachOther() =
+    runLockTest { env ->
+      val mutexes =
+        listOf(env.locker.mutex("a", TTL), env.locker.mutex("a", TTL), env.other.mutex("a"))
       var inside = 0
       val jobs =
         mutexes.map { mutex ->
@@ -176,26 +174,26 @@ class SuspendingLockerTest {
       jobs.forEach { it.join() }
 
       assertThat(jobs).noneMatch { it.isCancelled }
-      assertThat(v.time.passed()).isGreaterThanOrEqualTo(900.milliseconds)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isGreaterThanOrEqualTo(900.milliseconds)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun mutexOfSeveralKeysTakesThemTogether() =
-    virtually { v ->
-      val keys = v.locker.mutex(listOf("b", "a")).withLock { it.keys() }
-      val attempt = v.locker.mutex(listOf("b", "a"), TTL).tryWithLock { it.keys() }
+  fun multiKeyMutexAcquiresAllKeys() =
+    runLockTest { env ->
+      val keys = env.locker.mutex(listOf("b", "a")).withLock { it.keys() }
+      val attempt = env.locker.mutex(listOf("b", "a"), TTL).tryWithLock { it.keys() }
 
       assertThat(keys).containsExactly("a", "b").isEqualTo(attempt)
-      assertThat(v.isFree("a") && v.isFree("b")).isTrue()
+      assertThat(env.isFree("a") && env.isFree("b")).isTrue()
     }
 
   @Test
-  fun mutexOfABadKeyIsRefusedWhenItIsMade() =
-    virtually { v ->
-      assertFailsWith<IllegalArgumentException> { v.locker.mutex("") }
-      assertFailsWith<IllegalArgumentException> { v.locker.mutex(emptyList()) }
-      assertFailsWith<IllegalArgumentException> { v.locker.mutex("a", Duration.ZERO) }
-      assertThat(v.store.calls).isZero()
+  fun invalidMutexArgumentsAreRejectedEagerly() =
+    runLockTest { env ->
+      assertFailsWith<IllegalArgumentException> { env.locker.mutex("") }
+      assertFailsWith<IllegalArgumentException> { env.locker.mutex(emptyList()) }
+      assertFailsWith<IllegalArgumentException> { env.locker.mutex("a", Duration.ZERO) }
+      assertThat(env.store.calls).isZero()
     }
 }

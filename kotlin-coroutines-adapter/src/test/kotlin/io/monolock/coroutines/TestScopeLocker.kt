@@ -15,12 +15,12 @@ import kotlin.time.Duration.Companion.seconds
 
 internal val TTL = 9.seconds
 
-/** A locker in the virtual time of a test, over keys in memory. */
+/** A locker over an in-memory store that runs in the virtual time of a test. */
 internal class TestScopeLocker(
   test: TestScope,
 ) {
   val time = VirtualTime(test)
-  val store = TroubledStore(InMemoryLockStore.create(time))
+  val store = InterceptingStore(InMemoryLockStore.create(time))
   val locker: SuspendingLocker =
     ReactiveLocker
       .builder(store)
@@ -29,7 +29,7 @@ internal class TestScopeLocker(
       .build()
       .suspending()
 
-  /** Another locker over the same keys, as another process would be. */
+  /** A second locker on the same store, which stands for another process. */
   val other: SuspendingLocker =
     ReactiveLocker
       .builder(store.store)
@@ -40,14 +40,14 @@ internal class TestScopeLocker(
 
   suspend fun isFree(key: String): Boolean = store.inspect(key).awaitSingleOrNull() == null
 
-  /** Frees the key under its holder, as a deletion of the key would. */
+  /** Takes the key away from its holder, as a deletion in Redis would. */
   suspend fun forceRelease(key: String) {
     store.forceRelease(key).awaitSingleOrNull()
   }
 }
 
-/** A test in virtual time. */
-internal fun virtually(test: suspend TestScope.(TestScopeLocker) -> Unit) =
+/** Runs a test with a [TestScopeLocker]. */
+internal fun runLockTest(test: suspend TestScope.(TestScopeLocker) -> Unit) =
   runTest { test(TestScopeLocker(this)) }
 
 internal fun options(
@@ -55,11 +55,11 @@ internal fun options(
   },
 ): LockOptions = lockOptions(TTL, settings)
 
-/** What was thrown: in tests coroutines throw a copy with a better stack trace, and it as cause. */
+/** Unwraps the copy that coroutine stack trace recovery throws in tests. */
 internal fun Throwable.original(): Throwable = cause?.takeIf { it::class == this::class } ?: this
 
-/** Puts what a test sets around the calls of the store. */
-internal class TroubledStore(
+/** Counts store calls and lets a test intercept them. */
+internal class InterceptingStore(
   val store: LockStore,
 ) : LockStore by store {
   var calls = 0

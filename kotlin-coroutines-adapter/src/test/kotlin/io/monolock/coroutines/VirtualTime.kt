@@ -14,23 +14,23 @@ import java.util.concurrent.TimeUnit.NANOSECONDS
 import kotlin.time.Duration
 import kotlin.time.Duration.Companion.milliseconds
 
-/** The virtual time of a test as clock, timer and thread of a locker, whose process may pause. */
+/** A locker's clock, timer and thread in the virtual time of a test. Can simulate a pause. */
 internal class VirtualTime(
   private val test: TestScope,
 ) : Scheduler {
   private val time = test.testScheduler.asReactorScheduler()
   private var paused = Duration.ZERO
 
-  /** The clock goes on while no timer runs, as when a process is suspended. */
+  /** Advances the clock without running timers, as when a process is suspended. */
   fun pause(time: Duration) {
     paused += time
   }
 
-  /** How much time has passed since the test began. */
-  fun passed(): Duration = test.currentTime.milliseconds
+  /** Returns the virtual time since the start of the test. */
+  fun elapsed(): Duration = test.currentTime.milliseconds
 
   override fun now(unit: TimeUnit): Long =
-    unit.convert((passed() + paused).inWholeNanoseconds, NANOSECONDS)
+    unit.convert((elapsed() + paused).inWholeNanoseconds, NANOSECONDS)
 
   override fun schedule(task: Runnable): Disposable = time.schedule(task)
 

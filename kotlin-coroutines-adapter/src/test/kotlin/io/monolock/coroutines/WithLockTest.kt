@@ -11,7 +11,6 @@ import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.MethodSource
@@ -26,50 +25,50 @@ import kotlin.time.toJavaDuration
 
 class WithLockTest {
   @Test
-  fun valueOfTheBlockIsTheResultAndTheKeyIsFree() =
-    virtually { v ->
+  fun blockValueIsReturnedAndKeyIsReleased() =
+    runLockTest { env ->
       val value =
-        v.locker.withLock("a", TTL) { lock ->
+        env.locker.withLock("a", TTL) { lock ->
           assertThat(lock.isValid).isTrue()
-          assertThat(v.isFree("a")).isFalse()
+          assertThat(env.isFree("a")).isFalse()
           "done"
         }
 
       assertThat(value).isEqualTo("done")
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun failureOfTheBlockIsTheResultAndTheKeyIsFree() =
-    virtually { v ->
-      val own = Exception("own")
+  fun blockFailureIsThrownAndKeyIsReleased() =
+    runLockTest { env ->
+      val thrown = Exception("own")
 
-      val failure = assertFailsWith<Exception> { v.locker.withLock("a", TTL) { throw own } }
+      val failure = assertFailsWith<Exception> { env.locker.withLock("a", TTL) { throw thrown } }
 
-      assertThat(failure.original()).isSameAs(own)
+      assertThat(failure.original()).isSameAs(thrown)
       assertThat(failure.suppressed).isEmpty()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun severalKeysAreTakenTogether() =
-    virtually { v ->
-      v.locker.withLock(listOf("b", "a"), TTL) { lock ->
+  fun multipleKeysAreAcquiredTogether() =
+    runLockTest { env ->
+      env.locker.withLock(listOf("b", "a"), TTL) { lock ->
         assertThat(lock.keys()).containsExactly("a", "b")
-        assertThat(v.isFree("a") || v.isFree("b")).isFalse()
+        assertThat(env.isFree("a") || env.isFree("b")).isFalse()
       }
 
-      assertThat(v.isFree("a") && v.isFree("b")).isTrue()
+      assertThat(env.isFree("a") && env.isFree("b")).isTrue()
     }
 
   @Test
-  fun ttlReplacesThatOfTheDefaultsAndNothingElse() =
-    virtually { v ->
+  fun ttlArgumentOverridesOnlyDefaultTtl() =
+    runLockTest { env ->
       val locker =
         ReactiveLocker
-          .builder(v.store.store)
-          .timer(v.time)
-          .publishOn(v.time)
+          .builder(env.store.store)
+          .timer(env.time)
+          .publishOn(env.time)
           .defaults(lockOptions(1.hours) { fenced = true })
           .build()
           .suspending()
@@ -87,54 +86,53 @@ class WithLockTest {
     }
 
   @Test
-  fun lockIsRefreshedWhileTheBlockRuns() =
-    virtually { v ->
-      val block = launch { v.locker.withLock("a", TTL) { delay(5.minutes) } }
+  fun lockIsRefreshedWhileBlockRuns() =
+    runLockTest { env ->
+      val block = launch { env.locker.withLock("a", TTL) { delay(5.minutes) } }
 
       delay(5.minutes - 1.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       block.join()
 
       assertThat(block.isCancelled).isFalse()
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun childrenAreJoinedBeforeTheRelease() =
-    virtually { v ->
-      val block = launch { v.locker.withLock("a", TTL) { launch { delay(1.minutes) } } }
+  fun childrenAreJoinedBeforeRelease() =
+    runLockTest { env ->
+      val block = launch { env.locker.withLock("a", TTL) { launch { delay(1.minutes) } } }
 
       delay(59.seconds)
-      assertThat(v.other.tryAcquire("a", TTL)).isNull()
+      assertThat(env.other.tryAcquire("a", TTL)).isNull()
       block.join()
 
-      assertThat(v.time.passed()).isGreaterThanOrEqualTo(1.minutes)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isGreaterThanOrEqualTo(1.minutes)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun failureOfAChildIsTheResultAndTheKeyIsFree() =
-    virtually { v ->
+  fun childFailureIsThrownAndKeyIsReleased() =
+    runLockTest { env ->
       assertFailsWith<ArithmeticException> {
-        v.locker.withLock("a", TTL) {
+        env.locker.withLock("a", TTL) {
           launch { throw ArithmeticException() }
           delay(1.hours)
         }
       }
 
-      assertThat(v.time.passed()).isEqualTo(Duration.ZERO)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(Duration.ZERO)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @ParameterizedTest
   @MethodSource("fatal")
-  @DisplayName("B124: a fatal error in the block arrives, and the key is free")
-  fun fatalErrorFreesTheKey(fatal: Throwable) =
-    virtually { v ->
-      val failure = assertFailsWith<Throwable> { v.locker.withLock("a", TTL) { throw fatal } }
+  fun fatalErrorIsThrownAndKeyIsReleased(fatal: Throwable) =
+    runLockTest { env ->
+      val failure = assertFailsWith<Throwable> { env.locker.withLock("a", TTL) { throw fatal } }
       val later =
         assertFailsWith<Throwable> {
-          v.locker.withLock("b", TTL) {
+          env.locker.withLock("b", TTL) {
             delay(1.seconds)
             throw fatal
           }
@@ -142,16 +140,16 @@ class WithLockTest {
 
       assertThat(failure.original()).isSameAs(fatal)
       assertThat(later.original()).isSameAs(fatal)
-      assertThat(v.isFree("a") && v.isFree("b")).isTrue()
+      assertThat(env.isFree("a") && env.isFree("b")).isTrue()
     }
 
   @Test
-  fun blockMayReleaseItsLockAndGoOn() =
-    virtually { v ->
+  fun blockCanReleaseEarlyAndContinue() =
+    runLockTest { env ->
       val value =
-        v.locker.withLock("a", TTL) { lock ->
+        env.locker.withLock("a", TTL) { lock ->
           assertThat(lock.releaseAndJoin()).isTrue()
-          assertThat(v.isFree("a")).isTrue()
+          assertThat(env.isFree("a")).isTrue()
           delay(1.minutes)
           "done"
         }
@@ -160,9 +158,9 @@ class WithLockTest {
     }
 
   @Test
-  fun lockOfTheBlockCanBeExtended() =
-    virtually { v ->
-      v.locker.withLock("a", options { autoRefresh = false }) { lock ->
+  fun blockCanExtendLock() =
+    runLockTest { env ->
+      env.locker.withLock("a", options { autoRefresh = false }) { lock ->
         lock.extend(1.minutes)
         delay(59.seconds)
         assertThat(lock.isValid).isTrue()
@@ -170,12 +168,12 @@ class WithLockTest {
     }
 
   @Test
-  fun lockIsInTheContextOfTheBlockAndOfItsChildren() =
-    virtually { v ->
-      v.locker.withLock("a", TTL) { outer ->
+  fun lockIsInContextOfBlockAndChildren() =
+    runLockTest { env ->
+      env.locker.withLock("a", TTL) { outer ->
         assertThat(coroutineContext[HeldLock]?.lock).isSameAs(outer)
         launch { assertThat(coroutineContext[HeldLock]?.lock).isSameAs(outer) }
-        v.locker.withLock("b", TTL) { inner ->
+        env.locker.withLock("b", TTL) { inner ->
           assertThat(coroutineContext[HeldLock]?.lock).isSameAs(inner)
         }
         assertThat(coroutineContext[HeldLock]?.lock).isSameAs(outer)
@@ -185,65 +183,63 @@ class WithLockTest {
     }
 
   @Test
-  fun tokenOfTheLockIsNotPrintedWhole() =
-    virtually { v ->
-      v.locker.withLock("a", TTL) { lock ->
+  fun toStringOmitsOwnerToken() =
+    runLockTest { env ->
+      env.locker.withLock("a", TTL) { lock ->
         assertThat(lock.toString()).contains("[a]").doesNotContain(lock.token())
         assertThat(coroutineContext.toString()).contains("[a]").doesNotContain(lock.token())
       }
     }
 
   @Test
-  @DisplayName("busy, broken and closed arrive as themselves")
-  fun errorsArriveAsThemselves() =
-    virtually { v ->
-      val trouble = StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null)
-      v.other.acquire("a", 1.hours)
+  fun lockExceptionsAreThrownWithoutCopying() =
+    runLockTest { env ->
+      val storeFailure = StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null)
+      env.other.acquire("a", 1.hours)
 
-      val busy = assertFailsWith<LockNotAcquiredException> { v.locker.withLock("a", TTL) { } }
-      v.store.onAcquire = { Mono.error<Any>(trouble) }
-      val broken = assertFailsWith<LockStoreException> { v.locker.withLock("b", TTL) { } }
-      v.locker.reactive
+      val busy = assertFailsWith<LockNotAcquiredException> { env.locker.withLock("a", TTL) { } }
+      env.store.onAcquire = { Mono.error<Any>(storeFailure) }
+      val broken = assertFailsWith<LockStoreException> { env.locker.withLock("b", TTL) { } }
+      env.locker.reactive
         .close()
         .awaitSingleOrNull()
-      val closed = assertFailsWith<LockerClosedException> { v.locker.withLock("c", TTL) { } }
+      val closed = assertFailsWith<LockerClosedException> { env.locker.withLock("c", TTL) { } }
 
       assertThat(busy.waited().toSeconds()).isEqualTo(10)
       assertThat(busy.cause).isNull()
       assertThat(broken.reason()).isEqualTo(StoreProblem.Reason.PERMISSION)
-      assertThat(broken.cause).isSameAs(trouble)
+      assertThat(broken.cause).isSameAs(storeFailure)
       assertThat(closed.keys()).containsExactly("c")
       assertThat(closed.cause).isNull()
     }
 
   @Test
-  fun badInputFailsBeforeAnythingIsSent() =
-    virtually { v ->
+  fun invalidArgumentsAreRejectedBeforeAnyCommand() =
+    runLockTest { env ->
       val bad: List<suspend () -> Unit> =
         listOf(
-          { v.locker.withLock("", TTL) { } },
-          { v.locker.withLock(emptyList(), TTL) { } },
-          { v.locker.withLock("a", Duration.ZERO) { } },
-          { v.locker.withLock("a", -TTL) { } },
-          { v.locker.withLock("a", Duration.INFINITE) { } },
-          { v.locker.acquire("a", TTL) { maxHold = Duration.ZERO } },
-          { v.locker.tryAcquire(listOf("a", ""), TTL) },
+          { env.locker.withLock("", TTL) { } },
+          { env.locker.withLock(emptyList(), TTL) { } },
+          { env.locker.withLock("a", Duration.ZERO) { } },
+          { env.locker.withLock("a", -TTL) { } },
+          { env.locker.withLock("a", Duration.INFINITE) { } },
+          { env.locker.acquire("a", TTL) { maxHold = Duration.ZERO } },
+          { env.locker.tryAcquire(listOf("a", ""), TTL) },
         )
 
       bad.forEach { assertFailsWith<IllegalArgumentException> { it() } }
 
-      assertThat(v.store.calls).isZero()
+      assertThat(env.store.calls).isZero()
     }
 
   @ParameterizedTest
-  @MethodSource("releaseTrouble")
-  @DisplayName("G6 B125: trouble of the release neither replaces the value nor delays it for long")
-  fun releaseTroubleLeavesTheValue(trouble: Mono<*>) =
-    virtually { v ->
-      v.store.onRelease = { trouble }
+  @MethodSource("failedReleases")
+  fun failedReleaseKeepsValueAndDelaysItAtMostOneSecond(releaseReply: Mono<*>) =
+    runLockTest { env ->
+      env.store.onRelease = { releaseReply }
 
-      assertThat(v.locker.withLock("a", TTL) { "done" }).isEqualTo("done")
-      assertThat(v.time.passed()).isLessThanOrEqualTo(1.seconds)
+      assertThat(env.locker.withLock("a", TTL) { "done" }).isEqualTo("done")
+      assertThat(env.time.elapsed()).isLessThanOrEqualTo(1.seconds)
     }
 
   companion object {
@@ -252,7 +248,7 @@ class WithLockTest {
       listOf(NoClassDefFoundError("x"), StackOverflowError("x"), OutOfMemoryError("x"))
 
     @JvmStatic
-    fun releaseTrouble(): List<Mono<*>> =
+    fun failedReleases(): List<Mono<*>> =
       listOf(
         Mono.error<Any>(StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null)),
         Mono.error<Any>(StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "no", null)),

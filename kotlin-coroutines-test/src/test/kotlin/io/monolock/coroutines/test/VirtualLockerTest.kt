@@ -29,26 +29,26 @@ class VirtualLockerTest {
   private val options =
     LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofMinutes(1))
 
-  /** Two lockers that exclude each other, as those of two processes do. */
-  private class Fleet(
+  /** Two lockers on one store, which stand for two processes. */
+  private class TwoProcesses(
     test: TestScope,
   ) {
     private val store = InMemoryLockStore.create(test.testScheduler.asReactorScheduler())
-    val here: ReactiveLocker = test.virtualLocker(store)
-    val there: ReactiveLocker = test.virtualLocker(store)
+    val first: ReactiveLocker = test.virtualLocker(store)
+    val second: ReactiveLocker = test.virtualLocker(store)
   }
 
   private fun TestScope.work(millis: Long): Mono<Unit> =
     mono(StandardTestDispatcher(testScheduler)) { delay(millis) }
 
   @Test
-  fun aWaiterGetsTheLockWhenTheTtlOfItsHolderHasPassed() =
+  fun waiterAcquiresLockAfterHolderExpires() =
     runTest {
-      val fleet = Fleet(this)
-      fleet.there.acquire("a", options).awaitSingle()
+      val lockers = TwoProcesses(this)
+      lockers.second.acquire("a", options).awaitSingle()
 
       assertThat(
-        fleet.here
+        lockers.first
           .acquire("a", options)
           .awaitSingle()
           .isValid,
@@ -58,33 +58,34 @@ class VirtualLockerTest {
     }
 
   @Test
-  fun aWaiterGivesUpInVirtualTime() =
+  fun waiterTimesOutInVirtualTime() =
     runTest {
-      val fleet = Fleet(this)
-      fleet.there.acquire("a", Duration.ofHours(1)).awaitSingle()
+      val lockers = TwoProcesses(this)
+      lockers.second.acquire("a", Duration.ofHours(1)).awaitSingle()
 
       val failure =
-        runCatching { fleet.here.acquire("a", options).awaitSingle() }.exceptionOrNull()
+        runCatching { lockers.first.acquire("a", options).awaitSingle() }.exceptionOrNull()
 
       assertThat(failure).isInstanceOf(LockNotAcquiredException::class.java)
       assertThat(currentTime).isBetween(60_000, 60_100)
     }
 
   @Test
-  fun aLockIsRefreshedWhileItsBodyRunsForHours() =
+  fun lockIsRefreshedWhileBodyRunsForHours() =
     runTest {
-      val fleet = Fleet(this)
-      val work = launch { fleet.here.withLock("a", options, work(7_200_000)).awaitSingleOrNull() }
+      val lockers = TwoProcesses(this)
+      val work =
+        launch { lockers.first.withLock("a", options, work(7_200_000)).awaitSingleOrNull() }
 
       delay(7_199_000)
-      assertThat(fleet.there.tryAcquire("a", options).awaitSingleOrNull()).isNull()
+      assertThat(lockers.second.tryAcquire("a", options).awaitSingleOrNull()).isNull()
       work.join()
 
-      assertThat(fleet.there.tryAcquire("a", options).awaitSingleOrNull()).isNotNull()
+      assertThat(lockers.second.tryAcquire("a", options).awaitSingleOrNull()).isNotNull()
     }
 
   @Test
-  fun advanceUntilIdleRunsWhatIsUnderTheLockAndEndsWhileOneIsHeld() =
+  fun advanceUntilIdleRunsBodiesAndReturnsWhileLockIsHeld() =
     runTest {
       val locker = virtualLocker()
       val done = launch { locker.withLock("a", options, work(1_000)).awaitSingleOrNull() }
@@ -99,11 +100,11 @@ class VirtualLockerTest {
     }
 
   @Test
-  fun anyDispatcherOfATestWillDo() =
+  fun lockerWorksWithUnconfinedTestDispatcher() =
     runTest(UnconfinedTestDispatcher()) {
-      val fleet = Fleet(this)
-      fleet.there.acquire("a", options).awaitSingle()
-      val waiter = launch { fleet.here.acquire("a", options).awaitSingle() }
+      val lockers = TwoProcesses(this)
+      lockers.second.acquire("a", options).awaitSingle()
+      val waiter = launch { lockers.first.acquire("a", options).awaitSingle() }
 
       delay(29_000)
       assertThat(waiter.isActive).isTrue()
@@ -112,7 +113,7 @@ class VirtualLockerTest {
     }
 
   @Test
-  fun settingsAreThoseOfTheBuilder() =
+  fun builderSettingsAreApplied() =
     runTest {
       val locker = virtualLocker { defaults(options) }
 
@@ -120,7 +121,7 @@ class VirtualLockerTest {
     }
 
   @Test
-  fun aTaskThatThrowsFailsTheTest() {
+  fun throwingTaskFailsTest() {
     val failure =
       catchThrowable {
         runTest {

@@ -13,54 +13,54 @@ import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.TimeUnit.NANOSECONDS
 import java.util.concurrent.TimeUnit.SECONDS
 
-/** Outside of any [kotlinx.coroutines.test.runTest], as for a locker that a test class keeps. */
+/** The scheduler outside of [kotlinx.coroutines.test.runTest], as for a locker in a test field. */
 class VirtualSchedulerTest {
   private val time = TestCoroutineScheduler()
   private val scheduler = time.asReactorScheduler()
-  private val seen = mutableListOf<Long>()
+  private val runTimes = mutableListOf<Long>()
 
-  private fun see() {
-    seen += scheduler.now(MILLISECONDS)
+  private fun recordTime() {
+    runTimes += scheduler.now(MILLISECONDS)
   }
 
   @Test
-  fun tasksRunAtTheirTime() {
-    scheduler.schedule(::see, 2, SECONDS)
-    scheduler.schedule(::see, 1, NANOSECONDS)
-    scheduler.schedule(::see)
+  fun tasksRunAtScheduledTime() {
+    scheduler.schedule(::recordTime, 2, SECONDS)
+    scheduler.schedule(::recordTime, 1, NANOSECONDS)
+    scheduler.schedule(::recordTime)
 
     time.advanceTimeBy(1_999)
-    assertThat(seen).containsExactly(0, 1)
+    assertThat(runTimes).containsExactly(0, 1)
     time.advanceTimeBy(2)
-    assertThat(seen).containsExactly(0, 1, 2_000)
+    assertThat(runTimes).containsExactly(0, 1, 2_000)
   }
 
   @Test
-  fun periodicTasksNeverKeepATestBusy() {
-    scheduler.schedulePeriodically(::see, 10, 10, MILLISECONDS)
-    scheduler.schedule(::see)
+  fun advanceUntilIdleIgnoresPeriodicTasks() {
+    scheduler.schedulePeriodically(::recordTime, 10, 10, MILLISECONDS)
+    scheduler.schedule(::recordTime)
 
     time.advanceUntilIdle()
-    assertThat(seen).containsExactly(0)
+    assertThat(runTimes).containsExactly(0)
     time.advanceTimeBy(31)
-    assertThat(seen).containsExactly(0, 10, 20, 30)
+    assertThat(runTimes).containsExactly(0, 10, 20, 30)
   }
 
   @Test
-  fun whatIsDisposedRunsNoMore() {
-    val interval = Flux.interval(Duration.ofMillis(10), scheduler).subscribe { see() }
+  fun disposedTasksDoNotRun() {
+    val interval = Flux.interval(Duration.ofMillis(10), scheduler).subscribe { recordTime() }
     val worker = scheduler.createWorker()
-    worker.schedule(::see)
-    worker.schedule(::see, 5, MILLISECONDS)
-    worker.schedulePeriodically(::see, 5, 5, MILLISECONDS)
+    worker.schedule(::recordTime)
+    worker.schedule(::recordTime, 5, MILLISECONDS)
+    worker.schedulePeriodically(::recordTime, 5, 5, MILLISECONDS)
     worker.dispose()
-    scheduler.schedule(::see).dispose()
+    scheduler.schedule(::recordTime).dispose()
 
     time.advanceTimeBy(21)
     interval.dispose()
     time.advanceTimeBy(100)
 
     assertThat(worker.isDisposed).isTrue()
-    assertThat(seen).containsExactly(10, 20)
+    assertThat(runTimes).containsExactly(10, 20)
   }
 }

@@ -14,7 +14,6 @@ import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.supervisorScope
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import kotlin.test.assertFailsWith
@@ -22,29 +21,29 @@ import kotlin.time.Duration.Companion.hours
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
-@DisplayName("G5: a block is cancelled when its lock is lost")
-class BlockLossTest {
+/** A block is cancelled when its lock is lost or its locker closes. */
+class LockLossTest {
   @Test
-  fun lossCancelsTheBlockAndItsChildrenAndIsThrown() =
-    virtually { v ->
+  fun lossCancelsBlockAndChildrenAndIsThrown() =
+    runLockTest { env ->
       val cancelled = mutableListOf<String>()
 
       val loss =
         assertFailsWith<LockLostException> {
-          v.locker.withLock("a", TTL) {
-            launch { recording(cancelled, "child") }
-            v.forceRelease("a")
-            recording(cancelled, "block")
+          env.locker.withLock("a", TTL) {
+            launch { recordCancellation(cancelled, "child") }
+            env.forceRelease("a")
+            recordCancellation(cancelled, "block")
           }
         }
 
       assertThat(loss.reason()).isEqualTo(Reason.TAKEN)
       assertThat(loss.suppressed).isEmpty()
       assertThat(cancelled).containsExactlyInAnyOrder("child", "block")
-      assertThat(v.time.passed()).isLessThan(TTL)
+      assertThat(env.time.elapsed()).isLessThan(TTL)
     }
 
-  private suspend fun recording(
+  private suspend fun recordCancellation(
     cancelled: MutableList<String>,
     name: String,
   ) {
@@ -58,26 +57,26 @@ class BlockLossTest {
   }
 
   @Test
-  fun blockThatIgnoresItsCancellationIsJoined() =
-    virtually { v ->
+  fun blockThatIgnoresCancellationIsJoined() =
+    runLockTest { env ->
       val loss =
         assertFailsWith<LockLostException> {
-          v.locker.withLock("a", TTL) {
-            v.forceRelease("a")
+          env.locker.withLock("a", TTL) {
+            env.forceRelease("a")
             withContext(NonCancellable) { delay(1.minutes) }
           }
         }
 
       assertThat(loss.reason()).isEqualTo(Reason.TAKEN)
-      assertThat(v.time.passed()).isEqualTo(1.minutes)
+      assertThat(env.time.elapsed()).isEqualTo(1.minutes)
     }
 
   @Test
-  fun valueOfABlockThatWasCancelledIsALoss() =
-    virtually { v ->
+  fun lossIsThrownEvenIfBlockSwallowsCancellation() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        v.locker.withLock<String>("a", TTL) {
-          v.forceRelease("a")
+        env.locker.withLock<String>("a", TTL) {
+          env.forceRelease("a")
           try {
             awaitCancellation()
           } catch (_: CancellationException) {
@@ -88,12 +87,12 @@ class BlockLossTest {
     }
 
   @Test
-  fun valuePastTheDeadlineIsALossThoughNoTimerHasFired() =
-    virtually { v ->
+  fun valueAfterDeadlineIsLossEvenBeforeTimerFires() =
+    runLockTest { env ->
       val loss =
         assertFailsWith<LockLostException> {
-          v.locker.withLock<String>("a", options { autoRefresh = false }) {
-            v.time.pause(TTL)
+          env.locker.withLock<String>("a", options { autoRefresh = false }) {
+            env.time.pause(TTL)
             "late"
           }
         }
@@ -102,12 +101,12 @@ class BlockLossTest {
     }
 
   @Test
-  fun ownFailurePastTheDeadlineStaysWithTheLossSuppressed() =
-    virtually { v ->
+  fun blockFailureAfterDeadlineIsThrownWithLossSuppressed() =
+    runLockTest { env ->
       val failure =
         assertFailsWith<ArithmeticException> {
-          v.locker.withLock("a", TTL) {
-            v.time.pause(TTL)
+          env.locker.withLock("a", TTL) {
+            env.time.pause(TTL)
             throw ArithmeticException()
           }
         }
@@ -116,12 +115,12 @@ class BlockLossTest {
     }
 
   @Test
-  fun ownFailureOfACancelledBlockStaysWithTheLossSuppressed() =
-    virtually { v ->
+  fun failureOfCancelledBlockIsThrownWithLossSuppressed() =
+    runLockTest { env ->
       val failure =
         assertFailsWith<ArithmeticException> {
-          v.locker.withLock("a", TTL) {
-            v.forceRelease("a")
+          env.locker.withLock("a", TTL) {
+            env.forceRelease("a")
             try {
               awaitCancellation()
             } finally {
@@ -134,24 +133,24 @@ class BlockLossTest {
     }
 
   @Test
-  fun lossIsThrownAtTheDeadlineThoughTheStoreIsSilent() =
-    virtually { v ->
-      v.store.onExtend = { Mono.never<Any>() }
-      v.store.onRelease = { Mono.never<Any>() }
+  fun lossIsThrownAtDeadlineWhenStoreDoesNotReply() =
+    runLockTest { env ->
+      env.store.onExtend = { Mono.never<Any>() }
+      env.store.onRelease = { Mono.never<Any>() }
 
       val loss =
-        assertFailsWith<LockLostException> { v.locker.withLock("a", TTL) { awaitCancellation() } }
+        assertFailsWith<LockLostException> { env.locker.withLock("a", TTL) { awaitCancellation() } }
 
       assertThat(loss.reason()).isEqualTo(Reason.UNREACHABLE)
-      assertThat(v.time.passed()).isLessThanOrEqualTo(TTL)
+      assertThat(env.time.elapsed()).isLessThanOrEqualTo(TTL)
     }
 
   @Test
-  fun lossBeforeTheBlockReleasesIsALoss() =
-    virtually { v ->
+  fun lossIsThrownEvenIfBlockReleasesAfterwards() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        v.locker.withLock("a", TTL) { lock ->
-          v.forceRelease("a")
+        env.locker.withLock("a", TTL) { lock ->
+          env.forceRelease("a")
           withContext(NonCancellable) {
             delay(TTL)
             lock.releaseAndJoin()
@@ -161,13 +160,13 @@ class BlockLossTest {
     }
 
   @Test
-  fun lossIsNoCancellationOfTheCaller() =
-    virtually { v ->
+  fun lossFailsCallerInsteadOfCancellingIt() =
+    runLockTest { env ->
       supervisorScope {
         val caller =
           async {
-            v.locker.withLock("a", TTL) {
-              v.forceRelease("a")
+            env.locker.withLock("a", TTL) {
+              env.forceRelease("a")
               awaitCancellation()
             }
           }
@@ -177,45 +176,42 @@ class BlockLossTest {
     }
 
   @Test
-  fun cancelledCallerStaysCancelledThoughTheLockIsLostMeanwhile() =
-    virtually { v ->
+  fun cancelledCallerStaysCancelledDespiteLoss() =
+    runLockTest { env ->
       val caller =
         launch {
-          v.locker.withLock("a", TTL) { withContext(NonCancellable) { delay(1.minutes) } }
+          env.locker.withLock("a", TTL) { withContext(NonCancellable) { delay(1.minutes) } }
         }
       delay(1.seconds)
 
       caller.cancel()
-      v.forceRelease("a")
+      env.forceRelease("a")
       caller.join()
 
-      assertThat(v.time.passed()).isEqualTo(1.minutes)
+      assertThat(env.time.elapsed()).isEqualTo(1.minutes)
       assertThat(caller.isCancelled).isTrue()
     }
 
   @Test
-  fun anothersLockIsNotTouchedAfterALoss() =
-    virtually { v ->
+  fun lockOfNextHolderIsUntouchedAfterLoss() =
+    runLockTest { env ->
       assertFailsWith<LockLostException> {
-        v.locker.withLock("a", TTL) {
-          v.forceRelease("a")
-          v.other.acquire("a", 1.hours)
+        env.locker.withLock("a", TTL) {
+          env.forceRelease("a")
+          env.other.acquire("a", 1.hours)
           awaitCancellation()
         }
       }
 
-      assertThat(v.isFree("a")).isFalse()
+      assertThat(env.isFree("a")).isFalse()
     }
 
   @Test
-  @DisplayName(
-    "G8: close() cancels the block, which is joined, and fails because the locker is closed",
-  )
-  fun closeCancelsTheBlock() =
-    virtually { v ->
+  fun closeCancelsAndJoinsBlockAndThrowsLockerClosed() =
+    runLockTest { env ->
       for (finishing in listOf(false, true)) {
         val locker = TestScopeLocker(this).locker
-        val start = v.time.passed()
+        val start = env.time.elapsed()
         launch {
           delay(1.seconds)
           locker.reactive.close().awaitSingleOrNull()
@@ -234,24 +230,23 @@ class BlockLossTest {
 
         assertThat(closed.keys()).containsExactly("a")
         val closeTimeout = if (finishing) 5.seconds else 0.seconds
-        assertThat(v.time.passed() - start).isEqualTo(1.seconds + closeTimeout + 1.minutes)
+        assertThat(env.time.elapsed() - start).isEqualTo(1.seconds + closeTimeout + 1.minutes)
       }
     }
 
   @Test
-  @DisplayName("G8: close() ends a caller that waits")
-  fun closeEndsAWaitingCaller() =
-    virtually { v ->
-      v.other.acquire("a", 1.hours)
+  fun closeFailsWaitingCaller() =
+    runLockTest { env ->
+      env.other.acquire("a", 1.hours)
       launch {
         delay(1.seconds)
-        v.locker.reactive
+        env.locker.reactive
           .close()
           .awaitSingleOrNull()
       }
 
-      assertFailsWith<LockerClosedException> { v.locker.withLock("a", TTL) { } }
+      assertFailsWith<LockerClosedException> { env.locker.withLock("a", TTL) { } }
 
-      assertThat(v.time.passed()).isEqualTo(1.seconds)
+      assertThat(env.time.elapsed()).isEqualTo(1.seconds)
     }
 }

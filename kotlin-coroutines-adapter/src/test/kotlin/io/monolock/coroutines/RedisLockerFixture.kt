@@ -11,9 +11,9 @@ import org.junit.jupiter.api.extension.ExtendWith
 import java.time.Duration
 import java.util.concurrent.TimeUnit
 
-/** Lockers on a real server, each with a client of its own, as processes have. */
+/** Creates lockers on a real server. Each has its own client, like a separate process. */
 @ExtendWith(RedisExtension::class)
-abstract class LockerOnRedis(
+abstract class RedisLockerFixture(
   protected val server: RedisServer,
 ) {
   private val lockers = mutableListOf<ReactiveLocker>()

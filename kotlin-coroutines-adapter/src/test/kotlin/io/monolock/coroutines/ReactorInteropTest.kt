@@ -16,7 +16,6 @@ import kotlinx.coroutines.reactor.awaitSingle
 import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
-import org.junit.jupiter.api.DisplayName
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import kotlin.test.assertFailsWith
@@ -24,14 +23,14 @@ import kotlin.time.Duration
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
-/** A lock that was taken by coroutines is held for Reactor's operators, and the other way round. */
-class MeetingReactorTest {
+/** A lock that a coroutine holds is visible to Reactor operators, and vice versa. */
+class ReactorInteropTest {
   @Test
-  fun currentLockIsThatOfTheBlock() =
-    virtually { v ->
-      v.locker.withLock("a") { outer ->
+  fun currentLockSeesLockOfBlock() =
+    runLockTest { env ->
+      env.locker.withLock("a") { outer ->
         assertThat(CurrentLock.require("a").awaitSingle()).isSameAs(outer)
-        v.locker.withLock("b") { inner ->
+        env.locker.withLock("b") { inner ->
           assertThat(CurrentLock.get().awaitSingle()).isSameAs(inner)
           assertThat(CurrentLock.require("a").awaitSingle()).isSameAs(outer)
           assertThat(HeldLock.current()).isSameAs(inner)
@@ -45,19 +44,19 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun currentLockIsThatOfAFlow() =
-    virtually { v ->
+  fun currentLockSeesLockOfFlow() =
+    runLockTest { env ->
       val keys = flow { emit(CurrentLock.require("a").awaitSingle().keys()) }
 
-      assertThat(keys.withLock(v.locker, "a").single()).containsExactly("a")
+      assertThat(keys.withLock(env.locker, "a").single()).containsExactly("a")
     }
 
   @Test
-  fun heldLockIsThatOfAnOperator() =
-    virtually { v ->
+  fun heldLockSeesLockOfOperator() =
+    runLockTest { env ->
       val found =
         mono(Dispatchers.Unconfined) { HeldLock.require("a") to HeldLock.current() }
-          .transformDeferred(LockOperators.locked(v.locker.reactive, "a", options()))
+          .transformDeferred(LockOperators.locked(env.locker.reactive, "a", options()))
 
       val (required, current) = found.awaitSingle()
 
@@ -66,18 +65,18 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun heldLockIsTheInnermostOfBothKinds() =
-    virtually { v ->
-      val reentrant = ReentrantLocker.wrap(v.locker.reactive)
-      v.locker.withLock("a") { outer ->
+  fun heldLockIsInnermostOfReactorAndCoroutineScopes() =
+    runLockTest { env ->
+      val reentrant = ReentrantLocker.wrap(env.locker.reactive)
+      env.locker.withLock("a") { outer ->
         val inner: Lock =
           reentrant
             .withLock("b", options()) { lock ->
               mono(Dispatchers.Unconfined) {
-                // on another thread, virtual time would run on meanwhile
+                // on another thread, virtual time would advance in the meantime
                 assertThat(HeldLock.current()).isSameAs(lock)
                 assertThat(HeldLock.require("a")).isSameAs(outer)
-                v.locker.withLock("c") { assertThat(HeldLock.current()).isSameAs(it) }
+                env.locker.withLock("c") { assertThat(HeldLock.current()).isSameAs(it) }
                 lock
               }
             }.awaitSingle()
@@ -87,9 +86,9 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun lockThatATestHasPutInIsFound() =
-    virtually { v ->
-      val lock = v.locker.acquire("a")
+  fun heldLockCanBeSuppliedAsContextElement() =
+    runLockTest { env ->
+      val lock = env.locker.acquire("a")
 
       withContext(HeldLock(lock)) {
         assertThat(HeldLock.current()).isSameAs(lock)
@@ -100,9 +99,9 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun lostLockIsNotHeld() =
-    virtually { v ->
-      v.locker.withLock("a") { lock ->
+  fun requireThrowsLossAfterRelease() =
+    runLockTest { env ->
+      env.locker.withLock("a") { lock ->
         lock.releaseAndJoin()
 
         assertFailsWith<LockLostException> { HeldLock.require("a") }
@@ -111,28 +110,27 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun reentrantLockerLetsABlockIn() =
-    virtually { v ->
-      val reentrant = ReentrantLocker.wrap(v.locker.reactive)
-      v.locker.withLock("a") {
-        val calls = v.store.calls
+  fun reactiveScopeReentersLockOfBlock() =
+    runLockTest { env ->
+      val reentrant = ReentrantLocker.wrap(env.locker.reactive)
+      env.locker.withLock("a") {
+        val calls = env.store.calls
         val value =
           reentrant.withLock("a", options()) { Mono.just("inside") }.awaitSingle()
 
         assertThat(value).isEqualTo("inside")
-        assertThat(v.store.calls).isEqualTo(calls)
-        assertThat(v.isFree("a")).isFalse()
+        assertThat(env.store.calls).isEqualTo(calls)
+        assertThat(env.isFree("a")).isFalse()
       }
-      assertThat(v.time.passed()).isEqualTo(Duration.ZERO)
+      assertThat(env.time.elapsed()).isEqualTo(Duration.ZERO)
     }
 
   @Test
-  @DisplayName("re-entrancy for coroutines: what a block holds it may take again")
-  fun blockEntersAgainWhatItHolds() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun blockReentersHeldLockWithoutCommands() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       locker.withLock("a") {
-        val calls = v.store.calls
+        val calls = env.store.calls
         val values: List<Any?> =
           listOf(
             locker.withLock("a") { locker.withLock("a", TTL) { "twice" } },
@@ -141,20 +139,20 @@ class MeetingReactorTest {
             locker.acquire("a").releaseAndJoin(),
             locker.tryAcquire("a")?.releaseAndJoin(),
           )
-        launch { locker.withLock("a") { assertThat(v.isFree("a")).isFalse() } }.join()
+        launch { locker.withLock("a") { assertThat(env.isFree("a")).isFalse() } }.join()
 
         assertThat(values).containsExactly("twice", "at once", "mutex", true, true)
-        assertThat(v.store.calls).isEqualTo(calls)
-        assertThat(v.isFree("a")).isFalse()
+        assertThat(env.store.calls).isEqualTo(calls)
+        assertThat(env.isFree("a")).isFalse()
       }
-      assertThat(v.time.passed()).isEqualTo(Duration.ZERO)
-      assertThat(v.isFree("a")).isTrue()
+      assertThat(env.time.elapsed()).isEqualTo(Duration.ZERO)
+      assertThat(env.isFree("a")).isTrue()
     }
 
   @Test
-  fun aCoroutineOutsideOfTheBlockDoesNotEnter() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun unrelatedCoroutineDoesNotReenter() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       val holder = launch { locker.withLock("a") { delay(1.minutes) } }
       delay(1.seconds)
 
@@ -163,23 +161,23 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun missingKeysAreTakenAndFreedWithTheInnerBlock() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun missingKeysAreAcquiredAndReleasedWithInnerBlock() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       locker.withLock("a") {
         locker.withLock(listOf("a", "b")) { lock ->
           assertThat(lock.keys()).containsExactly("a", "b")
-          assertThat(v.isFree("b")).isFalse()
+          assertThat(env.isFree("b")).isFalse()
         }
-        assertThat(v.isFree("b")).isTrue()
-        assertThat(v.isFree("a")).isFalse()
+        assertThat(env.isFree("b")).isTrue()
+        assertThat(env.isFree("a")).isFalse()
       }
     }
 
   @Test
-  fun innerBlockMayReleaseItsHandleAndTheOuterLockStays() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun releasingInnerHandleKeepsOuterLock() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       locker.withLock("a") { outer ->
         val value =
           locker.withLock("a") { inner ->
@@ -189,14 +187,14 @@ class MeetingReactorTest {
 
         assertThat(value).isEqualTo("goes on")
         assertThat(outer.isValid).isTrue()
-        assertThat(v.isFree("a")).isFalse()
+        assertThat(env.isFree("a")).isFalse()
       }
     }
 
   @Test
-  fun thirdBlockReliesOnTheOutermostLockOnItsKey() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.other.reactive).suspending()
+  fun innermostBlockDependsOnOutermostLockOnItsKey() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.other.reactive).suspending()
       val shared = options { shared = true }
       locker.withLock("a", options { fenced = true }) { outermost ->
         locker.withLock(listOf("a", "b"), shared) { both ->
@@ -215,41 +213,40 @@ class MeetingReactorTest {
     }
 
   @Test
-  fun lossOfTheOuterLockFreesWhatTheInnerBlockHasThoughExtensionsAreNotAnswered() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun outerLossReleasesInnerKeysDespiteUnansweredExtends() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       assertFailsWith<LockLostException> {
         locker.withLock("a", 1.seconds) {
           locker.withLock(listOf("a", "b"), TTL) {
-            v.store.onExtend = { Mono.never<Any>() }
+            env.store.onExtend = { Mono.never<Any>() }
             delay(1.minutes)
           }
         }
       }
 
-      assertThat(v.time.passed()).isLessThan(2.seconds)
-      assertThat(v.isFree("b")).isTrue()
+      assertThat(env.time.elapsed()).isLessThan(2.seconds)
+      assertThat(env.isFree("b")).isTrue()
     }
 
   @Test
-  fun requiredIsAnExclusiveLock() =
-    virtually { v ->
-      v.other.withLock("a", options { shared = true }) { lock ->
+  fun requireNeedsExclusiveLock() =
+    runLockTest { env ->
+      env.other.withLock("a", options { shared = true }) { lock ->
         assertFailsWith<IllegalStateException> { HeldLock.require("a") }
         assertThat(HeldLock.requireShared("a")).isSameAs(lock)
       }
     }
 
   @Test
-  @DisplayName("G5: an inner block is cancelled when the outer lock is lost")
-  fun lossOfTheOuterLockCancelsTheInnerBlock() =
-    virtually { v ->
-      val locker = ReentrantLocker.wrap(v.locker.reactive).suspending()
+  fun lossOfOuterLockCancelsInnerBlock() =
+    runLockTest { env ->
+      val locker = ReentrantLocker.wrap(env.locker.reactive).suspending()
       var ended = false
       assertFailsWith<LockLostException> {
         locker.withLock("a", TTL) {
           locker.withLock("a") {
-            v.forceRelease("a")
+            env.forceRelease("a")
             try {
               delay(1.minutes)
             } finally {
@@ -260,17 +257,17 @@ class MeetingReactorTest {
       }
 
       assertThat(ended).isTrue()
-      assertThat(v.time.passed()).isLessThan(TTL)
+      assertThat(env.time.elapsed()).isLessThan(TTL)
     }
 
   @Test
-  fun reactorContextOfTheCallerIsKept() =
-    virtually { v ->
+  fun callerReactorContextIsKept() =
+    runLockTest { env ->
       val caller =
         reactor.util.context.Context
           .of("user", "Ada")
       withContext(ReactorContext(caller)) {
-        v.locker.withLock("a") {
+        env.locker.withLock("a") {
           val user = Mono.deferContextual { Mono.just(it.get<String>("user")) }.awaitSingle()
           assertThat(user).isEqualTo("Ada")
         }

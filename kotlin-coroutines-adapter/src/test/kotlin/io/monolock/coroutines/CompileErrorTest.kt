@@ -21,20 +21,20 @@ import kotlin.io.path.createDirectories
 import kotlin.io.path.writeText
 
 /**
- * Suspending code that would lock nothing does not compile. Asked is the oldest compiler that is
- * supported, so this also shows that it can read what the present one wrote.
+ * Suspending code that would lock nothing does not compile. The test uses the oldest supported
+ * compiler, so it also shows that this compiler can read the current compiler's output.
  */
 @Timeout(300)
 @Tag("thorough")
 @EnabledForJreRange(max = JRE.JAVA_21, disabledReason = "Kotlin 1.9 supports JDKs up to 21")
-class RefusedCallsTest {
+class CompileErrorTest {
   @TempDir
   lateinit var folder: Path
 
-  /** Calls of a suspend function, of which a method of the locker must not become anything. */
-  private val refused =
+  /** Calls from a suspend function that must not silently resolve to a reactive method. */
+  private val rejected =
     listOf(
-      // options by position: the lambda would be the body of a method, which cannot suspend
+      // Positional options: the lambda would be the body of a reactive method and cannot suspend.
       """locker.withLock("a", options) { work() }""",
       """locker.withLock("a", options) { lock -> work(lock) }""",
       """locker.withLock(keys, options) { work() }""",
@@ -44,23 +44,23 @@ class RefusedCallsTest {
       """val done: String = locker.withLock("a", options) { work() }""",
       """locker.tryWithLock("a", options) { work() }""",
       """locker.tryWithLock(keys, options) { work() }""",
-      // no options: so would it
+      // No options: the same applies.
       """locker.withLock("a") { work() }""",
       """locker.withLock(keys) { work() }""",
       """locker.tryWithLock("a") { work() }""",
-      // a body that does not suspend has to give a Mono
+      // A body that does not suspend must return a Mono.
       """locker.withLock("a", options) { println("no Mono") }""",
       """locker.withLock("a") { println("no Mono") }""",
       """locker.tryWithLock("a") { println("no Mono") }""",
-      // ReactiveLocker has no tryWithLock that takes a Kotlin duration
+      // ReactiveLocker has no tryWithLock that takes a Kotlin duration.
       """locker.tryWithLock("a", 3.seconds) { work() }""",
-      // a Mono is no lock
+      // A Mono is not a lock.
       """locker.acquire("a", options = options)""",
       """val lock: Lock = locker.acquire("a", options)""",
       """val lock: Lock? = locker.tryAcquire("a", lockOptions(ttl = 3.seconds))""",
       """locker.acquire("a", options).releaseAndJoin()""",
       """locker.tryAcquire("a", options)?.releaseAndJoin() ?: return""",
-      // null is what a busy key gives
+      // The null result is reserved for a busy key.
       """suspending.tryWithLock("a") { null }""",
     )
 
@@ -81,12 +81,12 @@ class RefusedCallsTest {
 
   @Test
   fun callsThatWouldLockNothingDoNotCompile() {
-    refused.forEachIndexed { i, call -> write("Refused$i", call) }
+    rejected.forEachIndexed { i, call -> write("Refused$i", call) }
     accepted.forEachIndexed { i, call -> write("Accepted$i", call) }
 
     val output = compile()
 
-    assertThat(refused.indices.filterNot { output.hasError("Refused$it") }.map { refused[it] })
+    assertThat(rejected.indices.filterNot { output.hasError("Refused$it") }.map { rejected[it] })
       .describedAs(output)
       .isEmpty()
     assertThat(accepted.indices.filter { output.hasError("Accepted$it") }.map { accepted[it] })
@@ -94,9 +94,9 @@ class RefusedCallsTest {
       .isEmpty()
   }
 
-  /** Asked alone, as a compiler that found errors says nothing of warnings. */
+  /** Compiled separately, because the compiler omits warnings once it has found errors. */
   @Test
-  fun anUnusedAttemptOfAReactiveLockerIsAWarningAtLeast() {
+  fun nullCheckOnReactiveTryAcquireCausesWarning() {
     write("Trap", """if (locker.tryAcquire("a", lockOptions(ttl = 3.seconds)) == null) return""")
 
     assertThat(compile()).contains("Trap.kt").contains("warning:", "always 'false'")
@@ -141,11 +141,11 @@ class RefusedCallsTest {
       .filterNot { "junit" in File(it).name }
       .joinToString(File.pathSeparator)
 
-  /** What the compiler says. */
+  /** Returns the compiler's output. */
   private fun compile(): String {
-    val said = ByteArrayOutputStream()
+    val output = ByteArrayOutputStream()
     K2JVMCompiler().exec(
-      PrintStream(said),
+      PrintStream(output),
       "-no-stdlib",
       "-no-reflect",
       "-classpath",
@@ -154,6 +154,6 @@ class RefusedCallsTest {
       folder.resolve("classes").toString(),
       folder.resolve("calls").toString(),
     )
-    return said.toString(Charsets.UTF_8)
+    return output.toString(Charsets.UTF_8)
   }
 }

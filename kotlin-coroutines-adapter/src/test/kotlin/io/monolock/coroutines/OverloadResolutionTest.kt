@@ -17,19 +17,19 @@ import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.toJavaDuration
 
 /**
- * Which call is which: the methods of [ReactiveLocker] win over functions that are added to it
- * wherever both fit. The types that are written out here make the compiler check that; what it has
- * to refuse is in [RefusedCallsTest].
+ * Overload resolution: where both fit, the members of [ReactiveLocker] win over its extension
+ * functions. The explicit types make the compiler check the result. Calls that must not compile are
+ * in [CompileErrorTest].
  */
-class ResolutionTest {
+class OverloadResolutionTest {
   private val javaTtl = TTL.toJavaDuration()
   private val keys = listOf("a", "b")
   private val options = options()
 
   @Test
-  fun everythingOfASuspendingLockerSuspends() =
-    virtually { v ->
-      val locker: SuspendingLocker = v.locker
+  fun suspendingLockerScopeOverloadsReturnValues() =
+    runLockTest { env ->
+      val locker: SuspendingLocker = env.locker
       val values: List<String> =
         listOf(
           locker.withLock("a") { work() },
@@ -40,7 +40,7 @@ class ResolutionTest {
           locker.withLock(keys, TTL) { lock -> work(lock) },
           locker.withLock(keys, options) { work() },
           locker.withLock(keys = keys, ttl = TTL, block = { work() }),
-          locker.withLock("a", block = ::of),
+          locker.withLock("a", block = ::blockFunction),
         )
       val attempts: List<String?> =
         listOf(
@@ -56,9 +56,9 @@ class ResolutionTest {
     }
 
   @Test
-  fun locksOfASuspendingLockerAreLocks() =
-    virtually { v ->
-      val locker: SuspendingLocker = v.locker
+  fun suspendingLockerAcquireOverloadsReturnLocks() =
+    runLockTest { env ->
+      val locker: SuspendingLocker = env.locker
       val acquired: List<Lock> =
         listOf(
           locker.acquire("a"),
@@ -96,9 +96,9 @@ class ResolutionTest {
     }
 
   @Test
-  fun aReactiveLockerHasWithLockToo() =
-    virtually { v ->
-      val locker: ReactiveLocker = v.locker.reactive
+  fun reactiveLockerHasSuspendingWithLockExtensions() =
+    runLockTest { env ->
+      val locker: ReactiveLocker = env.locker.reactive
       val block: suspend CoroutineScope.(Lock) -> String = { lock -> inScope(lock) }
       val values: List<String> =
         listOf(
@@ -107,35 +107,35 @@ class ResolutionTest {
           locker.withLock(keys, TTL) { lock -> work(lock) },
           locker.withLock("a", options = options) { work() },
           locker.withLock(keys, options = options) { lock -> work(lock) },
-          locker.withLock("a", options, block), // no lambda, so it cannot be a method's
+          locker.withLock("a", options, block), // not a lambda, so it cannot match a member
         )
 
       assertThat(values).hasSize(6).allMatch { it == "done" }
     }
 
   @Test
-  fun flowsTakeEitherLocker() =
-    virtually { v ->
+  fun flowWithLockAcceptsEitherLocker() =
+    runLockTest { env ->
       val rows: Flow<Int> = flowOf(1, 2)
       val locked: List<Flow<Int>> =
         listOf(
-          rows.withLock(v.locker, "a"),
-          rows.withLock(v.locker, "a", TTL),
-          rows.withLock(v.locker, "a", options),
-          rows.withLock(v.locker, keys),
-          rows.withLock(v.locker, keys, TTL),
-          rows.withLock(v.locker, keys, options),
-          rows.withLock(v.locker.reactive, "a"),
-          rows.withLock(v.locker.reactive, keys),
+          rows.withLock(env.locker, "a"),
+          rows.withLock(env.locker, "a", TTL),
+          rows.withLock(env.locker, "a", options),
+          rows.withLock(env.locker, keys),
+          rows.withLock(env.locker, keys, TTL),
+          rows.withLock(env.locker, keys, options),
+          rows.withLock(env.locker.reactive, "a"),
+          rows.withLock(env.locker.reactive, keys),
         )
 
       assertThat(locked.map { it.toList() }).hasSize(8).allMatch { it == listOf(1, 2) }
     }
 
   @Test
-  fun optionsWithoutANameAndADurationOfJavaAreTheMethodsOfTheReactiveLocker() =
-    virtually { v ->
-      val locker: ReactiveLocker = v.locker.reactive
+  fun positionalOptionsAndJavaDurationResolveToReactiveMembers() =
+    runLockTest { env ->
+      val locker: ReactiveLocker = env.locker.reactive
       val one: Mono<String> = locker.withLock("a", options) { Mono.just("done") }
       val given: Mono<String> = locker.withLock("a", javaTtl) { lock -> Mono.just(lock.token()) }
       val body: Mono<String> = locker.withLock("a", javaTtl, Mono.just("done"))
@@ -146,7 +146,7 @@ class ResolutionTest {
       assertThat(listOf(given, body, acquired, tried)).doesNotContainNull()
     }
 
-  private suspend fun of(
+  private suspend fun blockFunction(
     scope: CoroutineScope,
     lock: Lock,
   ): String = scope.inScope(lock)
