@@ -46,7 +46,7 @@ class BlockingLockerTest {
   private final BlockingLocker reentrant = BlockingLocker.of(ReentrantLocker.wrap(locker));
 
   @AfterEach
-  void threadIsLeftClean() {
+  void assertThreadStateIsClean() {
     assertThat(Thread.interrupted()).isFalse();
     assertThat(BlockingLock.current()).isEmpty();
   }
@@ -65,13 +65,13 @@ class BlockingLockerTest {
     return store.inspect(key).blockOptional().isPresent();
   }
 
-  private void lose(String key) {
+  private void loseLock(String key) {
     store.forceRelease(key).block();
     time.advanceTimeBy(TTL);
   }
 
   @Test
-  void bodyRunsOnTheCallingThreadUnderARefreshedLock() {
+  void bodyRunsOnCallingThreadUnderRefreshedLock() {
     Thread thread =
         blocking.withLock(
             "a",
@@ -88,7 +88,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void failuresPropagateUnchangedAndReleaseTheLock() {
+  void failuresPropagateUnchangedAndReleaseLock() {
     for (Throwable failure : List.of(new IOException(), new StackOverflowError())) {
       assertThatThrownBy(
               () ->
@@ -104,7 +104,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void busyLockIsEmptyOrAnException() {
+  void busyLockYieldsEmptyResultOrException() {
     BlockingLock holder = blocking.acquire("a");
 
     assertThat(blocking.tryAcquire("a")).isEmpty();
@@ -117,13 +117,13 @@ class BlockingLockerTest {
   }
 
   @Test
-  void lossShowsOnTheHandleAndReplacesTheResult() {
+  void lossInvalidatesHandleAndReplacesResult() {
     assertThatThrownBy(
             () ->
                 blocking.withLock(
                     "a",
                     lock -> {
-                      lose("a");
+                      loseLock("a");
                       assertThat(lock.isValid()).isFalse();
                       assertThat(Thread.currentThread().isInterrupted()).isFalse();
                       assertThatThrownBy(lock::close).isInstanceOf(LockLostException.class);
@@ -135,7 +135,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void lossIsSuppressedByTheBodysOwnFailure() {
+  void bodyFailureIsThrownWithLossSuppressed() {
     IOException failure = new IOException();
 
     assertThatThrownBy(
@@ -143,7 +143,7 @@ class BlockingLockerTest {
                 blocking.withLock(
                     "a",
                     lock -> {
-                      lose("a");
+                      loseLock("a");
                       throw failure;
                     }))
         .isSameAs(failure);
@@ -155,7 +155,7 @@ class BlockingLockerTest {
     assertThatThrownBy(
             () -> {
               try (BlockingLock lock = blocking.acquire("a")) {
-                lose("a");
+                loseLock("a");
                 lock.ensureHeld();
                 throw new AssertionError("ensureHeld returned");
               }
@@ -164,7 +164,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void lossInterruptsTheBodyOnRequest() {
+  void interruptOnLossInterruptsBody() {
     IOException failure = new IOException("channel closed by interrupt");
 
     assertThatThrownBy(
@@ -174,7 +174,7 @@ class BlockingLockerTest {
                     .withLock(
                         "a",
                         lock -> {
-                          lose("a");
+                          loseLock("a");
                           assertThat(Thread.currentThread().isInterrupted()).isTrue();
                           throw failure;
                         }))
@@ -184,22 +184,22 @@ class BlockingLockerTest {
 
   @ParameterizedTest
   @CsvSource({"item, job", "job, item"})
-  void closingALostNestedLockKeepsTheInterruptOfALostOuterLock(String first, String second) {
+  void closingLostNestedLockKeepsInterruptOfLostOuterLock(String first, String second) {
     BlockingLocker interrupting = blocking.interruptOnLoss(true);
     BlockingLock job = interrupting.acquire("job");
     BlockingLock item = interrupting.acquire("item");
-    lose(first);
-    lose(second);
+    loseLock(first);
+    loseLock(second);
 
     assertThatThrownBy(item::close).isInstanceOf(LockLostException.class);
-    boolean interruptedForTheJob = Thread.currentThread().isInterrupted();
+    boolean interruptedForJob = Thread.currentThread().isInterrupted();
     assertThatThrownBy(job::close).isInstanceOf(LockLostException.class);
 
-    assertThat(interruptedForTheJob).isTrue();
+    assertThat(interruptedForJob).isTrue();
   }
 
   @Test
-  void outerLossInterruptsAgainAfterANestedBodyConsumedTheInterrupt() {
+  void outerLossInterruptsAgainAfterNestedBodyConsumedInterrupt() {
     BlockingLocker interrupting = blocking.interruptOnLoss(true);
     BlockingLock job = interrupting.acquire("job");
 
@@ -208,22 +208,22 @@ class BlockingLockerTest {
                 interrupting.withLock(
                     "item",
                     item -> {
-                      lose("job");
-                      lose("item");
+                      loseLock("job");
+                      loseLock("item");
                       return new CompletableFuture<>().get();
                     }))
         .isInstanceOf(LockLostException.class);
-    boolean interruptedForTheJob = Thread.currentThread().isInterrupted();
+    boolean interruptedForJob = Thread.currentThread().isInterrupted();
     assertThatThrownBy(job::close).isInstanceOf(LockLostException.class);
 
-    assertThat(interruptedForTheJob).isTrue();
+    assertThat(interruptedForJob).isTrue();
   }
 
   @Test
-  void closingALostLockKeepsTheApplicationsOwnInterrupt() {
+  void closingLostLockKeepsApplicationInterrupt() {
     BlockingLock lock = blocking.interruptOnLoss(true).acquire("a");
     Thread.currentThread().interrupt();
-    lose("a");
+    loseLock("a");
 
     assertThatThrownBy(lock::close).isInstanceOf(LockLostException.class);
 
@@ -231,8 +231,8 @@ class BlockingLockerTest {
   }
 
   @Test
-  void lockIsRefreshedBetweenTheGrantAndTheStartOfTheBody() {
-    // The time passes after the lock is emitted and before the calling thread continues.
+  void lockIsRefreshedBetweenGrantAndBodyStart() {
+    // Time advances after the lock is emitted and before the calling thread continues.
     InvocationHandler wakesLate =
         (proxy, method, args) ->
             Mono.<Object>fromDirect(
@@ -302,7 +302,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void grantThatArrivesAfterTheInterruptIsNotDropped() {
+  void grantArrivingAfterInterruptIsNotDropped() {
     TestPublisher<String> late =
         TestPublisher.createNoncompliant(TestPublisher.Violation.DEFER_CANCELLATION);
     Awaiter<String> awaiter = Awaiter.subscribeTo(Mono.fromDirect(late).contextCapture());
@@ -336,7 +336,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void onlyAReentrantLockerAdmitsANestedCall() {
+  void onlyReentrantLockerAllowsNestedCall() {
     blocking.withLock(
         "a",
         outer -> {
@@ -353,7 +353,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void lossOfAnEnclosingLockIsVisibleInNestedBodies() {
+  void lossOfEnclosingLockIsVisibleInNestedBody() {
     assertThatThrownBy(
             () ->
                 blocking.withLock(
@@ -362,7 +362,7 @@ class BlockingLockerTest {
                         blocking.withLock(
                             "b",
                             inner -> {
-                              lose("a");
+                              loseLock("a");
                               inner.ensureHeld();
                               BlockingLock.ensureNoneLost();
                               throw new AssertionError("ensureNoneLost returned");
@@ -372,7 +372,7 @@ class BlockingLockerTest {
   }
 
   @Test
-  void closingLockerWaitsForHoldersUntilItsCloseTimeout() {
+  void closingLockerWaitsForHoldersUntilCloseTimeout() {
     BlockingLock quick = blocking.acquire("a");
     BlockingLock slow = blocking.acquire("b");
     CompletableFuture<Void> closed = locker.close().toFuture();

@@ -36,7 +36,7 @@ class Snippets {
   }
 
   @Test
-  void body() {
+  void withLockReturnsBodyResult() {
     BlockingLocker blocking = BlockingLocker.of(locker);
     String receipt = blocking.withLock("order:42", lock -> charge(42));
 
@@ -44,7 +44,7 @@ class Snippets {
   }
 
   @Test
-  void handle() {
+  void handleWorksWithTryWithResources() {
     List<String> rows = List.of("1", "2");
 
     try (BlockingLock lock = blocking.acquire("export")) {
@@ -58,7 +58,7 @@ class Snippets {
   }
 
   @Test
-  void blockingCallInAPipeline() {
+  void blockingCallRunsInPipeline() {
     Mono<String> receipt =
         Mono.fromCallable(() -> blocking.withLock("order:42", lock -> charge(42)))
             .subscribeOn(Schedulers.boundedElastic());
@@ -67,7 +67,7 @@ class Snippets {
   }
 
   @Test
-  void blockingWorkInAReactiveBody() {
+  void blockingWorkRunsInReactiveBody() {
     LockOptions options = locker.defaults().finishOnCancel(true);
     Mono<String> work = Mono.fromCallable(() -> charge(42));
     Mono<String> receipt =
@@ -77,7 +77,7 @@ class Snippets {
   }
 
   @Test
-  void reactiveWorkInABlockingBody() {
+  void reactiveWorkSeesLockOfBlockingBody() {
     Mono<String> payment = CurrentLock.require("order:42").thenReturn("paid");
 
     String receipt =
@@ -87,7 +87,7 @@ class Snippets {
   }
 
   @Test
-  void standardLock() {
+  void standardLockIsAcquiredAndReleased() {
     Lock lock = blocking.asLock("order:42");
     lock.lock();
     try {

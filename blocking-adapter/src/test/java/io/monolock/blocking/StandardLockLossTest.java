@@ -67,7 +67,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void unlockReportsALossAndDoesNotHandTheLockToALocalWaiter() {
+  void unlockReportsLossWithoutLocalHandoff() {
     lock.lock();
     var queued = locker.acquire("a", locker.defaults().finishOnCancel(true)).toFuture();
     memory.forceRelease("a").block();
@@ -79,7 +79,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void unlockWaitsThroughAnOutageToReportALoss() {
+  void unlockRetriesThroughOutageToReportLoss() {
     lockAndLose();
     failingChecks.set(3);
     assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
@@ -87,17 +87,17 @@ class StandardLockLossTest {
 
   @Test
   void unlockFailsAfterWaitForStoreAndStillReleases() {
-    Lock impatient = blocking.asLock("a", locker.defaults().waitForStore(Duration.ofMillis(1)));
-    impatient.lock();
+    Lock shortWait = blocking.asLock("a", locker.defaults().waitForStore(Duration.ofMillis(1)));
+    shortWait.lock();
     failingChecks.set(Integer.MAX_VALUE);
 
-    assertThat(blocking.isHeldByCurrentThread(impatient)).isTrue();
-    assertThatThrownBy(impatient::unlock).isInstanceOf(LockStoreException.class);
+    assertThat(blocking.isHeldByCurrentThread(shortWait)).isTrue();
+    assertThatThrownBy(shortWait::unlock).isInstanceOf(LockStoreException.class);
     assertThat(isInStore()).isFalse();
   }
 
   @Test
-  void storeThatRefusesTheCheckCanStillLockAndUnlock() {
+  void lockAndUnlockWorkIfStoreRejectsOwnershipCheck() {
     failureIsTransient = false;
     failingChecks.set(Integer.MAX_VALUE);
     lock.lock();
@@ -108,13 +108,13 @@ class StandardLockLossTest {
   }
 
   @Test
-  void reentrantLockFindsALossBeforeTheNextRefresh() {
+  void reentrantLockDetectsLossBeforeNextRefresh() {
     lockAndLose();
     assertThatThrownBy(lock::lock).isInstanceOf(LockLostException.class);
   }
 
   @Test
-  void lockIsHeldOnlyByItsThreadAndInItsMode() {
+  void lockIsHeldOnlyByOwningThreadAndInItsMode() {
     assertThat(blocking.isHeldByCurrentThread(lock)).isFalse();
     lock.lock();
 
@@ -127,7 +127,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void queriedLossLetsTheThreadLockAgainAndStillReachesAnEnclosingUnlock() {
+  void observedLossAllowsRelockingAndIsThrownByOuterUnlock() {
     lockAndLose();
     assertThat(blocking.isHeldByCurrentThread(lock)).isFalse();
 
@@ -162,7 +162,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void reenteringRestartsAFixedLease() throws InterruptedException {
+  void reentryRestartsFixedLease() throws InterruptedException {
     fixed.lock();
     time.advanceTimeBy(TTL.minusSeconds(5));
     fixed.lock();
@@ -174,7 +174,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void reenteringAFixedLeaseReportsADeletedKeyOnce() {
+  void reentryOfFixedLeaseReportsDeletedKeyOnce() {
     fixed.lock();
     memory.forceRelease("a").block();
 
@@ -183,7 +183,7 @@ class StandardLockLossTest {
   }
 
   @Test
-  void fixedLeaseIsRefreshedOnlyWhileARefreshedViewIsInside() {
+  void fixedLeaseIsRefreshedOnlyWhileAutoRefreshViewIsHeld() {
     fixed.lock();
     lock.lock();
     time.advanceTimeBy(TTL.multipliedBy(3));

@@ -37,7 +37,7 @@ import reactor.util.retry.Retry;
 class StandardLockTest {
 
   private static final Duration TTL = Duration.ofSeconds(30);
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final LockStore store = InMemoryLockStore.create(time);
@@ -46,34 +46,35 @@ class StandardLockTest {
   private final BlockingLocker blocking = BlockingLocker.of(locker);
   private final Lock lock = blocking.asLock("a");
   private final ReadWriteLock readWrite = blocking.asReadWriteLock("a");
-  private Thread other;
+  private Thread otherThread;
 
   private boolean isHeld() {
     return store.inspect("a").blockOptional().isPresent();
   }
 
-  private <T> FutureTask<T> elsewhere(Callable<T> call) {
+  private <T> FutureTask<T> runInOtherThread(Callable<T> call) {
     FutureTask<T> result = new FutureTask<>(call);
-    other = new Thread(result);
-    other.setDaemon(true);
-    other.start();
+    otherThread = new Thread(result);
+    otherThread.setDaemon(true);
+    otherThread.start();
     return result;
   }
 
-  private <T> FutureTask<T> waiting(Callable<T> call) {
-    FutureTask<T> result = elsewhere(call);
+  private <T> FutureTask<T> startWaiter(Callable<T> call) {
+    FutureTask<T> result = runInOtherThread(call);
     awaitWaiting();
     return result;
   }
 
   private void awaitWaiting() {
     await()
-        .atMost(LIMIT)
-        .until(() -> !other.isInterrupted() && other.getState() == Thread.State.WAITING);
+        .atMost(TIMEOUT)
+        .until(
+            () -> !otherThread.isInterrupted() && otherThread.getState() == Thread.State.WAITING);
   }
 
   @Test
-  void lockIsReentrantAcrossViewsAndRefreshedUntilTheLastUnlock() {
+  void lockIsReentrantAcrossViewsAndRefreshedUntilLastUnlock() {
     lock.lock();
     assertThat(BlockingLocker.of(locker).asLock("a").tryLock()).isTrue();
     time.advanceTimeBy(TTL.multipliedBy(10));
@@ -88,16 +89,16 @@ class StandardLockTest {
   }
 
   @Test
-  void otherThreadCanNeitherEnterNorUnlock() throws Exception {
+  void otherThreadCanNeitherLockNorUnlock() throws Exception {
     lock.lock();
-    assertThat(elsewhere(lock::tryLock).get()).isFalse();
-    assertThatThrownBy(elsewhere(Executors.callable(lock::unlock))::get)
+    assertThat(runInOtherThread(lock::tryLock).get()).isFalse();
+    assertThatThrownBy(runInOtherThread(Executors.callable(lock::unlock))::get)
         .hasCauseInstanceOf(IllegalMonitorStateException.class);
     assertThat(isHeld()).isTrue();
   }
 
   @Test
-  void lostLockCannotBeReenteredUntilItIsUnlocked() throws Exception {
+  void lostLockCannotBeReenteredUntilUnlocked() throws Exception {
     lock.lock();
     store.forceRelease("a").block();
     time.advanceTimeBy(TTL);
@@ -110,7 +111,7 @@ class StandardLockTest {
   }
 
   @Test
-  void reentrantAttemptFindsALossBeforeTheNextRefresh() {
+  void reentrantTryLockDetectsLossBeforeNextRefresh() {
     lock.lock();
     store.forceRelease("a").block();
 
@@ -119,7 +120,7 @@ class StandardLockTest {
   }
 
   @Test
-  void reentrantAttemptsDoNotExtendTheLock() {
+  void reentrantTryLockDoesNotExtendLock() {
     Lock fixed = blocking.asLock("a", LockOptions.of(TTL).autoRefresh(false));
     for (int i = 0; i < 29; i++) {
       assertThat(fixed.tryLock()).isTrue();
@@ -137,17 +138,17 @@ class StandardLockTest {
 
   private BlockingLocker lockerWhoseExtensionsReturn(Mono<Boolean> reply) {
     return BlockingLocker.of(
-        ReactiveLocker.builder(answeringExtensions(store, reply))
+        ReactiveLocker.builder(withExtendReply(store, reply))
             .timer(time)
             .publishOn(Schedulers.immediate())
             .build());
   }
 
-  private static LockStore answeringExtensions(LockStore delegate, Mono<Boolean> reply) {
+  private static LockStore withExtendReply(LockStore delegate, Mono<Boolean> reply) {
     return new DelegatingLockStore(delegate) {
       @Override
       public LockStore in(Mode mode) {
-        return answeringExtensions(delegate.in(mode), reply);
+        return withExtendReply(delegate.in(mode), reply);
       }
 
       @Override
@@ -158,7 +159,7 @@ class StandardLockTest {
   }
 
   @Test
-  void validLockIsReenteredDuringAnOutage() {
+  void validLockIsReenteredDuringOutage() {
     Lock held =
         lockWhoseExtensionsReturn(
             Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null)));
@@ -167,13 +168,13 @@ class StandardLockTest {
     assertThat(held.tryLock()).isTrue();
   }
 
-  /** The locker's clock stands still, so only the time limit can end the wait. */
+  /** The locker's clock is stopped, so only the call's timeout can end the wait. */
   @Test
-  void timedReentryEndsAlthoughTheStoreIsSilent() {
+  void timedReentryReturnsWhenStoreDoesNotReply() {
     Lock held = lockWhoseExtensionsReturn(Mono.never());
 
     FutureTask<Boolean> result =
-        elsewhere(() -> held.tryLock() && held.tryLock(10, TimeUnit.MILLISECONDS));
+        runInOtherThread(() -> held.tryLock() && held.tryLock(10, TimeUnit.MILLISECONDS));
 
     assertThat(result).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(true);
   }
@@ -181,9 +182,10 @@ class StandardLockTest {
   @Test
   void timedReentryCanBeInterrupted() {
     Lock held = lockWhoseExtensionsReturn(Mono.never());
-    FutureTask<Boolean> result = waiting(() -> held.tryLock() && held.tryLock(1, TimeUnit.HOURS));
+    FutureTask<Boolean> result =
+        startWaiter(() -> held.tryLock() && held.tryLock(1, TimeUnit.HOURS));
 
-    other.interrupt();
+    otherThread.interrupt();
 
     assertThat(result)
         .failsWithin(Duration.ofSeconds(20))
@@ -192,17 +194,18 @@ class StandardLockTest {
   }
 
   @Test
-  void lockOutlastsTheOptionsForWaitingAndAnInterrupt() throws Exception {
-    Lock impatient = blocking.asLock("a", LockOptions.of(TTL).retry(Retry.max(0)).waitAtMost(TTL));
+  void lockIgnoresWaitLimitsAndInterrupts() throws Exception {
+    Lock limitedWait =
+        blocking.asLock("a", LockOptions.of(TTL).retry(Retry.max(0)).waitAtMost(TTL));
     lock.lock();
     FutureTask<Boolean> waiter =
-        waiting(
+        startWaiter(
             () -> {
-              impatient.lock();
+              limitedWait.lock();
               return Thread.interrupted();
             });
 
-    other.interrupt();
+    otherThread.interrupt();
     awaitWaiting();
     time.advanceTimeBy(TTL.multipliedBy(3));
     assertThat(waiter).isNotDone();
@@ -214,9 +217,9 @@ class StandardLockTest {
   }
 
   @Test
-  void timedAttemptWaitsForItsOwnTimeout() throws Exception {
+  void timedTryLockWaitsForItsOwnTimeout() throws Exception {
     lock.lock();
-    FutureTask<Boolean> waiter = waiting(() -> lock.tryLock(60, TimeUnit.SECONDS));
+    FutureTask<Boolean> waiter = startWaiter(() -> lock.tryLock(60, TimeUnit.SECONDS));
 
     time.advanceTimeBy(Duration.ofSeconds(59));
     assertThat(locker.activity()).hasSize(2);
@@ -226,24 +229,24 @@ class StandardLockTest {
   }
 
   @Test
-  void interruptEndsAnInterruptibleWaitAndLeavesNoKey() {
+  void interruptEndsInterruptibleWaitAndLeavesNoKey() {
     lock.lock();
     FutureTask<Boolean> waiter =
-        waiting(
+        startWaiter(
             () -> {
               assertThatThrownBy(lock::lockInterruptibly).isInstanceOf(InterruptedException.class);
               return Thread.interrupted();
             });
 
-    other.interrupt();
+    otherThread.interrupt();
 
-    assertThat(waiter).succeedsWithin(LIMIT).isEqualTo(false);
+    assertThat(waiter).succeedsWithin(TIMEOUT).isEqualTo(false);
     lock.unlock();
     assertThat(isHeld()).isFalse();
   }
 
   @Test
-  void untimedAttemptIgnoresAndKeepsTheInterruptStatus() {
+  void untimedTryLockIgnoresAndKeepsInterruptStatus() {
     Thread.currentThread().interrupt();
     boolean locked = lock.tryLock();
     assertThat(Thread.interrupted()).isTrue();
@@ -251,11 +254,11 @@ class StandardLockTest {
   }
 
   @Test
-  void readersShareTheKeyAndCannotUpgrade() throws Exception {
+  void readersShareKeyAndCannotUpgrade() throws Exception {
     readWrite.readLock().lock();
 
-    assertThat(elsewhere(readWrite.readLock()::tryLock).get()).isTrue();
-    assertThat(elsewhere(readWrite.writeLock()::tryLock).get()).isFalse();
+    assertThat(runInOtherThread(readWrite.readLock()::tryLock).get()).isTrue();
+    assertThat(runInOtherThread(readWrite.writeLock()::tryLock).get()).isFalse();
     assertThat(readWrite.writeLock().tryLock()).isFalse();
     assertThatThrownBy(readWrite.writeLock()::lock).isInstanceOf(IllegalStateException.class);
     assertThatThrownBy(readWrite.writeLock()::unlock)
@@ -263,7 +266,7 @@ class StandardLockTest {
   }
 
   @Test
-  void readerThatTriesTheWriteLockIsRefusedWithoutAskingTheStore() throws Exception {
+  void upgradeAttemptIsRefusedWithoutOwnershipCheck() throws Exception {
     PublisherProbe<Boolean> extension = PublisherProbe.of(Mono.just(true));
     ReadWriteLock locks = lockerWhoseExtensionsReturn(extension.mono()).asReadWriteLock("a");
     locks.readLock().lock();
@@ -275,7 +278,7 @@ class StandardLockTest {
   }
 
   @Test
-  void writerThatAlsoReadsKeepsTheKeyUntilBothAreUnlocked() {
+  void writerThatAlsoReadsKeepsKeyUntilBothAreUnlocked() {
     readWrite.writeLock().lock();
     readWrite.readLock().lock();
 
@@ -286,7 +289,7 @@ class StandardLockTest {
   }
 
   @Test
-  void invalidArgumentsAreRejectedAtTheCall() {
+  void invalidArgumentsAreRejectedEagerly() {
     LockOptions withToken = LockOptions.of(TTL).token("t".repeat(22));
     assertThatThrownBy(() -> blocking.asLock("a", withToken))
         .hasMessageContaining("Remove the token");
@@ -305,7 +308,7 @@ class StandardLockTest {
   }
 
   @Test
-  void lossIsReportedByTheLastOfSeveralUnlocks() {
+  void lossIsReportedByLastUnlock() {
     lock.lock();
     lock.lock();
     store.forceRelease("a").block();
@@ -318,7 +321,7 @@ class StandardLockTest {
   }
 
   @Test
-  void outageFailsASingleAttemptAndIsWaitedOutByLock() throws Exception {
+  void tryLockFailsDuringOutageWhileLockRetries() throws Exception {
     AtomicBoolean down = new AtomicBoolean(true);
     LockStore flaky =
         new DelegatingLockStore(store) {
@@ -336,7 +339,7 @@ class StandardLockTest {
             .asLock("a");
     assertThatThrownBy(onFlaky::tryLock).isInstanceOf(LockStoreException.class);
 
-    FutureTask<Object> waiter = waiting(Executors.callable(onFlaky::lock));
+    FutureTask<Object> waiter = startWaiter(Executors.callable(onFlaky::lock));
     time.advanceTimeBy(Duration.ofMinutes(1));
     down.set(false);
     time.advanceTimeBy(Duration.ofSeconds(2));
@@ -346,7 +349,7 @@ class StandardLockTest {
   }
 
   @Test
-  void freeKeyIsAcquiredEvenIfTheTimeIsShorterThanARoundTrip() throws Exception {
+  void freeKeyIsAcquiredEvenIfTimeoutIsShorterThanRoundTrip() throws Exception {
     LockStore slow =
         new DelegatingLockStore(InMemoryLockStore.create()) {
           @Override
@@ -360,7 +363,7 @@ class StandardLockTest {
     try {
       assertThat(BlockingLocker.of(distant).asLock("a").tryLock(1, TimeUnit.MILLISECONDS)).isTrue();
     } finally {
-      distant.close().block(LIMIT);
+      distant.close().block(TIMEOUT);
     }
   }
 }

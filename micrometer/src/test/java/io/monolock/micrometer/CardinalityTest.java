@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
-/** How many series a scrape gets, which is what a store of metrics is paid for. */
+/** The number of time series in a scrape, which determines the cost of storing the metrics. */
 class CardinalityTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
@@ -30,15 +30,15 @@ class CardinalityTest {
   }
 
   @Test
-  void withoutHistogramsThereAreFewAndKeysAddNone() {
+  void seriesCountIsSmallWithoutHistograms() {
     List<String> series = seriesAfter(new MeteredLocker(prometheus, b -> b));
 
-    assertThat(series).hasSizeBetween(40, 50).noneMatch(one -> one.contains("_bucket"));
+    assertThat(series).hasSizeBetween(40, 50).noneMatch(line -> line.contains("_bucket"));
   }
 
-  /** Of shared locks and permits there are series only where they are used. */
+  /** Series for read locks and permits exist only once those modes are used. */
   @Test
-  void eachModeAddsAsManyAsItsFirstLock() {
+  void eachModeAddsOneSetOfSeries() {
     MeteredLocker locker = new MeteredLocker(prometheus, b -> b);
     int exclusive = seriesAfter(locker).size();
     LockOptions options = LockOptions.of(TTL);
@@ -50,15 +50,15 @@ class CardinalityTest {
   }
 
   @Test
-  void histogramsAreThereWhenTheyAreAskedFor() {
+  void histogramsOptionAddsBuckets() {
     List<String> series = seriesAfter(new MeteredLocker(prometheus, b -> b.histograms(true)));
 
-    assertThat(series).hasSizeBetween(350, 450).anyMatch(one -> one.contains("_bucket"));
+    assertThat(series).hasSizeBetween(350, 450).anyMatch(line -> line.contains("_bucket"));
   }
 
-  /** As {@code management.metrics.distribution.percentiles-histogram} of Spring Boot does. */
+  /** Spring Boot's {@code management.metrics.distribution.percentiles-histogram} works this way. */
   @Test
-  void filtersAskForHistograms() {
+  void meterFilterCanEnableHistograms() {
     prometheus
         .config()
         .meterFilter(
@@ -74,6 +74,6 @@ class CardinalityTest {
             });
 
     assertThat(seriesAfter(new MeteredLocker(prometheus, b -> b)))
-        .anyMatch(one -> one.contains("_bucket"));
+        .anyMatch(line -> line.contains("_bucket"));
   }
 }

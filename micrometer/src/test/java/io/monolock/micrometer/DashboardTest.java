@@ -27,7 +27,7 @@ import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The dashboard asks for what Prometheus gets. */
+/** The Grafana dashboard's queries match the Prometheus scrape. */
 class DashboardTest {
 
   private static final Path DASHBOARD = Path.of("../docs/grafana-dashboard.json");
@@ -41,22 +41,22 @@ class DashboardTest {
 
   private final PrometheusMeterRegistry prometheus =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-  private final MeteredLocker m = new MeteredLocker(prometheus, b -> b.histograms(true));
+  private final MeteredLocker metered = new MeteredLocker(prometheus, b -> b.histograms(true));
   private List<String> scrape;
 
-  /** A grant, a loss, a refusal, a wait in vain, a refresh that fails, a store in trouble. */
+  /** Produces a grant, a loss, a refusal, a timed-out wait, a failed refresh and a store error. */
   @BeforeEach
-  void use() {
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
-    m.run(m.locker.withLock("b", TTL, Mono.never()));
-    m.store.onExtend = FaultyStore.fails(StoreProblem.Reason.SERVER_STATE, true);
-    Lock other = m.get(m.another().acquire("c", TTL));
+  void recordEveryOutcome() {
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
+    metered.run(metered.locker.withLock("b", TTL, Mono.never()));
+    metered.store.onExtend = FaultyStore.fails(StoreProblem.Reason.SERVER_STATE, true);
+    Lock other = metered.get(metered.otherLocker().acquire("c", TTL));
     assertThat(other).isNotNull();
-    m.run(m.locker.tryAcquire("c", TTL));
-    m.run(m.locker.acquire("c", LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(1))));
-    m.time.advanceTimeBy(TTL);
-    m.store.onAcquire = FaultyStore.fails(StoreProblem.Reason.PERMISSION, false);
-    m.run(m.locker.acquire("d", TTL));
+    metered.run(metered.locker.tryAcquire("c", TTL));
+    metered.run(metered.locker.acquire("c", LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(1))));
+    metered.time.advanceTimeBy(TTL);
+    metered.store.onAcquire = FaultyStore.fails(StoreProblem.Reason.PERMISSION, false);
+    metered.run(metered.locker.acquire("d", TTL));
     scrape = prometheus.scrape().lines().filter(line -> !line.startsWith("#")).toList();
   }
 
@@ -76,7 +76,7 @@ class DashboardTest {
     return dashboard().findValuesAsString("expr").stream();
   }
 
-  private static List<MatchResult> found(Pattern pattern, String text) {
+  private static List<MatchResult> findAll(Pattern pattern, String text) {
     return pattern.matcher(text).results().toList();
   }
 
@@ -90,57 +90,57 @@ class DashboardTest {
 
   @ParameterizedTest
   @MethodSource("expressions")
-  void everyMetricAndLabelOfAnExpressionIsInTheScrape(String expression) {
-    List<MatchResult> selectors = found(SELECTOR, expression);
+  void expressionUsesOnlyScrapedMetricsAndLabels(String expression) {
+    List<MatchResult> selectors = findAll(SELECTOR, expression);
     assertThat(selectors).isNotEmpty();
     for (MatchResult selector : selectors) {
       List<String> series = series(selector.group(1));
       assertThat(series).as(selector.group(1)).isNotEmpty();
-      for (MatchResult matcher : found(MATCHER, selector.group(2))) {
+      for (MatchResult matcher : findAll(MATCHER, selector.group(2))) {
         String label = matcher.group(1);
         assertThat(series).as(selector.group()).allMatch(each -> hasLabel(each, label));
         if (matcher.group(2).equals("=")) {
           assertThat(series).as(selector.group()).anyMatch(each -> each.contains(matcher.group()));
         }
       }
-      for (MatchResult grouping : found(GROUPING, expression)) {
+      for (MatchResult grouping : findAll(GROUPING, expression)) {
         assertThat(series).allMatch(each -> hasLabel(each, grouping.group(1)));
       }
     }
   }
 
   @Test
-  void everyNameInAnExpressionThatIsOursIsASelector() {
+  void everyMonolockMetricHasLabelSelector() {
     Pattern name = Pattern.compile("monolock_\\w+(\\{)?");
 
-    assertThat(expressions().flatMap(expression -> found(name, expression).stream()))
+    assertThat(expressions().flatMap(expression -> findAll(name, expression).stream()))
         .isNotEmpty()
         .allMatch(used -> used.group(1) != null, "is followed by a selector of labels");
   }
 
   @Test
-  void legendsNameLabelsThatAreLeft() {
+  void legendsUseOnlyGroupedLabels() {
     targets()
         .forEach(
             target -> {
               String expression = target.required("expr").stringValue();
               String legend = target.required("legendFormat").stringValue();
-              Set<String> left =
-                  found(GROUPING, expression).stream()
+              Set<String> grouped =
+                  findAll(GROUPING, expression).stream()
                       .map(grouping -> grouping.group(1))
                       .collect(Collectors.toSet());
-              for (MatchResult label : found(LEGEND, legend)) {
-                assertThat(left).as(expression).contains(label.group(1));
+              for (MatchResult label : findAll(LEGEND, legend)) {
+                assertThat(grouped).as(expression).contains(label.group(1));
               }
             });
   }
 
   @Test
-  void valuesToChooseFromAreInTheScrape() {
+  void templateVariableLabelIsInScrape() {
     List<MatchResult> queries =
         dashboard().findValues("query").stream()
             .map(query -> query.isObject() ? query.required("query") : query)
-            .flatMap(query -> found(LABEL_VALUES, query.stringValue()).stream())
+            .flatMap(query -> findAll(LABEL_VALUES, query.stringValue()).stream())
             .toList();
 
     assertThat(queries).hasSize(1);
@@ -155,7 +155,7 @@ class DashboardTest {
   void everyMeterIsShown() {
     Set<String> shown = new TreeSet<>();
     expressions()
-        .flatMap(expression -> found(SELECTOR, expression).stream())
+        .flatMap(expression -> findAll(SELECTOR, expression).stream())
         .forEach(selector -> shown.add(selector.group(1)));
 
     for (LockMeterDocumentation meter : LockMeterDocumentation.values()) {
@@ -164,7 +164,7 @@ class DashboardTest {
   }
 
   @Test
-  void dataSourceIsAlwaysTheOneThatIsChosen() {
+  void everyPanelUsesDataSourceVariable() {
     assertThat(dashboard().findValuesAsString("uid").stream().distinct())
         .containsExactlyInAnyOrder("monolock", "${datasource}");
     assertThat(dashboard().findValues("datasource")).hasSizeGreaterThan(20);

@@ -11,30 +11,30 @@ import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import reactor.core.publisher.Mono;
 
-/** A store whose calls fail, are late or are lost as a test says. */
+/** A store whose calls can be made to fail, reply late or never reply. */
 final class FaultyStore extends DelegatingLockStore {
 
-  /** What becomes of a call. */
-  interface Handling {
+  /** The fault that is applied to a call. */
+  interface Fault {
     <T> Mono<T> apply(Mono<T> call);
   }
 
-  volatile Handling onAcquire = works();
-  volatile Handling onExtend = works();
-  volatile Handling onRelease = works();
+  volatile Fault onAcquire = works();
+  volatile Fault onExtend = works();
+  volatile Fault onRelease = works();
 
   FaultyStore(LockStore store) {
     super(store);
   }
 
-  /** Only exclusive locks meet faults. */
+  /** Faults apply only to exclusive locks. */
   @Override
   public LockStore in(Mode mode) {
     return mode.equals(Mode.EXCLUSIVE) ? this : store.in(mode);
   }
 
-  static Handling works() {
-    return new Handling() {
+  static Fault works() {
+    return new Fault() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
         return call;
@@ -42,9 +42,9 @@ final class FaultyStore extends DelegatingLockStore {
     };
   }
 
-  /** Fails and is not executed. */
-  static Handling fails(StoreProblem.Reason reason, boolean isTransient) {
-    return new Handling() {
+  /** The call fails without being executed. */
+  static Fault fails(StoreProblem.Reason reason, boolean isTransient) {
+    return new Fault() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
         return Mono.error(() -> new StoreFailure(reason, isTransient, reason + " by test", null));
@@ -52,9 +52,9 @@ final class FaultyStore extends DelegatingLockStore {
     };
   }
 
-  /** Is executed, and answers when the gate completes. */
-  static Handling answersAfter(Mono<?> gate) {
-    return new Handling() {
+  /** The call is executed, and replies when the gate completes. */
+  static Fault repliesAfter(Mono<?> gate) {
+    return new Fault() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
         return call.delayUntil(any -> gate);
@@ -62,9 +62,9 @@ final class FaultyStore extends DelegatingLockStore {
     };
   }
 
-  /** Is neither executed nor answered. */
-  static Handling swallowed() {
-    return new Handling() {
+  /** The call is not executed and never replies. */
+  static Fault neverReplies() {
+    return new Fault() {
       @Override
       public <T> Mono<T> apply(Mono<T> call) {
         return Mono.never();

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Mono;
 
-/** Keys are in no tag, unless a function makes groups of them. */
+/** Keys appear in no tag, unless a function maps them to groups. */
 class KeyGroupTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
@@ -26,12 +26,12 @@ class KeyGroupTest {
     return new MeteredLocker(new SimpleMeterRegistry(), b -> b.keyGroup(keyGroup));
   }
 
-  private static String beforeTheColon(Set<String> keys) {
+  private static String prefixBeforeColon(Set<String> keys) {
     return keys.iterator().next().replaceFirst(":.*", "");
   }
 
-  private static List<String> groups(MeteredLocker m) {
-    return m.registry.getMeters().stream()
+  private static List<String> groups(MeteredLocker metered) {
+    return metered.registry.getMeters().stream()
         .map(meter -> meter.getId().getTag("key.group"))
         .distinct()
         .sorted()
@@ -39,34 +39,34 @@ class KeyGroupTest {
   }
 
   @Test
-  void noKeyIsInAnyTag() {
-    MeteredLocker m = new MeteredLocker();
-    m.run(m.locker.withLock("order:42", TTL, Mono.empty()));
-    m.run(m.locker.acquire("order:42", TTL));
-    m.time.advanceTimeBy(TTL);
+  void keysAppearInNoTag() {
+    MeteredLocker metered = new MeteredLocker();
+    metered.run(metered.locker.withLock("order:42", TTL, Mono.empty()));
+    metered.run(metered.locker.acquire("order:42", TTL));
+    metered.time.advanceTimeBy(TTL);
 
-    assertThat(m.registry.getMeters())
+    assertThat(metered.registry.getMeters())
         .extracting(Meter::getId)
         .noneMatch(id -> id.toString().contains("42"));
-    assertThat(groups(m)).containsExactly("all");
+    assertThat(groups(metered)).containsExactly("all");
   }
 
   @Test
-  void groupsHaveMetersOfTheirOwn() {
-    MeteredLocker m = grouped(KeyGroupTest::beforeTheColon);
-    m.run(m.locker.acquire("order:42", TTL));
-    m.run(m.locker.acquire("order:43", TTL));
-    m.run(m.locker.acquire("user:1", TTL));
+  void eachGroupHasItsOwnMeters() {
+    MeteredLocker metered = grouped(KeyGroupTest::prefixBeforeColon);
+    metered.run(metered.locker.acquire("order:42", TTL));
+    metered.run(metered.locker.acquire("order:43", TTL));
+    metered.run(metered.locker.acquire("user:1", TTL));
 
-    assertThat(groups(m)).containsExactly("order", "user");
-    assertThat(m.value("monolock.held", "key.group", "order")).isEqualTo(2);
-    assertThat(m.value("monolock.held", "key.group", "user")).isEqualTo(1);
-    m.time.advanceTimeBy(TTL);
-    assertThat(m.value("monolock.held")).isZero();
-    assertThat(m.value("monolock.lost", "key.group", "order")).isEqualTo(2);
+    assertThat(groups(metered)).containsExactly("order", "user");
+    assertThat(metered.value("monolock.held", "key.group", "order")).isEqualTo(2);
+    assertThat(metered.value("monolock.held", "key.group", "user")).isEqualTo(1);
+    metered.time.advanceTimeBy(TTL);
+    assertThat(metered.value("monolock.held")).isZero();
+    assertThat(metered.value("monolock.lost", "key.group", "order")).isEqualTo(2);
   }
 
-  static List<Function<Set<String>, @Nullable String>> uselessFunctions() {
+  static List<Function<Set<String>, @Nullable String>> brokenFunctions() {
     return List.of(
         keys -> null,
         keys -> " ",
@@ -79,42 +79,43 @@ class KeyGroupTest {
   }
 
   @ParameterizedTest
-  @MethodSource("uselessFunctions")
-  void functionThatGivesNothingMakesOneUnknownGroupAndOneWarning(
-      Function<Set<String>, @Nullable String> useless) {
-    MeteredLocker m = grouped(useless);
+  @MethodSource("brokenFunctions")
+  void brokenFunctionYieldsUnknownGroupAndOneWarning(
+      Function<Set<String>, @Nullable String> broken) {
+    MeteredLocker metered = grouped(broken);
 
     try (CapturedLog log = new CapturedLog()) {
-      m.run(m.locker.withLock("a", TTL, Mono.empty()));
-      m.run(m.locker.withLock("b", TTL, Mono.empty()));
+      metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
+      metered.run(metered.locker.withLock("b", TTL, Mono.empty()));
       assertThat(log.lines("WARN")).singleElement().asString().contains("keyGroup");
     }
 
-    assertThat(groups(m)).containsExactly("unknown");
-    assertThat(m.value("monolock.acquisitions", "outcome", "granted")).isEqualTo(2);
-    assertThat(m.observer.size()).isZero();
+    assertThat(groups(metered)).containsExactly("unknown");
+    assertThat(metered.value("monolock.acquisitions", "outcome", "granted")).isEqualTo(2);
+    assertThat(metered.observer.size()).isZero();
   }
 
   @Test
-  void groupsBeyondTheMostAreOneOtherGroup() {
-    MeteredLocker m =
+  void groupsBeyondLimitAreMergedIntoOther() {
+    MeteredLocker metered =
         new MeteredLocker(
-            new SimpleMeterRegistry(), b -> b.keyGroup(KeyGroupTest::beforeTheColon).maxGroups(2));
+            new SimpleMeterRegistry(),
+            b -> b.keyGroup(KeyGroupTest::prefixBeforeColon).maxGroups(2));
 
     try (CapturedLog log = new CapturedLog()) {
       for (String key : List.of("a:1", "b:1", "c:1", "d:1", "a:2")) {
-        m.run(m.locker.withLock(key, TTL, Mono.empty()));
+        metered.run(metered.locker.withLock(key, TTL, Mono.empty()));
       }
       assertThat(log.lines("WARN")).singleElement().asString().contains("more than 2 groups");
     }
 
-    assertThat(groups(m)).containsExactly("a", "b", "other");
-    assertThat(m.value("monolock.acquisitions", "key.group", "other")).isEqualTo(2);
-    assertThat(m.value("monolock.acquisitions", "key.group", "a")).isEqualTo(2);
+    assertThat(groups(metered)).containsExactly("a", "b", "other");
+    assertThat(metered.value("monolock.acquisitions", "key.group", "other")).isEqualTo(2);
+    assertThat(metered.value("monolock.acquisitions", "key.group", "a")).isEqualTo(2);
   }
 
   @Test
-  void mostGroupsAreOneToTenThousand() {
+  void maxGroupsOutOfRangeIsRejected() {
     MicrometerLockObserver.Builder builder =
         MicrometerLockObserver.builder(new SimpleMeterRegistry());
     for (int wrong : new int[] {0, 10_001}) {

@@ -40,16 +40,16 @@ import reactor.core.publisher.Hooks;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
-/** Each acquisition and each lock is an observation, in the trace of its caller. */
+/** Each acquisition and each hold is an observation in the caller's trace. */
 class LockObservationsTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final String ACQUIRING = "monolock.acquiring";
   private static final String HOLDING = "monolock.holding";
 
   private final TestObservationRegistry observations = TestObservationRegistry.create();
-  private final MeteredLocker m = observed(builder -> builder);
+  private final MeteredLocker metered = observed(builder -> builder);
 
   private MeteredLocker observed(UnaryOperator<MicrometerLockObserver.Builder> settings) {
     return new MeteredLocker(
@@ -57,7 +57,7 @@ class LockObservationsTest {
   }
 
   @AfterEach
-  void noHooks() {
+  void disableContextPropagation() {
     Hooks.disableAutomaticContextPropagation();
   }
 
@@ -65,17 +65,17 @@ class LockObservationsTest {
     return Observation.start(name, observations);
   }
 
-  private static Context in(Observation parent) {
+  private static Context contextWith(Observation parent) {
     return Context.of(ObservationThreadLocalAccessor.KEY, parent);
   }
 
-  private void every(String name, Consumer<ObservationContextAssert<?>> check) {
+  private void assertEveryObservation(String name, Consumer<ObservationContextAssert<?>> check) {
     assertThat(observations).forAllObservationsWithNameEqualTo(name, check::accept);
   }
 
   @Test
-  void lockIsAnAcquisitionAndAHold() {
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
+  void lockProducesAcquiringAndHoldingObservations() {
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
 
     assertThat(observations)
         .hasNumberOfObservationsEqualTo(2)
@@ -98,36 +98,37 @@ class LockObservationsTest {
   }
 
   @Test
-  void holdIsOpenAsLongAsTheLock() {
-    Lock lock = m.get(m.locker.acquire("a", TTL));
+  void holdingObservationStaysOpenUntilRelease() {
+    Lock lock = metered.get(metered.locker.acquire("a", TTL));
     assertThat(observations).hasObservationWithNameEqualTo(ACQUIRING).that().hasBeenStopped();
     assertThat(observations).hasObservationWithNameEqualTo(HOLDING).that().isNotStopped();
 
-    m.run(lock.release());
+    metered.run(lock.release());
 
     assertThat(observations).hasObservationWithNameEqualTo(HOLDING).that().hasBeenStopped();
   }
 
   @Test
-  void observationInTheContextIsTheParentOfBoth() {
+  void observationInReactorContextIsParentOfBoth() {
     Observation request = parent("request");
 
-    m.run(m.locker.withLock("a", TTL, Mono.empty()).contextWrite(in(request)));
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()).contextWrite(contextWith(request)));
 
-    every(ACQUIRING, it -> it.hasParentObservationEqualTo(request));
-    every(HOLDING, it -> it.hasParentObservationEqualTo(request));
+    assertEveryObservation(ACQUIRING, it -> it.hasParentObservationEqualTo(request));
+    assertEveryObservation(HOLDING, it -> it.hasParentObservationEqualTo(request));
     request.stop();
   }
 
   @Test
-  void observationOfTheThreadIsNoParent() {
+  void threadLocalObservationIsNotUsedAsParent() {
     Observation foreign = parent("foreign");
     Observation request = parent("request");
 
     foreign.scoped(
         () -> {
-          m.run(m.locker.withLock("a", TTL, Mono.empty()));
-          m.run(m.locker.withLock("b", TTL, Mono.empty()).contextWrite(in(request)));
+          metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
+          metered.run(
+              metered.locker.withLock("b", TTL, Mono.empty()).contextWrite(contextWith(request)));
           Assertions.assertThat(observations.getCurrentObservation()).isSameAs(foreign);
         });
 
@@ -142,9 +143,9 @@ class LockObservationsTest {
     foreign.stop();
   }
 
-  /** Otherwise a tracer would prefer the span of its thread to that of the parent. */
+  /** Otherwise, a tracer would prefer the current thread's span to the parent's. */
   @Test
-  void observationOfTheThreadIsHiddenFromHandlers() {
+  void threadLocalObservationIsHiddenFromHandlers() {
     Observation foreign = parent("foreign");
     List<Observation> seen = new ArrayList<>();
     observations
@@ -162,15 +163,15 @@ class LockObservationsTest {
               }
             });
 
-    foreign.scoped(() -> m.run(m.locker.withLock("a", TTL, Mono.empty())));
+    foreign.scoped(() -> metered.run(metered.locker.withLock("a", TTL, Mono.empty())));
 
     Assertions.assertThat(seen).hasSize(2).doesNotContain(foreign);
     foreign.stop();
   }
 
-  /** Many requests at once on few threads, each of which is to be the parent of its own lock. */
-  private static void everyRequestIsTheParentOfItsLock() {
-    OpenObservations open = new OpenObservations(); // as that of the test kit is for one thread
+  /** Runs many concurrent requests on few threads. Each must be the parent of its own lock. */
+  private static void assertEachRequestIsParentOfItsLock() {
+    OpenObservations open = new OpenObservations(); // TestObservationRegistry is single-threaded
     ReactiveLocker locker = onRealThreads(open.registry);
     Flux.range(0, 200)
         .flatMap(
@@ -182,13 +183,13 @@ class LockObservationsTest {
                       return locker
                           .withLock(key, TTL, Mono.delay(Duration.ofMillis(1)))
                           .doFinally(signal -> request.stop())
-                          .contextWrite(in(request));
+                          .contextWrite(contextWith(request));
                     }),
             40)
-        .blockLast(LIMIT);
-    locker.close().block(LIMIT);
+        .blockLast(TIMEOUT);
+    locker.close().block(TIMEOUT);
 
-    await().atMost(LIMIT).untilAsserted(() -> Assertions.assertThat(open.ended).hasSize(400));
+    await().atMost(TIMEOUT).untilAsserted(() -> Assertions.assertThat(open.ended).hasSize(400));
     Assertions.assertThat(open.ended)
         .allSatisfy(
             lock ->
@@ -207,19 +208,19 @@ class LockObservationsTest {
   }
 
   @Test
-  void requestsAtOnceAreTheParentsOfTheirOwnLocks() {
-    everyRequestIsTheParentOfItsLock();
+  void concurrentRequestsAreParentsOfTheirOwnLocks() {
+    assertEachRequestIsParentOfItsLock();
   }
 
   @Test
-  void requestsAtOnceAreTheParentsOfTheirOwnLocksWithAutomaticContextPropagation() {
+  void concurrentRequestsAreParentsWithAutomaticContextPropagation() {
     Hooks.enableAutomaticContextPropagation();
 
-    everyRequestIsTheParentOfItsLock();
+    assertEachRequestIsParentOfItsLock();
   }
 
   @Test
-  void currentObservationIsTheParentWithAutomaticContextPropagation() {
+  void currentObservationIsParentWithAutomaticContextPropagation() {
     Hooks.enableAutomaticContextPropagation();
     OpenObservations open = new OpenObservations();
     ReactiveLocker locker = onRealThreads(open.registry);
@@ -228,26 +229,26 @@ class LockObservationsTest {
 
     contexts.registerThreadLocalAccessor(new ObservationThreadLocalAccessor(open.registry));
     try {
-      request.scoped(() -> locker.withLock("a", TTL, Mono.just(1)).block(LIMIT));
+      request.scoped(() -> locker.withLock("a", TTL, Mono.just(1)).block(TIMEOUT));
     } finally {
       contexts.registerThreadLocalAccessor(new ObservationThreadLocalAccessor());
     }
     request.stop();
-    locker.close().block(LIMIT);
+    locker.close().block(TIMEOUT);
 
-    await().atMost(LIMIT).untilAsserted(() -> Assertions.assertThat(open.ended).hasSize(2));
+    await().atMost(TIMEOUT).untilAsserted(() -> Assertions.assertThat(open.ended).hasSize(2));
     Assertions.assertThat(open.ended).allMatch(lock -> request.equals(lock.getParentObservation()));
   }
 
   @Test
-  void waitingAndFailedRefreshesAreEvents() {
-    Lock other = m.get(m.another().acquire("a", TTL));
-    m.store.onExtend = FaultyStore.fails(StoreProblem.Reason.SERVER_STATE, true);
-    Disposable body = m.run(m.locker.withLock("a", TTL, Mono.never()));
-    m.run(other.release());
-    m.time.advanceTimeBy(Duration.ofSeconds(4));
+  void contentionAndFailedRefreshesAreRecordedAsEvents() {
+    Lock other = metered.get(metered.otherLocker().acquire("a", TTL));
+    metered.store.onExtend = FaultyStore.fails(StoreProblem.Reason.SERVER_STATE, true);
+    Disposable body = metered.run(metered.locker.withLock("a", TTL, Mono.never()));
+    metered.run(other.release());
+    metered.time.advanceTimeBy(Duration.ofSeconds(4));
     body.dispose();
-    m.time.advanceTime();
+    metered.time.advanceTime();
 
     assertThat(observations).hasObservationWithNameEqualTo(ACQUIRING).that().hasEvent("contended");
     assertThat(observations)
@@ -258,10 +259,10 @@ class LockObservationsTest {
   }
 
   @Test
-  void troubleOfTheStoreIsAnErrorWithItsReason() {
-    m.store.onAcquire = FaultyStore.fails(StoreProblem.Reason.PERMISSION, false);
+  void storeErrorIsRecordedWithItsReason() {
+    metered.store.onAcquire = FaultyStore.fails(StoreProblem.Reason.PERMISSION, false);
 
-    m.run(m.locker.acquire("a", TTL));
+    metered.run(metered.locker.acquire("a", TTL));
 
     assertThat(observations)
         .hasSingleObservationThat()
@@ -273,12 +274,12 @@ class LockObservationsTest {
   }
 
   @Test
-  void waitingInVainIsAnError() {
-    Lock other = m.get(m.another().acquire("a", TTL));
-    m.run(other.extend(Duration.ofMinutes(1)));
+  void waitTimeoutIsRecordedAsError() {
+    Lock other = metered.get(metered.otherLocker().acquire("a", TTL));
+    metered.run(other.extend(Duration.ofMinutes(1)));
 
-    m.run(m.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(1))));
-    m.time.advanceTimeBy(Duration.ofSeconds(1));
+    metered.run(metered.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(1))));
+    metered.time.advanceTimeBy(Duration.ofSeconds(1));
 
     assertThat(observations)
         .hasSingleObservationThat()
@@ -289,25 +290,25 @@ class LockObservationsTest {
   }
 
   @Test
-  void refusalAndCancellationAreNoErrors() {
-    m.get(m.another().acquire("a", TTL));
+  void refusalAndCancellationAreNotErrors() {
+    metered.get(metered.otherLocker().acquire("a", TTL));
 
-    m.run(m.locker.tryAcquire("a", TTL));
-    m.run(m.locker.acquire("a", TTL)).dispose();
-    m.time.advanceTime();
+    metered.run(metered.locker.tryAcquire("a", TTL));
+    metered.run(metered.locker.acquire("a", TTL)).dispose();
+    metered.time.advanceTime();
 
     assertThat(observations).hasNumberOfObservationsWithNameEqualTo(ACQUIRING, 2);
-    every(ACQUIRING, ObservationContextAssert::doesNotHaveError);
+    assertEveryObservation(ACQUIRING, ObservationContextAssert::doesNotHaveError);
     assertThat(observations)
         .hasAnObservationWithAKeyValue("outcome", "refused")
         .hasAnObservationWithAKeyValue("outcome", "cancelled");
   }
 
   @Test
-  void lossIsAnErrorThatNamesNoKey() {
-    m.run(m.locker.withLock("order:42", TTL, Mono.never()));
-    m.run(m.locker.forceRelease("order:42"));
-    m.time.advanceTimeBy(TTL.dividedBy(3));
+  void lossIsRecordedAsErrorWithoutKey() {
+    metered.run(metered.locker.withLock("order:42", TTL, Mono.never()));
+    metered.run(metered.locker.forceRelease("order:42"));
+    metered.time.advanceTimeBy(TTL.dividedBy(3));
 
     assertThat(observations)
         .hasObservationWithNameEqualTo(HOLDING)
@@ -320,19 +321,20 @@ class LockObservationsTest {
   }
 
   @Test
-  void keysAreShownOnlyIfAllowed() {
-    MeteredLocker open = observed(b -> b.showKeys(true));
+  void keysAreShownOnlyIfEnabled() {
+    MeteredLocker showingKeys = observed(b -> b.showKeys(true));
 
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
-    every(ACQUIRING, it -> it.hasOnlyKeys("key.group", "mode", "outcome", "reason"));
-    every(HOLDING, it -> it.hasOnlyKeys("key.group", "mode", "outcome", "reason"));
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
+    assertEveryObservation(
+        ACQUIRING, it -> it.hasOnlyKeys("key.group", "mode", "outcome", "reason"));
+    assertEveryObservation(HOLDING, it -> it.hasOnlyKeys("key.group", "mode", "outcome", "reason"));
 
-    open.run(open.locker.withLock(List.of("b", "c"), TTL, Mono.empty()));
+    showingKeys.run(showingKeys.locker.withLock(List.of("b", "c"), TTL, Mono.empty()));
     assertThat(observations)
         .hasAnObservation(it -> it.hasHighCardinalityKeyValue("monolock.keys", "b,c"));
   }
 
-  private static class ByTeam implements LockObservationConvention {
+  private static class TeamConvention implements LockObservationConvention {
     @Override
     public LockObservationDocumentation observation() {
       return LockObservationDocumentation.ACQUIRING;
@@ -351,14 +353,14 @@ class LockObservationsTest {
     }
   }
 
-  private static final class ByTeamForAll extends ByTeam
+  private static final class GlobalTeamConvention extends TeamConvention
       implements GlobalObservationConvention<LockObservationContext> {}
 
   @Test
-  void conventionOfTheBuilderNamesItsObservation() {
-    MeteredLocker m = observed(b -> b.convention(new ByTeam()));
+  void builderConventionOverridesObservationName() {
+    MeteredLocker metered = observed(b -> b.convention(new TeamConvention()));
 
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
 
     assertThat(observations)
         .hasObservationWithNameEqualTo("team.lock")
@@ -369,10 +371,10 @@ class LockObservationsTest {
   }
 
   @Test
-  void globalConventionNamesItsObservation() {
-    observations.observationConfig().observationConvention(new ByTeamForAll());
+  void globalConventionOverridesObservationName() {
+    observations.observationConfig().observationConvention(new GlobalTeamConvention());
 
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
 
     assertThat(observations)
         .hasNumberOfObservationsWithNameEqualTo("team.lock", 1)
@@ -380,27 +382,27 @@ class LockObservationsTest {
   }
 
   @Test
-  void observationThatIsSwitchedOffChangesNothing() {
+  void disabledObservationsRecordNothing() {
     observations
         .observationConfig()
         .observationPredicate((name, context) -> !name.startsWith("monolock"));
 
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
 
     assertThat(observations).doesNotHaveAnyObservation();
-    Assertions.assertThat(m.observer.size()).isZero();
+    Assertions.assertThat(metered.observer.size()).isZero();
   }
 
   @Test
-  void metersMadeOfObservationsDoNotCollideWithOurs() {
+  void observationMetersDoNotCollideWithObserverMeters() {
     PrometheusMeterRegistry prometheus = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     observations
         .observationConfig()
         .observationHandler(new DefaultMeterObservationHandler(prometheus));
 
     try (CapturedLog log = new CapturedLog()) {
-      MeteredLocker m = new MeteredLocker(prometheus, b -> b.observations(observations));
-      m.run(m.locker.withLock("a", TTL, Mono.empty()));
+      MeteredLocker metered = new MeteredLocker(prometheus, b -> b.observations(observations));
+      metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
       Assertions.assertThat(log.lines("WARN")).isEmpty();
     }
 

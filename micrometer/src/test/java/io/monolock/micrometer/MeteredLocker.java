@@ -13,7 +13,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** A locker in virtual time, and what its observer makes of it. */
+/** A locker in virtual time, with a Micrometer observer and its registry. */
 final class MeteredLocker {
 
   final VirtualTimeScheduler time = VirtualTimeScheduler.create();
@@ -34,8 +34,8 @@ final class MeteredLocker {
     locker = ReactiveLocker.builder(store).timer(time).publishOn(time).observer(observer).build();
   }
 
-  /** Another locker over the same keys, as another process would be. */
-  ReactiveLocker another() {
+  /** Returns a second locker on the same store, which stands for another process. */
+  ReactiveLocker otherLocker() {
     return ReactiveLocker.builder(memory).timer(time).publishOn(time).build();
   }
 
@@ -52,7 +52,7 @@ final class MeteredLocker {
     return values.isEmpty() ? null : values.get(0);
   }
 
-  /** What a counter or gauge shows, by its name in Micrometer and its tags. */
+  /** Returns the sum of the counters or gauges with the given Micrometer name and tags. */
   double value(String name, String... tags) {
     return registry.get(name).tags(tags).meters().stream()
         .mapToDouble(meter -> meter.measure().iterator().next().getValue())

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.micrometer;
 
-import static io.monolock.micrometer.FaultyStore.answersAfter;
 import static io.monolock.micrometer.FaultyStore.fails;
+import static io.monolock.micrometer.FaultyStore.repliesAfter;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -32,26 +32,26 @@ import reactor.core.publisher.Sinks;
 import reactor.util.context.Context;
 import reactor.util.retry.Retry;
 
-/** What happens to locks is what the meters show. */
+/** The meters reflect every outcome of an acquisition and a hold. */
 class MicrometerLockObserverTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
   private static final LockOptions OPTIONS = LockOptions.of(TTL);
 
-  private final MeteredLocker m = new MeteredLocker();
+  private final MeteredLocker metered = new MeteredLocker();
 
-  private Lock held(ReactiveLocker locker, String key) {
-    return requireNonNull(m.get(locker.acquire(key, TTL)));
+  private Lock acquireLock(ReactiveLocker locker, String key) {
+    return requireNonNull(metered.get(locker.acquire(key, TTL)));
   }
 
   private void assertNothingIsOpen() {
-    assertThat(m.value("monolock.waiting")).isZero();
-    assertThat(m.value("monolock.held")).isZero();
-    assertThat(m.observer.size()).isZero();
+    assertThat(metered.value("monolock.waiting")).isZero();
+    assertThat(metered.value("monolock.held")).isZero();
+    assertThat(metered.observer.size()).isZero();
   }
 
   @Test
-  void eachModeHasNumbersOfItsOwn() {
+  void eachModeHasItsOwnMeters() {
     for (String mode : List.of("shared", "permit", "exclusive")) {
       LockOptions options =
           switch (mode) {
@@ -59,273 +59,273 @@ class MicrometerLockObserverTest {
             case "permit" -> OPTIONS.permits(2);
             default -> OPTIONS;
           };
-      Lock lock = requireNonNull(m.get(m.locker.acquire(mode, options)));
-      assertThat(m.value("monolock.held", "mode", mode)).isEqualTo(1);
-      m.run(lock.release());
-      assertThat(m.value("monolock.acquisitions", "mode", mode)).isEqualTo(1);
+      Lock lock = requireNonNull(metered.get(metered.locker.acquire(mode, options)));
+      assertThat(metered.value("monolock.held", "mode", mode)).isEqualTo(1);
+      metered.run(lock.release());
+      assertThat(metered.value("monolock.acquisitions", "mode", mode)).isEqualTo(1);
     }
     assertNothingIsOpen();
   }
 
   @Test
-  void lockIsHeldFromItsGrantToItsRelease() {
-    Lock lock = held(m.locker, "a");
-    assertThat(m.value("monolock.held")).isEqualTo(1);
-    m.time.advanceTimeBy(Duration.ofSeconds(4));
-    m.run(lock.release());
+  void holdIsMeasuredFromGrantToRelease() {
+    Lock lock = acquireLock(metered.locker, "a");
+    assertThat(metered.value("monolock.held")).isEqualTo(1);
+    metered.time.advanceTimeBy(Duration.ofSeconds(4));
+    metered.run(lock.release());
 
-    Timer hold = m.registry.get("monolock.hold").tags("outcome", "released").timer();
+    Timer hold = metered.registry.get("monolock.hold").tags("outcome", "released").timer();
     assertThat(hold.count()).isEqualTo(1);
     assertThat(hold.totalTime(SECONDS)).isEqualTo(4);
-    assertThat(m.value("monolock.acquisitions", "outcome", "granted")).isEqualTo(1);
-    assertThat(m.registry.get("monolock.wait").tags("granted", "true").timer().count())
+    assertThat(metered.value("monolock.acquisitions", "outcome", "granted")).isEqualTo(1);
+    assertThat(metered.registry.get("monolock.wait").tags("granted", "true").timer().count())
         .isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void waiterIsContendedAndTimed() {
-    Lock other = held(m.another(), "a");
-    m.run(m.locker.withLock("a", TTL, Mono.empty()));
-    assertThat(m.value("monolock.waiting")).isEqualTo(1);
-    assertThat(m.value("monolock.contended")).isEqualTo(1);
-    m.time.advanceTimeBy(Duration.ofSeconds(3));
+  void waiterIsCountedAsContendedAndTimed() {
+    Lock other = acquireLock(metered.otherLocker(), "a");
+    metered.run(metered.locker.withLock("a", TTL, Mono.empty()));
+    assertThat(metered.value("monolock.waiting")).isEqualTo(1);
+    assertThat(metered.value("monolock.contended")).isEqualTo(1);
+    metered.time.advanceTimeBy(Duration.ofSeconds(3));
 
-    m.run(other.release());
-    m.time.advanceTimeBy(Duration.ofSeconds(2));
+    metered.run(other.release());
+    metered.time.advanceTimeBy(Duration.ofSeconds(2));
 
-    Timer wait = m.registry.get("monolock.wait").tags("granted", "true").timer();
+    Timer wait = metered.registry.get("monolock.wait").tags("granted", "true").timer();
     assertThat(wait.totalTime(SECONDS)).isBetween(3.0, 5.0);
     assertNothingIsOpen();
   }
 
   @Test
-  void singleAttemptInVainIsRefused() {
-    held(m.another(), "a");
+  void unsuccessfulSingleAttemptIsCountedAsRefused() {
+    acquireLock(metered.otherLocker(), "a");
 
-    m.run(m.locker.tryAcquire("a", TTL));
-    m.run(m.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
+    metered.run(metered.locker.tryAcquire("a", TTL));
+    metered.run(metered.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
 
-    assertThat(m.value("monolock.acquisitions", "outcome", "refused")).isEqualTo(2);
-    assertThat(m.value("monolock.contended")).isZero();
+    assertThat(metered.value("monolock.acquisitions", "outcome", "refused")).isEqualTo(2);
+    assertThat(metered.value("monolock.contended")).isZero();
     assertNothingIsOpen();
   }
 
   @Test
-  void waiterInVainIsTimedOut() {
-    Lock other = held(m.another(), "a");
-    m.run(other.extend(Duration.ofMinutes(1)));
+  void expiredWaitIsCountedAsTimedOut() {
+    Lock other = acquireLock(metered.otherLocker(), "a");
+    metered.run(other.extend(Duration.ofMinutes(1)));
 
-    m.run(m.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(5))));
-    m.time.advanceTimeBy(Duration.ofSeconds(5));
+    metered.run(metered.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(5))));
+    metered.time.advanceTimeBy(Duration.ofSeconds(5));
 
-    assertThat(m.value("monolock.acquisitions", "outcome", "timed_out")).isEqualTo(1);
-    Timer wait = m.registry.get("monolock.wait").tags("granted", "false").timer();
+    assertThat(metered.value("monolock.acquisitions", "outcome", "timed_out")).isEqualTo(1);
+    Timer wait = metered.registry.get("monolock.wait").tags("granted", "false").timer();
     assertThat(wait.totalTime(SECONDS)).isEqualTo(5);
     assertNothingIsOpen();
   }
 
   @Test
-  void waiterWhoseSubscriberCancelsIsCancelled() {
-    held(m.another(), "a");
-    Disposable waiter = m.run(m.locker.acquire("a", TTL));
+  void cancelledWaiterIsCountedAsCancelled() {
+    acquireLock(metered.otherLocker(), "a");
+    Disposable waiter = metered.run(metered.locker.acquire("a", TTL));
 
     waiter.dispose();
-    m.time.advanceTime();
+    metered.time.advanceTime();
 
-    assertThat(m.value("monolock.acquisitions", "outcome", "cancelled")).isEqualTo(1);
+    assertThat(metered.value("monolock.acquisitions", "outcome", "cancelled")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void troubleOfTheStoreIsCountedByReason() {
-    m.store.onAcquire = fails(StoreProblem.Reason.PERMISSION, false);
+  void storeErrorIsCountedByReason() {
+    metered.store.onAcquire = fails(StoreProblem.Reason.PERMISSION, false);
 
-    m.run(m.locker.acquire("a", TTL));
+    metered.run(metered.locker.acquire("a", TTL));
 
-    assertThat(m.value("monolock.acquisitions", "outcome", "store_trouble")).isEqualTo(1);
-    assertThat(m.value("monolock.store.trouble", "reason", "permission")).isEqualTo(1);
-    assertThat(m.value("monolock.store.trouble")).isEqualTo(1);
+    assertThat(metered.value("monolock.acquisitions", "outcome", "store_trouble")).isEqualTo(1);
+    assertThat(metered.value("monolock.store.trouble", "reason", "permission")).isEqualTo(1);
+    assertThat(metered.value("monolock.store.trouble")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void waiterOfALockerThatClosesIsClosed() {
-    Lock other = held(m.another(), "a");
-    m.run(other.extend(Duration.ofMinutes(1)));
-    m.run(m.locker.acquire("a", TTL));
+  void waiterOfClosingLockerIsCountedAsClosed() {
+    Lock other = acquireLock(metered.otherLocker(), "a");
+    metered.run(other.extend(Duration.ofMinutes(1)));
+    metered.run(metered.locker.acquire("a", TTL));
 
-    m.run(m.locker.close());
+    metered.run(metered.locker.close());
 
-    assertThat(m.value("monolock.acquisitions", "outcome", "closed")).isEqualTo(1);
+    assertThat(metered.value("monolock.acquisitions", "outcome", "closed")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void errorOfTheRetrySpecIsAFailure() {
-    held(m.another(), "a");
+  void retrySpecErrorIsCountedAsFailed() {
+    acquireLock(metered.otherLocker(), "a");
     Retry spec =
         Retry.from(signals -> signals.concatMap(any -> Mono.error(new IllegalStateException())));
 
-    m.run(m.locker.acquire("a", OPTIONS.retry(spec)));
-    m.time.advanceTimeBy(Duration.ofSeconds(1));
+    metered.run(metered.locker.acquire("a", OPTIONS.retry(spec)));
+    metered.time.advanceTimeBy(Duration.ofSeconds(1));
 
-    assertThat(m.errors).singleElement().isInstanceOf(IllegalStateException.class);
-    assertThat(m.value("monolock.acquisitions", "outcome", "failed")).isEqualTo(1);
+    assertThat(metered.errors).singleElement().isInstanceOf(IllegalStateException.class);
+    assertThat(metered.value("monolock.acquisitions", "outcome", "failed")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void lossIsCountedByReasonAndEndsTheHold() {
+  void lossIsCountedByReasonAndEndsHold() {
     MockClock clock = new MockClock();
-    MeteredLocker m =
+    MeteredLocker metered =
         new MeteredLocker(new SimpleMeterRegistry(SimpleConfig.DEFAULT, clock), b -> b);
-    m.run(m.locker.withLock("a", TTL, Mono.never()));
+    metered.run(metered.locker.withLock("a", TTL, Mono.never()));
     clock.add(Duration.ofSeconds(2));
-    m.run(m.locker.forceRelease("a"));
+    metered.run(metered.locker.forceRelease("a"));
 
-    m.time.advanceTimeBy(TTL.dividedBy(3));
+    metered.time.advanceTimeBy(TTL.dividedBy(3));
 
-    assertThat(m.value("monolock.lost", "reason", "taken")).isEqualTo(1);
-    assertThat(m.value("monolock.lost")).isEqualTo(1);
-    Timer hold = m.registry.get("monolock.hold").tags("outcome", "lost").timer();
+    assertThat(metered.value("monolock.lost", "reason", "taken")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost")).isEqualTo(1);
+    Timer hold = metered.registry.get("monolock.hold").tags("outcome", "lost").timer();
     assertThat(hold.totalTime(SECONDS)).isEqualTo(2, within(0.001));
-    assertThat(m.registry.get("monolock.hold").tags("outcome", "not_ours").timer().count())
+    assertThat(metered.registry.get("monolock.hold").tags("outcome", "not_ours").timer().count())
         .isZero();
-    assertThat(m.value("monolock.held")).isZero();
-    assertThat(m.observer.size()).isZero();
+    assertThat(metered.value("monolock.held")).isZero();
+    assertThat(metered.observer.size()).isZero();
   }
 
   @Test
-  void handleWhoseKeysAnotherOneOfItsTokenFreesIsLost() {
+  void releaseByHandleWithSameTokenIsCountedAsLoss() {
     LockOptions options = OPTIONS.token("abcdefghijklmnopqrstuv");
-    Lock one = requireNonNull(m.get(m.locker.acquire("a", options)));
-    Lock other = requireNonNull(m.get(m.locker.acquire("a", options)));
+    Lock one = requireNonNull(metered.get(metered.locker.acquire("a", options)));
+    Lock other = requireNonNull(metered.get(metered.locker.acquire("a", options)));
 
-    m.run(one.release());
+    metered.run(one.release());
 
     assertThat(other.isValid()).isFalse();
-    assertThat(m.value("monolock.lost", "reason", "released")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost", "reason", "released")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void handleThatIsNeverReleasedIsHeldUntilItExpires() {
-    held(m.locker, "a");
+  void unreleasedHandleIsCountedAsExpired() {
+    acquireLock(metered.locker, "a");
 
-    m.time.advanceTimeBy(TTL);
+    metered.time.advanceTimeBy(TTL);
 
-    assertThat(m.value("monolock.lost", "reason", "expired")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost", "reason", "expired")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void releaseThatFindsTheKeysGoneIsNotOurs() {
-    Lock lock = held(m.locker, "a");
-    m.run(m.locker.forceRelease("a"));
+  void releaseOfMissingKeyIsCountedAsNotOurs() {
+    Lock lock = acquireLock(metered.locker, "a");
+    metered.run(metered.locker.forceRelease("a"));
 
-    m.run(lock.release());
+    metered.run(lock.release());
 
-    assertThat(m.registry.get("monolock.hold").tags("outcome", "not_ours").timer().count())
+    assertThat(metered.registry.get("monolock.hold").tags("outcome", "not_ours").timer().count())
         .isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void lossThatOnlyTheReleaseFindsIsCountedOnceInItsMode() {
-    Lock lock = requireNonNull(m.get(m.locker.acquire("a", OPTIONS.shared(true))));
-    m.run(m.locker.forceRelease("a"));
+  void lossDetectedAtReleaseIsCountedOnceInItsMode() {
+    Lock lock = requireNonNull(metered.get(metered.locker.acquire("a", OPTIONS.shared(true))));
+    metered.run(metered.locker.forceRelease("a"));
 
-    m.run(lock.release());
-    m.run(lock.release());
+    metered.run(lock.release());
+    metered.run(lock.release());
 
-    assertThat(m.value("monolock.lost", "reason", "taken", "mode", "shared")).isEqualTo(1);
-    assertThat(m.value("monolock.lost")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost", "reason", "taken", "mode", "shared")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
   void failedRefreshIsCountedByReason() {
-    m.store.onExtend = fails(StoreProblem.Reason.SERVER_STATE, true);
-    Disposable body = m.run(m.locker.withLock("a", TTL, Mono.never()));
+    metered.store.onExtend = fails(StoreProblem.Reason.SERVER_STATE, true);
+    Disposable body = metered.run(metered.locker.withLock("a", TTL, Mono.never()));
 
-    m.time.advanceTimeBy(TTL.dividedBy(3));
+    metered.time.advanceTimeBy(TTL.dividedBy(3));
     body.dispose();
-    m.time.advanceTime();
+    metered.time.advanceTime();
 
-    assertThat(m.value("monolock.refresh.failures", "reason", "server_state")).isPositive();
+    assertThat(metered.value("monolock.refresh.failures", "reason", "server_state")).isPositive();
     assertNothingIsOpen();
   }
 
   @Test
-  void grantWhoseCallerHasGoneIsAbandoned() {
+  void grantAfterCancellationIsCountedAsAbandoned() {
     Sinks.Empty<Void> gate = Sinks.empty();
-    m.store.onAcquire = answersAfter(gate.asMono());
-    Disposable caller = m.run(m.locker.acquire("a", TTL));
+    metered.store.onAcquire = repliesAfter(gate.asMono());
+    Disposable caller = metered.run(metered.locker.acquire("a", TTL));
 
     caller.dispose();
     gate.tryEmitEmpty();
-    m.time.advanceTime();
+    metered.time.advanceTime();
 
-    assertThat(m.value("monolock.abandoned")).isEqualTo(1);
-    assertThat(m.value("monolock.acquisitions", "outcome", "cancelled")).isEqualTo(1);
+    assertThat(metered.value("monolock.abandoned")).isEqualTo(1);
+    assertThat(metered.value("monolock.acquisitions", "outcome", "cancelled")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void abandonedPermitCountsAsAPermit() {
+  void abandonedPermitIsCountedInPermitMode() {
     Set<String> keys = Set.of("a");
     Throwable cancelled = LockNotAcquiredException.cancelled(keys, 1, Duration.ZERO);
 
-    m.observer.asked(1, keys, OPTIONS.permits(2), Context.empty());
-    m.observer.notAcquired(1, keys, Duration.ZERO, 1, cancelled);
-    m.observer.abandoned(1, keys);
+    metered.observer.asked(1, keys, OPTIONS.permits(2), Context.empty());
+    metered.observer.notAcquired(1, keys, Duration.ZERO, 1, cancelled);
+    metered.observer.abandoned(1, keys);
 
-    assertThat(m.value("monolock.abandoned", "mode", "permit")).isEqualTo(1);
-    assertThat(m.value("monolock.abandoned", "mode", "exclusive")).isZero();
+    assertThat(metered.value("monolock.abandoned", "mode", "permit")).isEqualTo(1);
+    assertThat(metered.value("monolock.abandoned", "mode", "exclusive")).isZero();
     assertNothingIsOpen();
   }
 
   @Test
-  void attachedLockCountsOnlyWhenItIsLost() {
-    Lock lock = held(m.another(), "a");
-    Lock attached = m.get(m.locker.attach(Set.of("a"), lock.token(), OPTIONS));
+  void attachedLockIsCountedOnlyWhenLost() {
+    Lock lock = acquireLock(metered.otherLocker(), "a");
+    Lock attached = metered.get(metered.locker.attach(Set.of("a"), lock.token(), OPTIONS));
     assertThat(attached).isNotNull();
-    assertThat(m.value("monolock.held")).isZero();
+    assertThat(metered.value("monolock.held")).isZero();
 
-    m.time.advanceTimeBy(TTL);
+    metered.time.advanceTimeBy(TTL);
 
-    assertThat(m.value("monolock.lost", "reason", "expired")).isEqualTo(1);
+    assertThat(metered.value("monolock.lost", "reason", "expired")).isEqualTo(1);
     assertNothingIsOpen();
   }
 
   @Test
-  void observersOfSeveralLockersAddUpInOneRegistry() {
+  void observersSharingRegistryAddUp() {
     MicrometerLockObserver second;
     try (CapturedLog log = new CapturedLog()) {
-      second = MicrometerLockObserver.create(m.registry);
+      second = MicrometerLockObserver.create(metered.registry);
       assertThat(log.lines("WARN")).isEmpty();
     }
     ReactiveLocker locker =
-        ReactiveLocker.builder(InMemoryLockStore.create(m.time))
-            .timer(m.time)
-            .publishOn(m.time)
+        ReactiveLocker.builder(InMemoryLockStore.create(metered.time))
+            .timer(metered.time)
+            .publishOn(metered.time)
             .observer(second)
             .build();
 
-    Lock one = held(m.locker, "a");
-    Lock other = held(locker, "a");
-    assertThat(m.value("monolock.held")).isEqualTo(2);
-    assertThat(m.value("monolock.acquisitions")).isEqualTo(2);
+    Lock one = acquireLock(metered.locker, "a");
+    Lock other = acquireLock(locker, "a");
+    assertThat(metered.value("monolock.held")).isEqualTo(2);
+    assertThat(metered.value("monolock.acquisitions")).isEqualTo(2);
 
-    m.run(one.release());
-    assertThat(m.value("monolock.held")).isEqualTo(1);
-    m.run(other.release());
-    assertThat(m.value("monolock.held")).isZero();
+    metered.run(one.release());
+    assertThat(metered.value("monolock.held")).isEqualTo(1);
+    metered.run(other.release());
+    assertThat(metered.value("monolock.held")).isZero();
   }
 
   @Test
-  void tagsTellLockersOfOneRegistryApart() {
+  void tagsDistinguishLockersInOneRegistry() {
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     MeteredLocker one = new MeteredLocker(registry, b -> b.tags(Tags.of("locker", "one")));
     new MeteredLocker(registry, b -> b.tags(Tags.of("locker", "two")));
@@ -337,7 +337,7 @@ class MicrometerLockObserverTest {
   }
 
   @Test
-  void aLockerWithoutTagsHasGaugesBesideOneWithTags() {
+  void untaggedLockerHasOwnGaugesBesideTaggedLocker() {
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     new MeteredLocker(registry, b -> b.tags(Tags.of("locker", "one")));
     MeteredLocker plain = new MeteredLocker(registry, b -> b);
@@ -351,20 +351,20 @@ class MicrometerLockObserverTest {
   }
 
   @Test
-  void lockerThatClosesWhileTheStoreIsDeadLeavesNothing() {
-    held(m.locker, "a");
-    m.store.onRelease = FaultyStore.swallowed();
+  void closingLockerDuringOutageResetsGauges() {
+    acquireLock(metered.locker, "a");
+    metered.store.onRelease = FaultyStore.neverReplies();
 
-    m.run(m.locker.close());
-    m.time.advanceTimeBy(Duration.ofSeconds(10));
+    metered.run(metered.locker.close());
+    metered.time.advanceTimeBy(Duration.ofSeconds(10));
 
     assertNothingIsOpen();
   }
 
   @Test
-  void eventsOutOfOrderChangeNoGauge() {
+  void outOfOrderEventsLeaveGaugesAtZero() {
     Set<String> keys = Set.of("a");
-    MicrometerLockObserver observer = m.observer;
+    MicrometerLockObserver observer = metered.observer;
 
     observer.waiting(1, keys);
     observer.asked(2, keys, OPTIONS, Context.empty());
@@ -374,7 +374,8 @@ class MicrometerLockObserverTest {
     observer.lost(2, keys, LockLostException.Reason.EXPIRED);
     observer.released(2, keys, Duration.ZERO, true);
 
-    assertThat(m.registry.get("monolock.hold").timers().stream().mapToLong(Timer::count).sum())
+    assertThat(
+            metered.registry.get("monolock.hold").timers().stream().mapToLong(Timer::count).sum())
         .isEqualTo(1);
     assertNothingIsOpen();
   }

@@ -23,17 +23,17 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** What the page on observability says is what the code does. */
+/** The tables in docs/observability.md match the code. */
 class ObservabilityDocsTest {
 
   private static final Path PAGE = Path.of("../docs/observability.md");
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 
-  /** The cells of the rows whose first one is code that begins like this. */
-  private static List<String[]> rows(String beginning) {
+  /** Returns the cells of each row whose first cell is code that starts with the prefix. */
+  private static List<String[]> rows(String prefix) {
     try (Stream<String> lines = Files.lines(PAGE)) {
       return lines
-          .filter(line -> line.startsWith("| `" + beginning))
+          .filter(line -> line.startsWith("| `" + prefix))
           .map(line -> line.substring(1).split("\\|"))
           .toList();
     } catch (IOException e) {
@@ -63,7 +63,7 @@ class ObservabilityDocsTest {
   }
 
   @Test
-  void tableOfMetersIsWhatTheDocumentationSays() {
+  void meterTableMatchesMeterDocumentation() {
     assertThat(meterRows())
         .extracting(row -> code(row[0]) + " " + row[1].strip() + " " + codes(row[2]))
         .containsExactlyElementsOf(
@@ -78,7 +78,7 @@ class ObservabilityDocsTest {
   }
 
   @Test
-  void documentationSaysWhichMetersAreRegistered() {
+  void registeredMetersMatchMeterDocumentation() {
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     MicrometerLockObserver unused = MicrometerLockObserver.create(registry);
 
@@ -120,7 +120,7 @@ class ObservabilityDocsTest {
   }
 
   @Test
-  void tableOfTagsHasAllValues() {
+  void tagTableListsAllValues() {
     assertThat(values("mode", "")).isEqualTo(values(LockMode.values()));
     assertThat(values("outcome", "monolock.acquisitions")).isEqualTo(values(Outcome.values()));
     assertThat(values("outcome", "monolock.hold")).isEqualTo(values(HoldEnd.values()));
@@ -131,7 +131,7 @@ class ObservabilityDocsTest {
   }
 
   @Test
-  void tableOfObservationsIsWhatTheDocumentationSays() {
+  void observationTableMatchesObservationDocumentation() {
     List<String[]> rows = rows("monolock.").stream().filter(row -> row.length == 5).toList();
 
     assertThat(rows)

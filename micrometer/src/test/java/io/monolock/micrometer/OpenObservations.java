@@ -11,14 +11,14 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A registry that knows which observations are not stopped, and which were stopped twice. */
+/** An observation registry that tracks open observations and counts those stopped twice. */
 final class OpenObservations implements ObservationHandler<Observation.Context> {
 
   final ObservationRegistry registry = ObservationRegistry.create();
   final AtomicInteger started = new AtomicInteger();
   final AtomicInteger stoppedTwice = new AtomicInteger();
 
-  /** Those of locks that are over. */
+  /** The lock observations that have stopped. */
   final Queue<LockObservationContext> ended = new ConcurrentLinkedQueue<>();
 
   private final Set<Observation.Context> open =

@@ -22,11 +22,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
 
-/** The code that documents and javadoc of this module show, run. */
+/** Runs the examples of this module's manual pages and Javadoc. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final RedisServer server;
   private RedisClient client;
@@ -46,15 +46,15 @@ class Snippets {
   }
 
   @Test
-  void meters() {
+  void observerRecordsHoldTimer() {
     LockStore store = RedisLockStore.create(client);
     MeterRegistry registry = new SimpleMeterRegistry();
 
     ReactiveLocker locker =
         ReactiveLocker.builder(store).observer(MicrometerLockObserver.create(registry)).build();
 
-    locker.withLock("order:42", Duration.ofSeconds(30), Mono.empty()).block(LIMIT);
-    locker.close().block(LIMIT);
+    locker.withLock("order:42", Duration.ofSeconds(30), Mono.empty()).block(TIMEOUT);
+    locker.close().block(TIMEOUT);
     await()
         .untilAsserted(
             () ->
@@ -63,7 +63,7 @@ class Snippets {
   }
 
   @Test
-  void observations() {
+  void observerRecordsObservationsAndKeyGroups() {
     LockStore store = RedisLockStore.create(client);
     MeterRegistry registry = new SimpleMeterRegistry();
     ObservationRegistry observationRegistry = ObservationRegistry.create();
@@ -78,8 +78,8 @@ class Snippets {
             .build();
     ReactiveLocker locker = ReactiveLocker.builder(store).observer(observer).build();
 
-    locker.withLock("order:42", Duration.ofSeconds(30), Mono.empty()).block(LIMIT);
-    locker.close().block(LIMIT);
+    locker.withLock("order:42", Duration.ofSeconds(30), Mono.empty()).block(TIMEOUT);
+    locker.close().block(TIMEOUT);
     await()
         .untilAsserted(() -> assertThat(registry.get("monolock.holding").timer().count()).isOne());
     assertThat(registry.get("monolock.held").tag("key.group", "order").gauge().value()).isZero();

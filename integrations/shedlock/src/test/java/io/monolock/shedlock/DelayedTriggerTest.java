@@ -43,7 +43,7 @@ class DelayedTriggerTest {
         time);
   }
 
-  private LockStore cutOff() {
+  private LockStore unreachableStore() {
     return new DelegatingLockStore(memory) {
       @Override
       public void check(LockKeys keys, Duration ttl, boolean fenced) {
@@ -94,7 +94,7 @@ class DelayedTriggerTest {
   }
 
   private FutureTask<Boolean> triggerInOutage(int lockAtLeastFor) {
-    return runsInBackground(provider(cutOff()), lockAtLeastFor);
+    return runsInBackground(provider(unreachableStore()), lockAtLeastFor);
   }
 
   private static FutureTask<Boolean> runsInBackground(LockProvider instance, int lockAtLeastFor) {
@@ -115,7 +115,7 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void skipsAJobThatRanMeanwhileAlthoughItsMinimumHasPassed() throws Exception {
+  void delayedTriggerSkipsJobThatRanDuringOutage() throws Exception {
     FutureTask<Boolean> delayed = triggerInOutage(15);
     assertThat(runs(healthy, 15)).isTrue();
 
@@ -126,7 +126,7 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void skipsAJobWhoseOutageBeganJustAfterItsGrant() throws Exception {
+  void delayedTriggerSkipsJobWhoseRecordWasDelayedByOutage() throws Exception {
     FutureTask<Boolean> delayed = triggerInOutage(15);
     FutureTask<Boolean> punctual = runsInBackground(failingToRecord(30, true), 15);
 
@@ -137,12 +137,13 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void jobStaysLockedInPlaceOfARecordThatIsStillMissing() throws Exception {
+  void jobStaysLockedWhileItsRecordIsMissing() throws Exception {
     FutureTask<Boolean> punctual = runsInBackground(failingToRecord(1000, true), 15);
     time.advanceTimeBy(Duration.ofSeconds(10));
     FutureTask<Boolean> delayed = triggerInOutage(15);
 
-    // The job's thread stops waiting for the record now. The clock must stand while it unlocks.
+    // The job's thread now stops waiting for the record. The clock must not advance while it
+    // unlocks.
     time.advanceTimeBy(Duration.ofSeconds(50));
     assertThat(punctual.get(1, TimeUnit.MINUTES)).isTrue();
     recoverAfter(5);
@@ -153,7 +154,7 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void refusedRecordDoesNotExtendTheMinimum() {
+  void rejectedRecordDoesNotExtendMinimumHold() {
     assertThat(runs(failingToRecord(1000, false), 15)).isTrue();
 
     time.advanceTimeBy(Duration.ofSeconds(16));
@@ -162,7 +163,7 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void recordThatIsWrittenLateHasTheTimeOfTheGrant() throws Exception {
+  void lateRecordKeepsTimeOfGrant() throws Exception {
     SimpleLock job = trigger(failingToRecord(10, true), 15).orElseThrow();
     time.advanceTimeBy(Duration.ofSeconds(17));
     job.unlock();
@@ -175,7 +176,7 @@ class DelayedTriggerTest {
 
   @ParameterizedTest
   @CsvSource({"2, false", "17, true"})
-  void earlierRunCountsOnlyIfItsMinimumCoveredTheTrigger(int age, boolean expected)
+  void earlierRunCountsOnlyIfItsMinimumHoldCoveredTrigger(int age, boolean expected)
       throws Exception {
     assertThat(runs(healthy, 15)).isTrue();
     time.advanceTimeBy(Duration.ofSeconds(age));
@@ -187,7 +188,7 @@ class DelayedTriggerTest {
   }
 
   @Test
-  void minimumCountsFromTheDelayedGrant() throws Exception {
+  void minimumHoldStartsAtDelayedGrant() throws Exception {
     FutureTask<Boolean> delayed = triggerInOutage(15);
 
     recoverAfter(40);
@@ -198,7 +199,7 @@ class DelayedTriggerTest {
 
   @ParameterizedTest
   @CsvSource({"2, true", "20, true", "40, false"})
-  void storeThatLimitsTheTtlRunsTheJobOnlyWhileARecordWouldExist(int outage, boolean expected)
+  void withLimitedTtlJobRunsOnlyWhileRecordWouldExist(int outage, boolean expected)
       throws Exception {
     longestTtl = Duration.ofSeconds(30);
     FutureTask<Boolean> delayed = triggerInOutage(15);

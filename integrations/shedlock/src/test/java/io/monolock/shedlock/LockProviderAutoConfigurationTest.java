@@ -27,7 +27,7 @@ class LockProviderAutoConfigurationTest {
           ReactiveLocker.class, () -> ReactiveLocker.create(InMemoryLockStore.create()));
 
   @Test
-  void beanIsProvidedOnlyWithALockerAndTheLibrary() {
+  void providerRequiresLockerAndShedLock() {
     runner.run(context -> assertThat(context).hasSingleBean(MonolockLockProvider.class));
     withoutLocker.run(context -> assertThat(context).doesNotHaveBean(MonolockLockProvider.class));
     runner
@@ -36,7 +36,7 @@ class LockProviderAutoConfigurationTest {
   }
 
   @Test
-  void applicationsOwnBeanWins() {
+  void customProviderBeanReplacesDefault() {
     runner
         .withBean(LockProvider.class, () -> job -> Optional.empty())
         .run(context -> assertThat(context).doesNotHaveBean(MonolockLockProvider.class));
@@ -61,9 +61,10 @@ class LockProviderAutoConfigurationTest {
               ReactiveLocker locker = context.getBean(ReactiveLocker.class);
               List<String> runs = new ArrayList<>();
 
-              Lock elsewhere = locker.acquire("job-lock:default:report", locker.defaults()).block();
+              Lock otherHolder =
+                  locker.acquire("job-lock:default:report", locker.defaults()).block();
               jobs.report(() -> runs.add("while held"));
-              elsewhere.release().block();
+              otherHolder.release().block();
               jobs.report(() -> runs.add("when free"));
 
               assertThat(runs).containsExactly("when free");

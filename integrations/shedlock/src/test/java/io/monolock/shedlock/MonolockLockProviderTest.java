@@ -77,7 +77,7 @@ class MonolockLockProviderTest {
     return Duration.ofMinutes(count);
   }
 
-  /** How long the key would outlive a crash now. */
+  /** Returns the key's TTL, which is how long it would outlive a crash. */
   private Duration remaining() {
     return store
         .inspect(KEY)
@@ -98,7 +98,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void leaseCoversTheMaximumAndSurvivesAnOutage() {
+  void leaseCoversLockAtMostForAndSurvivesOutage() {
     run(
         job(minutes(60), Duration.ZERO),
         () -> {
@@ -110,7 +110,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void nonBlockingThreadIsRefusedAndStillReleasesTheLock() {
+  void nonBlockingThreadIsRejectedButLockIsReleased() {
     SimpleLock lock = provider.lock(job(minutes(60), Duration.ZERO)).orElseThrow();
 
     for (Runnable call :
@@ -123,13 +123,13 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void minimumAppliesToAJobThatEndsJustBeforeItsMaximum() {
+  void lockAtLeastForAppliesToJobEndingJustBeforeMaximum() {
     run(job(minutes(60), minutes(60)), () -> time.advanceTimeBy(minutes(60).minusSeconds(1)));
     assertThat(remaining()).isEqualTo(Duration.ofSeconds(1));
   }
 
   @Test
-  void runningJobKeepsAShortLeaseThroughFailedRefreshesAndIsNotReentrant() {
+  void shortLeaseSurvivesFailedRefreshesAndIsNotReentrant() {
     provider = provider.shortLease(true);
     LockConfiguration job = job(minutes(60), Duration.ZERO);
     run(
@@ -144,7 +144,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void minimumSurvivesACrashAndTheUnlock() {
+  void lockAtLeastForSurvivesCrashAndUnlock() {
     provider = provider.shortLease(true);
     run(
         job(minutes(60), minutes(5)),
@@ -156,7 +156,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void overrunningJobLosesItsLockAtTheMaximumAndLeavesTheNextAlone() {
+  void overrunningJobLosesLockAndDoesNotReleaseNextHolder() {
     run(
         job(minutes(2), Duration.ZERO),
         () -> {
@@ -169,7 +169,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void maximumCanBeShorterThanAnyTtl() {
+  void lockAtMostForCanBeShorterThanMinimumTtl() {
     run(
         job(Duration.ofMillis(2), Duration.ZERO),
         () -> {
@@ -190,7 +190,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void extensionLowersBothLimitsAndInvalidatesTheOldHandle() {
+  void extensionLowersBothLimitsAndInvalidatesOldHandle() {
     SimpleLock first = provider.lock(job(minutes(60), minutes(30))).orElseThrow();
     first.extend(minutes(1), Duration.ZERO).orElseThrow().unlock();
     assertThat(remaining()).isZero();
@@ -211,7 +211,7 @@ class MonolockLockProviderTest {
   }
 
   @Test
-  void tinyMaximumGetsALeaseThatOutlastsTheRoundTripAndStillEndsOnTime() {
+  void tinyLockAtMostForGetsLongerLeaseButEndsOnTime() {
     assertThat(provider.lock(job(Duration.ofMillis(5), Duration.ZERO))).isPresent();
     assertThat(store.inspect(KEY).block().remaining()).contains(Duration.ofSeconds(1));
 

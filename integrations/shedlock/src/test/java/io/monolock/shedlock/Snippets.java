@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** Runs the bean of docs/migration.md beside RedisLockProvider, on the same keys. */
+/** Runs the bean from docs/migration.md alongside RedisLockProvider, on the same keys. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 

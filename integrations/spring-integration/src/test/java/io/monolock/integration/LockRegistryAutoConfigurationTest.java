@@ -22,7 +22,7 @@ class LockRegistryAutoConfigurationTest {
           ReactiveLocker.class, () -> ReactiveLocker.create(InMemoryLockStore.create()));
 
   @Test
-  void beanIsProvidedOnlyWithALockerAndTheLibrary() {
+  void registryRequiresLockerAndSpringIntegration() {
     runner.run(context -> assertThat(context).hasSingleBean(MonolockLockRegistry.class));
     withoutLocker.run(context -> assertThat(context).doesNotHaveBean(MonolockLockRegistry.class));
     runner
@@ -31,7 +31,7 @@ class LockRegistryAutoConfigurationTest {
   }
 
   @Test
-  void applicationsOwnBeanWins() {
+  void customRegistryBeanReplacesDefault() {
     runner
         .withBean(LockRegistry.class, DefaultLockRegistry::new)
         .run(context -> assertThat(context).doesNotHaveBean(MonolockLockRegistry.class));

@@ -36,7 +36,7 @@ import reactor.test.scheduler.VirtualTimeScheduler;
 @SuppressWarnings("LockNotBeforeTry")
 class MonolockLockRegistryTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration TTL = Duration.ofHours(1);
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
@@ -52,13 +52,13 @@ class MonolockLockRegistryTest {
         .build();
   }
 
-  private void lose(String key) {
+  private void loseLock(String key) {
     assertThat(store.forceRelease(key).block()).isTrue();
     time.advanceTimeBy(TTL);
   }
 
   @Test
-  void lockOutlastsTheDefaultMaxHoldAndCanBeObtainedAgainToUnlock() {
+  void lockOutlastsDefaultMaxHoldAndCanBeObtainedAgainToUnlock() {
     registry.obtain("42").lock();
     time.advanceTimeBy(Duration.ofDays(3));
     assertThat(store.inspect("orders:42").blockOptional()).isPresent();
@@ -68,17 +68,17 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void failuresHaveTheTypesOfRedisLockRegistry() {
+  void exceptionTypesMatchRedisLockRegistry() {
     Lock lock = registry.obtain("42");
     assertThatThrownBy(lock::unlock).isExactlyInstanceOf(IllegalStateException.class);
     assertThatThrownBy(() -> registry.obtain(42)).hasMessageContaining("java.lang.Integer");
 
     lock.lock();
-    lose("orders:42");
+    loseLock("orders:42");
     assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
 
     lock.lock();
-    lose("orders:42");
+    loseLock("orders:42");
     assertThat(lock.tryLock()).isFalse();
     assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
 
@@ -87,10 +87,10 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void lossIsReportedOncePerHoldThroughAnyObject() {
+  void lossIsReportedOncePerHoldThroughAnyLockObject() {
     registry.obtain("42").lock();
     registry.obtain("42").lock();
-    lose("orders:42");
+    loseLock("orders:42");
     assertThat(registry.obtain("42").tryLock()).isFalse();
 
     assertThatThrownBy(registry.obtain("43")::unlock)
@@ -104,7 +104,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void locksOfOneKeyAreEqual() {
+  void locksForSameKeyAreEqual() {
     assertThat(registry.obtain("42"))
         .isEqualTo(registry.obtain("42"))
         .hasSameHashCodeAs(registry.obtain("42"))
@@ -113,7 +113,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void onlyTheBuiltInTtlIsRaisedToOneMinute() {
+  void onlyBuiltInTtlIsRaisedToOneMinute() {
     ReactiveLocker unconfigured =
         ReactiveLocker.builder(store).timer(time).publishOn(Schedulers.immediate()).build();
     new MonolockLockRegistry(unconfigured, "default").obtain("42").lock();
@@ -126,7 +126,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void expiredPerCallTtlFreesTheKeyButKeepsLocalThreadsOutUntilTheUnlock() {
+  void expiredPerCallTtlFreesKeyButBlocksLocalThreadsUntilUnlock() {
     DistributedLock lock = (DistributedLock) registry.obtain("42");
     lock.lock(Duration.ofSeconds(5));
     time.advanceTimeBy(Duration.ofSeconds(6));
@@ -138,7 +138,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void threadThatEndedWithoutUnlockingDoesNotKeepLocalThreadsOut() throws Exception {
+  void terminatedHolderThreadDoesNotBlockLocalThreads() throws Exception {
     DistributedLock lock = (DistributedLock) registry.obtain("42");
     Thread holder = new Thread(() -> lock.lock(Duration.ofSeconds(5)));
     holder.start();
@@ -149,7 +149,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void oldestLockThatWasLeftToExpireIsForgottenAtTheCapacity() {
+  void oldestExpiredLockIsEvictedAtCapacity() {
     DistributedLock lock = (DistributedLock) registry.obtain("42");
     lock.lock(Duration.ofSeconds(5));
     time.advanceTimeBy(Duration.ofSeconds(6));
@@ -164,7 +164,7 @@ class MonolockLockRegistryTest {
   }
 
   @Test
-  void leaderIsRevokedAfterALossAndElectedAgain() {
+  void leaderIsRevokedAfterLossAndElectedAgain() {
     List<String> events = new CopyOnWriteArrayList<>();
     LockRegistryLeaderInitiator initiator =
         new LockRegistryLeaderInitiator(
@@ -183,14 +183,14 @@ class MonolockLockRegistryTest {
     initiator.setHeartBeatMillis(5);
     initiator.start();
     try {
-      await().atMost(LIMIT).until(() -> !events.isEmpty());
-      lose("orders:leader");
-      await().atMost(LIMIT).until(() -> events.size() >= 3);
+      await().atMost(TIMEOUT).until(() -> !events.isEmpty());
+      loseLock("orders:leader");
+      await().atMost(TIMEOUT).until(() -> events.size() >= 3);
       assertThat(events).containsExactly("granted", "revoked", "granted");
     } finally {
       initiator.stop();
     }
-    await().atMost(LIMIT).until(() -> store.inspect("orders:leader").blockOptional().isEmpty());
+    await().atMost(TIMEOUT).until(() -> store.inspect("orders:leader").blockOptional().isEmpty());
   }
 
   @Test
@@ -216,7 +216,7 @@ class MonolockLockRegistryTest {
             .map(handler -> CompletableFuture.runAsync(() -> send(handler)))
             .toArray(CompletableFuture<?>[]::new);
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
         .until(
             () -> {

@@ -18,7 +18,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 
-/** Runs the bean of docs/migration.md beside RedisLockRegistry, on the same keys. */
+/** Runs the bean from docs/migration.md alongside RedisLockRegistry, on the same keys. */
 @ExtendWith(RedisExtension.class)
 class Snippets {
 

@@ -26,15 +26,15 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Whatever becomes of thousands of acquisitions in a real locker on real threads, in the end the
- * gauges are at zero, no observation is open, and nothing of them is left.
+ * After thousands of acquisitions with random outcomes on real threads, the gauges are zero, no
+ * observation is open, and the observer retains no state.
  */
-class GaugesNeverDriftTest {
+class GaugeDriftTest {
 
   private static final int ACQUISITIONS = 6_000;
-  private static final int AT_ONCE = 60;
+  private static final int CONCURRENCY = 60;
   private static final int KEYS = 12;
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final MeterRegistry registry = new SimpleMeterRegistry();
   private final OpenObservations observations = new OpenObservations();
@@ -51,8 +51,8 @@ class GaugesNeverDriftTest {
           .closeTimeout(Duration.ofMillis(300))
           .build();
 
-  /** Failures are logged as warnings, of which there are many here. */
-  private final CapturedLog quiet = new CapturedLog();
+  /** Captures the many warnings that the injected failures cause. */
+  private final CapturedLog capturedLog = new CapturedLog();
 
   /** What a caller does with a lock. */
   private enum Usage {
@@ -66,19 +66,19 @@ class GaugesNeverDriftTest {
     BURST
   }
 
-  private final Map<Usage, AtomicInteger> done = new EnumMap<>(Usage.class);
+  private final Map<Usage, AtomicInteger> usageCounts = new EnumMap<>(Usage.class);
 
-  private static int upTo(int most) {
-    return ThreadLocalRandom.current().nextInt(most);
+  private static int upTo(int max) {
+    return ThreadLocalRandom.current().nextInt(max);
   }
 
-  private static Duration millis(int most) {
-    return Duration.ofNanos(ThreadLocalRandom.current().nextLong(most * 1_000_000L + 1));
+  private static Duration millis(int max) {
+    return Duration.ofNanos(ThreadLocalRandom.current().nextLong(max * 1_000_000L + 1));
   }
 
   private Mono<?> randomUsage() {
     Usage usage = Usage.values()[upTo(Usage.values().length)];
-    done.computeIfAbsent(usage, any -> new AtomicInteger()).incrementAndGet();
+    usageCounts.computeIfAbsent(usage, any -> new AtomicInteger()).incrementAndGet();
     String key = "k".repeat(1 + upTo(KEYS));
     LockOptions options = LockOptions.of(Duration.ofMillis(200)).waitAtMost(Duration.ofSeconds(2));
     return switch (usage) {
@@ -104,10 +104,10 @@ class GaugesNeverDriftTest {
     };
   }
 
-  /** Some calls fail, some answer late, some never. */
-  private void makeTheStoreFail() {
-    FaultyStore.Handling handling =
-        new FaultyStore.Handling() {
+  /** Makes some calls fail, some reply late and some never reply. */
+  private void injectStoreFaults() {
+    FaultyStore.Fault fault =
+        new FaultyStore.Fault() {
           @Override
           public <T> Mono<T> apply(Mono<T> call) {
             int random = upTo(60);
@@ -116,16 +116,16 @@ class GaugesNeverDriftTest {
             } else if (random == 1) {
               return FaultyStore.fails(StoreProblem.Reason.PERMISSION, false).apply(call);
             } else if (random == 2) {
-              return FaultyStore.swallowed().apply(call);
+              return FaultyStore.neverReplies().apply(call);
             } else if (random < 15) {
-              return FaultyStore.answersAfter(Mono.delay(millis(2))).apply(call);
+              return FaultyStore.repliesAfter(Mono.delay(millis(2))).apply(call);
             }
             return call;
           }
         };
-    store.onAcquire = handling;
-    store.onExtend = handling;
-    store.onRelease = handling;
+    store.onAcquire = fault;
+    store.onExtend = fault;
+    store.onRelease = fault;
   }
 
   private double sum(String gauge) {
@@ -138,9 +138,9 @@ class GaugesNeverDriftTest {
         .sum();
   }
 
-  private void assertNothingIsLeft() {
+  private void assertNoStateRemains() {
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
               assertThat(observer.size()).isZero();
@@ -151,10 +151,11 @@ class GaugesNeverDriftTest {
     assertThat(registry.get("monolock.held").gauges()).allMatch(gauge -> gauge.value() == 0);
     assertThat(registry.get("monolock.waiting").gauges()).allMatch(gauge -> gauge.value() == 0);
     assertThat(observations.stoppedTwice).hasValue(0);
-    assertThat(observations.started.get()).isEqualTo((int) (ended() + outcomes("granted")));
+    assertThat(observations.started.get())
+        .isEqualTo((int) (totalAcquisitions() + outcomes("granted")));
   }
 
-  private double ended() {
+  private double totalAcquisitions() {
     return registry.get("monolock.acquisitions").counters().stream()
         .mapToDouble(counter -> counter.count())
         .sum();
@@ -162,42 +163,42 @@ class GaugesNeverDriftTest {
 
   private void runAll() {
     Flux.range(0, ACQUISITIONS)
-        .flatMap(i -> randomUsage().onErrorComplete(), AT_ONCE)
-        .blockLast(LIMIT);
+        .flatMap(i -> randomUsage().onErrorComplete(), CONCURRENCY)
+        .blockLast(TIMEOUT);
   }
 
   @AfterEach
   void closeLog() {
-    quiet.close();
+    capturedLog.close();
   }
 
   @Test
   @Tag("thorough")
-  void afterThousandsOfRandomOutcomesNothingIsLeft() {
-    makeTheStoreFail();
+  void randomOutcomesLeaveGaugesAtZero() {
+    injectStoreFaults();
 
     runAll();
 
-    assertNothingIsLeft();
-    assertThat(done).containsOnlyKeys(Usage.values());
+    assertNoStateRemains();
+    assertThat(usageCounts).containsOnlyKeys(Usage.values());
     for (String outcome : new String[] {"granted", "refused", "timed_out", "cancelled"}) {
       assertThat(outcomes(outcome)).as(outcome).isPositive();
     }
     assertThat(outcomes("store_trouble")).isPositive();
     assertThat(registry.get("monolock.hold").timers())
         .anyMatch(timer -> timer.totalTime(SECONDS) > 0);
-    locker.close().block(LIMIT);
+    locker.close().block(TIMEOUT);
   }
 
   @Test
-  void lockerThatClosesInTheMiddleOfItLeavesNothing() {
-    makeTheStoreFail();
+  void closingLockerUnderLoadLeavesGaugesAtZero() {
+    injectStoreFaults();
 
     Flux.range(0, 1_000)
-        .flatMap(i -> i == 500 ? locker.close() : randomUsage().onErrorComplete(), AT_ONCE)
-        .blockLast(LIMIT);
+        .flatMap(i -> i == 500 ? locker.close() : randomUsage().onErrorComplete(), CONCURRENCY)
+        .blockLast(TIMEOUT);
 
-    assertNothingIsLeft();
+    assertNoStateRemains();
     assertThat(outcomes("closed")).isPositive();
   }
 }

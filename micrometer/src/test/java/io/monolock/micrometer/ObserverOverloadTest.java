@@ -19,29 +19,29 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** Meters and observations while a locker is asked for more locks than they can record in time. */
-class BusyMetersTest {
+/** Meters and observations when a locker produces events faster than they can be recorded. */
+class ObserverOverloadTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  /** Enough that some of them are signalled on each thread. */
+  /** Enough keys that every thread signals some of them. */
   private static final int KEYS = 16 * Runtime.getRuntime().availableProcessors();
 
-  private static final Duration LONG = Duration.ofSeconds(3);
+  private static final Duration ROUND_TIMEOUT = Duration.ofSeconds(3);
 
-  private volatile boolean over;
+  private volatile boolean stopped;
 
   @AfterEach
-  void end() {
-    over = true;
+  void stopLoad() {
+    stopped = true;
   }
 
-  /** Asks for locks more often than the observer can be told, until the test is over. */
-  private void load(ReactiveLocker locker) {
+  /** Acquires locks faster than the observer can be notified, until the test ends. */
+  private void startLoad(ReactiveLocker locker) {
     Thread load =
         new Thread(
             () -> {
-              for (int i = 0; !over; i++) {
+              for (int i = 0; !stopped; i++) {
                 locker.tryAcquire("load" + i % 64, OPTIONS).flatMap(Lock::release).subscribe();
               }
             },
@@ -50,16 +50,16 @@ class BusyMetersTest {
     load.start();
   }
 
-  private void assertGivesSignals(ReactiveLocker locker) {
+  private void assertAllCallsComplete(ReactiveLocker locker) {
     for (int round = 0; round < 5; round++) {
       List<Integer> signalled =
           Flux.range(0, KEYS)
               .flatMap(
                   i -> locker.withLock("key" + i, OPTIONS, lock -> Mono.just(i)).onErrorComplete(),
                   KEYS)
-              .take(LONG, Schedulers.boundedElastic())
+              .take(ROUND_TIMEOUT, Schedulers.boundedElastic())
               .collectList()
-              .block(LONG.multipliedBy(2));
+              .block(ROUND_TIMEOUT.multipliedBy(2));
 
       assertThat(signalled).as("keys signalled in round %s", round).hasSize(KEYS);
     }
@@ -67,7 +67,7 @@ class BusyMetersTest {
 
   @Test
   @Tag("thorough")
-  void metersDelayOnlyTheirOwnEvents() {
+  void overloadedObserverDoesNotDelayCallers() {
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     ObservationRegistry observations = ObservationRegistry.create();
     observations.observationConfig().observationHandler(new DefaultMeterObservationHandler(meters));
@@ -75,8 +75,8 @@ class BusyMetersTest {
         ReactiveLocker.builder(InMemoryLockStore.create())
             .observer(MicrometerLockObserver.builder(meters).observations(observations).build())
             .build();
-    load(locker);
+    startLoad(locker);
 
-    assertGivesSignals(locker);
+    assertAllCallsComplete(locker);
   }
 }
