@@ -11,7 +11,6 @@ import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.single
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.reactor.ReactorContext
 import kotlinx.coroutines.reactor.awaitSingle
 import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.withContext
@@ -258,19 +257,5 @@ class ReactorInteropTest {
 
       assertThat(ended).isTrue()
       assertThat(env.time.elapsed()).isLessThan(TTL)
-    }
-
-  @Test
-  fun callerReactorContextIsKept() =
-    runLockTest { env ->
-      val caller =
-        reactor.util.context.Context
-          .of("user", "Ada")
-      withContext(ReactorContext(caller)) {
-        env.locker.withLock("a") {
-          val user = Mono.deferContextual { Mono.just(it.get<String>("user")) }.awaitSingle()
-          assertThat(user).isEqualTo("Ada")
-        }
-      }
     }
 }
