@@ -22,7 +22,7 @@ import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
 /** A block is cancelled when its lock is lost or its locker closes. */
-class LockLossTest {
+class CoroutineLockLossTest {
   @Test
   fun lossCancelsBlockAndChildrenAndIsThrown() =
     runLockTest { env ->
