@@ -143,7 +143,7 @@
                 <testInclude>io/monolock/store/InVirtualTime.java</testInclude>
                 <testInclude>io/monolock/store/*Contract.java</testInclude>
                 <testInclude>io/monolock/redis/CancelStorm.java</testInclude>
-                <testInclude>io/monolock/redis/CancelStormOnSeveral.java</testInclude>
+                <testInclude>io/monolock/redis/MultiNodeCancelStorm.java</testInclude>
               </testIncludes>
             </configuration>
           </execution>
@@ -167,7 +167,7 @@
                 <include>io/monolock/store/PublisherMethods*.class</include>
                 <include>io/monolock/redis/CancelStorm.class</include>
                 <include>io/monolock/redis/CancelStorm$*.class</include>
-                <include>io/monolock/redis/CancelStormOnSeveral.class</include>
+                <include>io/monolock/redis/MultiNodeCancelStorm.class</include>
               </includes>
               <skipIfEmpty>true</skipIfEmpty>
             </configuration>

@@ -129,7 +129,7 @@ class Snippets(
   }
 
   @Test
-  fun aPaymentWaitsForTheOneBeforeIt() =
+  fun secondPaymentWaitsForFirst() =
     runTest {
       val orders = Orders(virtualLocker().suspending())
 

@@ -17,7 +17,7 @@ import reactor.core.scheduler.Scheduler
  *
  * ```kotlin
  * @Test
- * fun aPaymentWaitsForTheOneBeforeIt() =
+ * fun secondPaymentWaitsForFirst() =
  *   runTest {
  *     val orders = Orders(virtualLocker().suspending())
  *
