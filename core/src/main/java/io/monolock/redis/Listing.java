@@ -81,7 +81,7 @@ final class Listing {
   }
 
   private <T> Mono<T> limited(Mono<T> step) {
-    return Commands.within(STEP_TIMEOUT, step, topology::overdue);
+    return Commands.withTimeout(STEP_TIMEOUT, step, topology::onTimeout);
   }
 
   private static boolean isValidKey(String key) {

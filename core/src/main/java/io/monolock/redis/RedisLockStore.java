@@ -510,7 +510,8 @@ public final class RedisLockStore implements LockStore {
    */
   @Override
   public Mono<StoreHealth> health() {
-    return Commands.within(LONGEST_CHECK, topology.health(), topology::overdue).onErrorStop();
+    return Commands.withTimeout(LONGEST_CHECK, topology.health(), topology::onTimeout)
+        .onErrorStop();
   }
 
   @Override
@@ -525,13 +526,13 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Duration overdue(Duration timeout) {
-    return topology.overdue(timeout);
+    return topology.onTimeout(timeout);
   }
 
   @Override
   public Mono<Void> close() {
-    return Mono.defer(() -> Commands.of(topology.close().toFuture()))
-        .timeout(SharedTimer.over(LONGEST_CLOSE), Mono.empty())
+    return Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
+        .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty())
         .onErrorStop();
   }
 }

@@ -48,7 +48,7 @@ final class TopologyTransport implements ScriptTransport {
             (reply, connection) -> {
               T result = decoder.apply(reply);
               return isGrant.test(result)
-                  ? connection.replicaAcks.of(required).thenReturn(result)
+                  ? connection.replicaAcks.awaitReplication(required).thenReturn(result)
                   : Mono.just(result);
             })
         .flatMap(Function.identity());
@@ -70,12 +70,12 @@ final class TopologyTransport implements ScriptTransport {
 
   @Override
   public boolean openTracked(String key) {
-    return topology.openWait(key);
+    return topology.ensureTracking(key);
   }
 
   @Override
   public @Nullable Executor beforeNextWrite(String key) {
     PipelinedConnection connection = topology.route(key, Purpose.ANY).usable();
-    return connection == null ? null : connection::inLoop;
+    return connection == null ? null : connection::runOnEventLoop;
   }
 }

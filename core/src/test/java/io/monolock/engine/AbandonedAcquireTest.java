@@ -58,7 +58,7 @@ class AbandonedAcquireTest {
     assertThat(isFree(env)).isTrue();
     long acquires = env.store.count(ACQUIRE);
     assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
-    env.pass(Duration.ofHours(1));
+    env.advanceTime(Duration.ofHours(1));
     assertThat(env.store.count(ACQUIRE)).isEqualTo(acquires);
   }
 
@@ -88,7 +88,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(env.store.count(RELEASE)).isZero();
 
       held.letThrough();
@@ -106,7 +106,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(env.store.count(RELEASE)).isZero();
 
       held.letThrough();
@@ -120,13 +120,13 @@ class AbandonedAcquireTest {
 
     @Test
     void cancelWithRefusalInFlightSendsNoRelease() {
-      env.get(env.another().tryAcquire("a", Duration.ofSeconds(1)));
+      env.get(env.otherLocker().tryAcquire("a", Duration.ofSeconds(1)));
       HeldBack held = HeldBack.reply();
       env.store.next(ACQUIRE, held);
       env.run(env.locker.acquire("a", OPTIONS)).cancel();
 
       held.letThrough();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(env.store.count(RELEASE)).isZero();
       assertThat(env.observed.events).containsExactly("notAcquired [a] attempts=1");
@@ -151,12 +151,12 @@ class AbandonedAcquireTest {
 
     @Test
     void cancelDuringBackoffStopsAttempts() {
-      env.get(env.another().tryAcquire("a", Duration.ofSeconds(1)));
+      env.get(env.otherLocker().tryAcquire("a", Duration.ofSeconds(1)));
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-      env.pass(Duration.ofMillis(500));
+      env.advanceTime(Duration.ofMillis(500));
 
       probe.cancel();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(env.observed.count("notAcquired")).isEqualTo(1);
       assertThat(env.observed.reasons.get(0)).hasMessageContaining("cancelled");
@@ -168,7 +168,7 @@ class AbandonedAcquireTest {
     void cancelAfterDeliveryKeepsLock() {
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
       probe.cancel();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(probe.value().isValid()).isTrue();
       assertThat(env.store.count(RELEASE)).isZero();
@@ -210,7 +210,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       env.run(env.locker.acquire("a", OPTIONS)).cancel();
       held.letThrough();
-      env.pass(Duration.ofHours(1));
+      env.advanceTime(Duration.ofHours(1));
 
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
     }
@@ -221,7 +221,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe =
           env.run(env.locker.acquire("a", OPTIONS).timeout(Duration.ofMillis(100), env.time));
-      env.pass(Duration.ofMillis(100));
+      env.advanceTime(Duration.ofMillis(100));
       held.letThrough();
 
       assertThat(probe.error).isNotNull();
@@ -240,15 +240,15 @@ class AbandonedAcquireTest {
       assertThat(isFree(env)).isTrue();
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
 
-      env.pass(Duration.ofNanos(999_999_999));
+      env.advanceTime(Duration.ofNanos(999_999_999));
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
-      env.pass(Duration.ofNanos(1));
+      env.advanceTime(Duration.ofNanos(1));
       assertThat(env.store.count(RELEASE)).isEqualTo(2);
-      env.pass(Duration.ofMillis(3_999));
+      env.advanceTime(Duration.ofMillis(3_999));
       assertThat(env.store.count(RELEASE)).isEqualTo(2);
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       assertThat(env.store.count(RELEASE)).isEqualTo(3);
-      env.pass(Duration.ofHours(1));
+      env.advanceTime(Duration.ofHours(1));
       assertThat(env.store.count(RELEASE)).isEqualTo(3);
     }
 
@@ -258,10 +258,10 @@ class AbandonedAcquireTest {
           ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofMillis(500));
+      env.advanceTime(Duration.ofMillis(500));
       assertThat(isFree(env)).isFalse();
 
-      env.pass(Duration.ofMillis(500));
+      env.advanceTime(Duration.ofMillis(500));
       assertThat(isFree(env)).isTrue();
     }
 
@@ -271,12 +271,12 @@ class AbandonedAcquireTest {
           ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofMillis(500));
+      env.advanceTime(Duration.ofMillis(500));
       SignalProbe<Lock> waiter =
           env.run(env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(9, Duration.ofHours(1)))));
       assertThat(waiter.isPending()).isTrue();
 
-      env.pass(Duration.ofMillis(500));
+      env.advanceTime(Duration.ofMillis(500));
       assertThat(waiter.values).hasSize(1);
     }
 
@@ -286,10 +286,10 @@ class AbandonedAcquireTest {
           ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofSeconds(3), env.time));
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(3));
+      env.advanceTime(Duration.ofSeconds(3));
       assertThat(isFree(env)).isFalse();
 
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
       assertThat(isFree(env)).isTrue();
     }
 
@@ -305,7 +305,7 @@ class AbandonedAcquireTest {
       releaseBeforeDelayedAcquisitionAndOutage(lock -> assertThat(lock.token()).isNotEmpty());
       assertThat(isFree(env)).isFalse();
 
-      env.pass(TTL);
+      env.advanceTime(TTL);
       assertThat(isFree(env)).isTrue();
     }
 
@@ -313,13 +313,13 @@ class AbandonedAcquireTest {
       env.store.next(
           ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofMillis(500), env.time));
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-      env.pass(Duration.ofMillis(400));
+      env.advanceTime(Duration.ofMillis(400));
       use.accept(probe.value());
       env.get(probe.value().release());
       for (int i = 0; i < 6; i++) {
         env.store.next(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
       }
-      env.pass(Duration.ofSeconds(8));
+      env.advanceTime(Duration.ofSeconds(8));
     }
 
     @Test
@@ -337,7 +337,7 @@ class AbandonedAcquireTest {
       SignalProbe<Lock> probe =
           env.run(
               env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(env.get(probe.value().ttl())).isEqualTo(TTL);
       env.get(probe.value().release());
@@ -349,9 +349,9 @@ class AbandonedAcquireTest {
       HeldBack second = HeldBack.call();
       env.store.next(ACQUIRE, ScriptedStore.replyLost(), second);
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       probe.cancel();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(env.store.calls()).containsExactly(ACQUIRE, ACQUIRE);
 
       second.letThrough();
@@ -388,16 +388,16 @@ class AbandonedAcquireTest {
 
     @Test
     void cancelledReentryIsReportedAndLeftToExpire() {
-      env.get(env.another().acquire("a", withToken));
+      env.get(env.otherLocker().acquire("a", withToken));
       HeldBack held = HeldBack.reply();
       env.store.next(ACQUIRE, held);
       env.run(env.locker.acquire("a", withToken)).cancel();
       held.letThrough();
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
 
       assertThat(env.store.count(RELEASE)).isZero();
       assertThat(env.observed.count("abandoned")).isEqualTo(1);
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
       assertNothingRemains();
     }
 
@@ -406,10 +406,10 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, ScriptedStore.replyLost());
       failRetry(env);
       env.run(env.locker.tryAcquire("a", withToken));
-      env.pass(Duration.ofSeconds(9));
+      env.advanceTime(Duration.ofSeconds(9));
 
       assertThat(env.store.count(RELEASE)).isZero();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertNothingRemains();
     }
   }
@@ -426,7 +426,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe =
           env.run(env.locker.tryAcquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
-      env.pass(Duration.ofMillis(995));
+      env.advanceTime(Duration.ofMillis(995));
       held.letThrough();
       env.time.advanceTime();
 
@@ -441,9 +441,9 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe =
           env.run(env.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
-      env.pass(Duration.ofMillis(995));
+      env.advanceTime(Duration.ofMillis(995));
       held.letThrough();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
       assertThat(probe.value().keys()).containsExactly("a");
@@ -453,7 +453,7 @@ class AbandonedAcquireTest {
     void tryAcquireFailsIfDeliveryIsDelayedPastDeadline() {
       VirtualLocker slow = new VirtualLocker(builder -> builder.publishOn(busyScheduler));
       SignalProbe<Lock> probe = slow.run(slow.locker.tryAcquire("a", OPTIONS));
-      slow.pass(Duration.ofMillis(9_950));
+      slow.advanceTime(Duration.ofMillis(9_950));
       deliverSignals();
 
       assertThat(probe.values).isEmpty();
@@ -472,7 +472,7 @@ class AbandonedAcquireTest {
       LockOptions longWait = OPTIONS.waitAtMost(Duration.ofMinutes(1));
       SignalProbe<Lock> first = slow.run(slow.locker.acquire("a", longWait));
       SignalProbe<Lock> second = slow.run(slow.locker.acquire("a", longWait));
-      slow.pass(Duration.ofMillis(9_950));
+      slow.advanceTime(Duration.ofMillis(9_950));
       deliverSignals();
       slow.time.advanceTime();
       deliverSignals();
@@ -486,7 +486,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       failRetry(env);
       SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
       assertThat(env.store.count(RELEASE)).isZero();
 
@@ -501,7 +501,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, held);
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(3));
+      env.advanceTime(Duration.ofSeconds(3));
       assertThat(probe.isPending()).isTrue();
 
       held.letThrough();
@@ -517,7 +517,7 @@ class AbandonedAcquireTest {
       SignalProbe<Lock> probe =
           env.run(
               env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
       env.run(probe.value().release());
       assertThat(isFree(env)).isTrue();
 
@@ -534,7 +534,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, call);
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofMinutes(1));
+      env.advanceTime(Duration.ofMinutes(1));
 
       call.letThrough();
       env.time.advanceTime();
@@ -548,7 +548,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, call);
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS.token(TOKEN)));
-      env.pass(Duration.ofMinutes(1));
+      env.advanceTime(Duration.ofMinutes(1));
 
       call.letThrough();
       env.time.advanceTime();
@@ -563,9 +563,9 @@ class AbandonedAcquireTest {
       SignalProbe<Lock> probe =
           env.run(
               env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
       assertThat(probe.value().isValid()).isTrue();
-      env.pass(Duration.ofMillis(10_050));
+      env.advanceTime(Duration.ofMillis(10_050));
       assertThat(probe.value().isValid()).isFalse();
 
       call.letThrough();
@@ -581,9 +581,9 @@ class AbandonedAcquireTest {
       SignalProbe<Lock> probe =
           env.run(
               env.locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, Duration.ofSeconds(1)))));
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
       SignalProbe<Boolean> release = env.run(probe.value().release());
-      env.pass(Duration.ofMinutes(1));
+      env.advanceTime(Duration.ofMinutes(1));
       assertThat(release.end).isNotNull();
 
       call.letThrough();
@@ -601,9 +601,9 @@ class AbandonedAcquireTest {
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
 
-      env.pass(Duration.ofMillis(3_999));
+      env.advanceTime(Duration.ofMillis(3_999));
       assertThat(probe.isPending()).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       assertThat(probe.error)
           .isInstanceOfSatisfying(
               LockStoreException.class,
@@ -614,7 +614,7 @@ class AbandonedAcquireTest {
     void retryOfTryAcquireTimesOutAfterTtlIfShorter() {
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", Duration.ofMillis(500)));
-      env.pass(Duration.ofMillis(2_500));
+      env.advanceTime(Duration.ofMillis(2_500));
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
     }
@@ -624,7 +624,7 @@ class AbandonedAcquireTest {
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe =
           env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofMillis(300))));
-      env.pass(Duration.ofMillis(300));
+      env.advanceTime(Duration.ofMillis(300));
 
       assertThat(probe.error).isInstanceOf(LockStoreException.class);
     }
@@ -634,7 +634,7 @@ class AbandonedAcquireTest {
       env.store.next(ACQUIRE, ScriptedStore.neverReplies());
       failRetry(env);
       env.run(env.locker.tryAcquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(12));
+      env.advanceTime(Duration.ofSeconds(12));
 
       assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
     }

@@ -38,7 +38,7 @@ class AcquireTest {
 
   @Test
   void tryAcquireIsEmptyIfAnyKeyIsHeld() {
-    env.get(env.another().tryAcquire("b", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("b", OPTIONS));
 
     SignalProbe<Lock> probe = env.run(env.locker.tryAcquire(List.of("a", "b"), OPTIONS));
 
@@ -49,16 +49,16 @@ class AcquireTest {
 
   @Test
   void refusedAcquisitionTakesNoKeys() {
-    env.get(env.another().tryAcquire("b", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("b", OPTIONS));
 
     env.run(env.locker.tryAcquire(List.of("a", "b"), OPTIONS));
 
-    env.get(env.another().tryAcquire("a", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("a", OPTIONS));
   }
 
   @Test
   void acquireWithZeroWaitMakesOneAttempt() {
-    env.get(env.another().tryAcquire("a", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("a", OPTIONS));
 
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", ONE_ATTEMPT));
 
@@ -72,7 +72,7 @@ class AcquireTest {
   @Test
   void nothingIsSentBeforeSubscription() {
     env.locker.acquire("a", OPTIONS);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.store.calls()).isEmpty();
   }
@@ -92,7 +92,7 @@ class AcquireTest {
     HeldBack held = HeldBack.reply();
     env.store.next(ACQUIRE, held);
     SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(500));
+    env.advanceTime(Duration.ofMillis(500));
     held.letThrough();
     env.time.advanceTime();
 
@@ -129,7 +129,7 @@ class AcquireTest {
 
   @Test
   void notAcquiredErrorNamesKeysAndRetryDelay() {
-    env.get(env.another().tryAcquire("b", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("b", OPTIONS));
 
     SignalProbe<Lock> probe = env.run(env.locker.acquire(List.of("a", "b"), ONE_ATTEMPT));
 
@@ -146,7 +146,7 @@ class AcquireTest {
 
     SignalProbe<Lock> probe =
         env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.error)
         .hasMessageContaining("never expires")
@@ -157,7 +157,7 @@ class AcquireTest {
 
   @Test
   void closeAfterRefusedAcquisitionSendsNoRelease() {
-    env.get(env.another().tryAcquire("a", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("a", OPTIONS));
     env.run(env.locker.tryAcquire("a", OPTIONS));
 
     assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);

@@ -36,7 +36,7 @@ class ActivityTest {
   @Test
   void heldLockIsListedWithAgeAndRemainingTime() {
     Lock lock = env.get(env.locker.acquire("a", TTL));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     LockActivity activity = singleActivity();
 
@@ -55,7 +55,7 @@ class ActivityTest {
 
   @Test
   void attachedLockIsListed() {
-    Lock lock = env.get(env.another().acquire("a", TTL));
+    Lock lock = env.get(env.otherLocker().acquire("a", TTL));
 
     env.get(env.locker.attach(lock.keys(), lock.token(), LockOptions.of(TTL)));
 
@@ -64,9 +64,9 @@ class ActivityTest {
 
   @Test
   void waitersAreListedOldestFirst() {
-    env.get(env.another().acquire("a", TTL));
+    env.get(env.otherLocker().acquire("a", TTL));
     env.run(env.locker.acquire("a", TTL));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     env.run(env.locker.acquire("a", TTL));
 
     assertThat(env.locker.activity())
@@ -89,11 +89,11 @@ class ActivityTest {
   @Test
   void releasedCancelledAndExpiredLocksAreNotListed() {
     env.get(env.get(env.locker.acquire("a", TTL)).release());
-    env.get(env.another().acquire("a", Duration.ofHours(1)));
+    env.get(env.otherLocker().acquire("a", Duration.ofHours(1)));
     SignalProbe<Lock> cancelled = env.run(env.locker.acquire("a", TTL));
     cancelled.cancel();
     env.get(env.locker.acquire("b", TTL));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.locker.activity()).isEmpty();
   }
@@ -118,7 +118,7 @@ class ActivityTest {
 
   @Test
   void idsAreUniqueAcrossLockers() {
-    ReactiveLocker other = env.another();
+    ReactiveLocker other = env.otherLocker();
     env.get(env.locker.acquire("a", TTL));
     env.get(other.acquire("b", TTL));
 

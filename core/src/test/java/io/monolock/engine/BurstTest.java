@@ -38,7 +38,7 @@ class BurstTest {
     assertThat(env.store.count(ACQUIRE)).isEqualTo(WINDOW);
 
     replies.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(callers).allMatch(caller -> caller.value().isValid());
   }
@@ -52,7 +52,7 @@ class BurstTest {
     }
     SignalProbe<Lock> parked = busy.run(busy.locker.acquire("a", OPTIONS));
 
-    busy.pass(Duration.ofMillis(200));
+    busy.advanceTime(Duration.ofMillis(200));
 
     assertThat(parked.values).hasSize(1);
   }
@@ -64,7 +64,7 @@ class BurstTest {
     for (int i = 0; i < 2 * WINDOW; i++) {
       limited.run(limited.locker.acquire("key" + i, OPTIONS));
     }
-    limited.pass(Duration.ofSeconds(3));
+    limited.advanceTime(Duration.ofSeconds(3));
 
     SignalProbe<Lock> late = limited.run(limited.locker.acquire("a", OPTIONS));
 
@@ -90,7 +90,7 @@ class BurstTest {
     SignalProbe<Lock> waiter =
         env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(waiter.error).isInstanceOf(LockStoreException.class);
     assertThat(env.run(env.locker.tryAcquire("b", OPTIONS)).values).hasSize(1);

@@ -37,10 +37,10 @@ class CallerSuppliedTokenTest {
     Lock retried = env.get(env.locker.acquire("a", OPTIONS));
 
     reply.letThrough();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(retried.isValid()).isTrue();
     assertThat(env.isFree("a")).as("free in the store").isFalse();
-    assertThat(env.run(env.another().tryAcquire("a", OPTIONS.token("x".repeat(22)))).values)
+    assertThat(env.run(env.otherLocker().tryAcquire("a", OPTIONS.token("x".repeat(22)))).values)
         .isEmpty();
   }
 
@@ -62,8 +62,8 @@ class CallerSuppliedTokenTest {
   void lockIsLostWhenOtherCallWithSameTokenFindsKeyMissing() {
     Lock lock = env.get(env.locker.acquire("a", OPTIONS));
     Lock other = env.get(env.locker.acquire("b", OPTIONS));
-    env.pass(Duration.ofMillis(1));
-    env.get(env.another().forceRelease("a"));
+    env.advanceTime(Duration.ofMillis(1));
+    env.get(env.otherLocker().forceRelease("a"));
 
     String token = OPTIONS.token().orElseThrow();
     assertThat(env.run(env.locker.attach(List.of("a"), token, OPTIONS)).values).isEmpty();
@@ -74,11 +74,11 @@ class CallerSuppliedTokenTest {
   @Test
   void cleanupOfRemainingKeysDoesNotAffectReacquiredLock() {
     Lock first = env.get(env.locker.acquire(List.of("a", "b"), OPTIONS));
-    env.get(env.another().forceRelease("b"));
+    env.get(env.otherLocker().forceRelease("b"));
 
     env.run(first.release());
     Lock second = env.get(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(20));
+    env.advanceTime(Duration.ofSeconds(20));
 
     assertThat(env.get(second.ttl())).isEqualTo(Duration.ofSeconds(10));
     assertThat(env.get(second.release())).isTrue();
@@ -87,7 +87,7 @@ class CallerSuppliedTokenTest {
   @Test
   void remainingKeysAreFreedIfOneKeyWasLost() {
     Lock lock = env.get(env.locker.acquire(List.of("a", "b"), OPTIONS));
-    env.get(env.another().forceRelease("b"));
+    env.get(env.otherLocker().forceRelease("b"));
 
     assertThat(env.get(lock.release())).isFalse();
 
@@ -98,7 +98,7 @@ class CallerSuppliedTokenTest {
   void keysOfOverlappingHandleAreFreedWhileSameTokenWaits() {
     Lock released = env.get(env.locker.acquire(List.of("a", "b"), OPTIONS));
     env.get(env.locker.acquire(List.of("b", "c"), OPTIONS));
-    env.get(env.another().acquire("d", OPTIONS.token("x".repeat(22))));
+    env.get(env.otherLocker().acquire("d", OPTIONS.token("x".repeat(22))));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire(List.of("c", "d"), OPTIONS));
 
     env.get(released.release());
@@ -118,7 +118,7 @@ class CallerSuppliedTokenTest {
               return first.release();
             })
         .subscribe();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(second.value().isValid()).isTrue();
     assertThat(env.observed.events)
@@ -149,7 +149,7 @@ class CallerSuppliedTokenTest {
     env.get(lost.release());
 
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofSeconds(89));
+    env.advanceTime(Duration.ofSeconds(89));
     assertThat(env.isFree("a")).isTrue();
   }
 
@@ -176,7 +176,7 @@ class CallerSuppliedTokenTest {
     assertThat(released.isPending()).isTrue();
 
     env.store.heal(RELEASE);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(released.values).containsExactly(true);
     assertThat(attached.values).hasSize(holdAtLeast == 0 ? 0 : 1);
@@ -190,12 +190,12 @@ class CallerSuppliedTokenTest {
     Lock first = env.get(env.locker.acquire("a", OPTIONS));
     env.store.always(RELEASE, fails(StoreProblem.Reason.SERVER_STATE, true));
     env.run(first.release());
-    env.pass(Duration.ofMillis(900)); // the release is now in an 800 ms backoff
+    env.advanceTime(Duration.ofMillis(900)); // the release is now in an 800 ms backoff
 
     SignalProbe<Lock> second = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(100));
+    env.advanceTime(Duration.ofMillis(100));
     env.store.heal(RELEASE);
-    env.pass(Duration.ofMillis(60));
+    env.advanceTime(Duration.ofMillis(60));
 
     assertThat(second.value().isValid()).isTrue();
   }
@@ -210,7 +210,7 @@ class CallerSuppliedTokenTest {
         env.run(waits ? env.locker.acquire("a", OPTIONS) : env.locker.tryAcquire("a", OPTIONS));
 
     env.get(first.release().doOnSubscribe(any -> reply.letThrough()));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(second.value().isValid()).isTrue();
     assertThat(env.isFree("a")).as("free in the store").isFalse();
@@ -223,11 +223,12 @@ class CallerSuppliedTokenTest {
     Lock other = env.get(env.locker.acquire("b", OPTIONS.ttl(Duration.ofMinutes(2))));
     Lock attached =
         env.get(
-            env.another().attach(List.of("a"), lost.token(), OPTIONS.ttl(Duration.ofMinutes(2))));
+            env.otherLocker()
+                .attach(List.of("a"), lost.token(), OPTIONS.ttl(Duration.ofMinutes(2))));
     lost.keepAlive().subscribe(any -> {}, e -> other.extend(Duration.ofMinutes(3)).subscribe());
     env.store.always(EXTEND, fails(StoreProblem.Reason.SERVER_STATE, true));
 
-    env.pass(Duration.ofSeconds(31));
+    env.advanceTime(Duration.ofSeconds(31));
 
     assertThat(lost.isValid()).isFalse();
     assertThat(attached.isValid()).isTrue();
@@ -236,7 +237,7 @@ class CallerSuppliedTokenTest {
 
   private Lock lostLock(Duration holdAtLeast) {
     Lock lock = env.get(env.locker.acquire("a", OPTIONS.holdAtLeast(holdAtLeast)));
-    env.pass(Duration.ofSeconds(31));
+    env.advanceTime(Duration.ofSeconds(31));
     assertThat(lock.isValid()).isFalse();
     return lock;
   }

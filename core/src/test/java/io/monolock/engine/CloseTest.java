@@ -65,7 +65,7 @@ class CloseTest {
 
   @Test
   void waitersFailWithLockerClosedException() {
-    env.get(env.another().acquire("a", TTL));
+    env.get(env.otherLocker().acquire("a", TTL));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", TTL));
 
     SignalProbe<Void> closing = close();
@@ -100,7 +100,7 @@ class CloseTest {
 
   @Test
   void attachedHandlesAreReleased() {
-    Lock others = env.get(env.another().acquire("a", TTL));
+    Lock others = env.get(env.otherLocker().acquire("a", TTL));
     env.get(env.locker.attach(Set.of("a"), others.token(), LockOptions.of(TTL)));
 
     close();
@@ -133,7 +133,7 @@ class CloseTest {
                 lock -> Mono.delay(Duration.ofSeconds(4), env.time).map(n -> "done")));
     SignalProbe<Void> closing = close();
 
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
 
     assertThat(scope.value()).isEqualTo("done");
     assertThat(isCompleted(closing)).isTrue();
@@ -153,7 +153,7 @@ class CloseTest {
                         .thenReturn("done")));
     close();
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(scope.value()).isEqualTo("done");
   }
@@ -167,9 +167,9 @@ class CloseTest {
                 "a", FINISHING, lock -> Mono.never().doOnCancel(() -> cancelled.set(true))));
     SignalProbe<Void> closing = close();
 
-    env.pass(Duration.ofSeconds(5).minusNanos(1));
+    env.advanceTime(Duration.ofSeconds(5).minusNanos(1));
     assertThat(cancelled).isFalse();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
 
     assertThat(cancelled).isTrue();
     assertThat(scope.error).isInstanceOf(LockerClosedException.class);
@@ -274,7 +274,7 @@ class CloseTest {
     env.store.always(StoreOperation.CLOSE, failure);
     SignalProbe<Void> closing = env.run(env.locker.close());
 
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(isCompleted(closing)).isTrue();
   }
@@ -285,7 +285,7 @@ class CloseTest {
     env.get(env.locker.acquire("a", TTL));
     SignalProbe<Void> closing = close();
 
-    env.pass(Duration.ofSeconds(5 + 1));
+    env.advanceTime(Duration.ofSeconds(5 + 1));
 
     assertThat(isCompleted(closing)).isTrue();
   }
@@ -310,10 +310,10 @@ class CloseTest {
     env.store.always(StoreOperation.RELEASE, neverReplies());
     Lock lock = env.get(env.locker.acquire("a", TTL));
     close();
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
     SignalProbe<Boolean> release = env.run(lock.release());
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(release.error(LockStoreException.class).isTransient()).isTrue();
     assertThat(env.observed.events).contains("released [a] wasOurs=false");
@@ -327,7 +327,7 @@ class CloseTest {
     env.run(env.locker.acquire("b", TTL));
     close();
 
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
     List<StoreOperation> calls = env.store.calls();
 
     assertThat(env.isIdle()).isTrue();

@@ -41,7 +41,7 @@ class DeadlineTest {
     env.store.next(StoreOperation.ACQUIRE, held);
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", TTL));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     held.letThrough();
     env.time.advanceTime();
 
@@ -52,11 +52,11 @@ class DeadlineTest {
   void lockIsValidUntilExactlyItsDeadline() {
     Lock lock = env.get(env.locker.acquire("a", TTL));
 
-    env.pass(VALIDITY.minusNanos(1));
+    env.advanceTime(VALIDITY.minusNanos(1));
     assertThat(lock.isValid()).isTrue();
     assertThat(lock.remaining()).isEqualTo(Duration.ofNanos(1));
 
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
   }
@@ -104,7 +104,7 @@ class DeadlineTest {
   @Test
   void ttlOfLostLockIsZeroWithoutCommand() {
     Lock lock = env.get(env.locker.acquire("a", TTL));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.get(lock.ttl())).isZero();
     assertThat(env.store.count(StoreOperation.REMAINING)).isZero();
@@ -113,7 +113,7 @@ class DeadlineTest {
   @Test
   void ttlIsReadFromStore() {
     Lock lock = env.get(env.locker.acquire("a", TTL));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(env.get(lock.ttl())).isEqualTo(Duration.ofSeconds(7));
   }
@@ -124,7 +124,7 @@ class DeadlineTest {
     env.store.next(StoreOperation.REMAINING, ScriptedStore.neverReplies());
 
     SignalProbe<Duration> probe = env.run(lock.ttl());
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(probe.error(LockStoreException.class).reason())
         .isEqualTo(StoreProblem.Reason.TIMEOUT);

@@ -52,11 +52,11 @@ class DelayedCommandTest {
         ACQUIRE, ScriptedStore.delayedByBrokenConnection(Duration.ofSeconds(2), env.time));
     env.get(env.locker.tryWithLock("a", OPTIONS, Mono.just(1)));
     env.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
-    env.pass(Duration.ofSeconds(8));
+    env.advanceTime(Duration.ofSeconds(8));
     assertThat(env.isFree("a")).isFalse();
 
     env.store.heal(RELEASE);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.isFree("a")).isTrue();
   }
@@ -65,11 +65,11 @@ class DelayedCommandTest {
   void finalReleaseIsRetriedAfterOutage() {
     releaseBeforeDelayedExtension(Duration.ofSeconds(8));
     env.store.always(RELEASE, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
-    env.pass(Duration.ofSeconds(20));
+    env.advanceTime(Duration.ofSeconds(20));
     assertThat(env.isFree("a")).isFalse();
 
     env.store.heal(RELEASE);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.isFree("a")).isTrue();
   }
@@ -78,7 +78,7 @@ class DelayedCommandTest {
   void acquisitionInFlightDoesNotDelayReleaseOfGeneratedToken() {
     env.store.next(ACQUIRE, ScriptedStore.neverReplies());
     SignalProbe<Lock> lock = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(env.get(lock.value().release())).isTrue();
     assertThat(env.isFree("a")).isTrue();
@@ -92,12 +92,12 @@ class DelayedCommandTest {
     HeldBack grant = HeldBack.reply();
     env.store.next(ACQUIRE, grant);
     SignalProbe<Lock> second = env.run(env.locker.acquire("a", withToken));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     env.run(first.release());
     assertThat(env.store.count(RELEASE)).isZero();
     grant.letThrough();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.get(second.value().ttl())).isPositive();
   }
@@ -106,7 +106,7 @@ class DelayedCommandTest {
   void acquisitionWithoutReplyDoesNotOutliveHoldAtLeast() {
     env.store.next(ACQUIRE, ScriptedStore.neverReplies());
     env.run(env.locker.tryWithLock("a", JOB, Mono.just(1)));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     env.get(env.memory.acquire(LockKeys.of("a"), env.store.tokens().get(0), "", JOB.ttl(), false));
 
@@ -120,9 +120,9 @@ class DelayedCommandTest {
     env.store.next(EXTEND, ScriptedStore.replyLost());
     env.run(lock.extend(JOB.ttl()));
     env.get(lock.release());
-    env.get(env.another().acquire("a", OPTIONS.token(token)));
+    env.get(env.otherLocker().acquire("a", OPTIONS.token(token)));
 
-    env.pass(Duration.ofSeconds(11));
+    env.advanceTime(Duration.ofSeconds(11));
 
     assertThat(env.isFree("a")).isFalse();
   }
@@ -131,11 +131,12 @@ class DelayedCommandTest {
   void acquisitionInDoubtDoesNotReleaseLockAttachedElsewhere() {
     env.store.next(ACQUIRE, ScriptedStore.neverReplies());
     SignalProbe<Lock> lock = env.run(env.locker.tryAcquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     env.get(
-        env.another().attach(List.of("a"), lock.value().token(), OPTIONS.ttl(Duration.ofHours(1))));
+        env.otherLocker()
+            .attach(List.of("a"), lock.value().token(), OPTIONS.ttl(Duration.ofHours(1))));
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.isFree("a")).isFalse();
   }
@@ -143,7 +144,7 @@ class DelayedCommandTest {
   @Test
   void releaseOfOtherKeyDoesNotFailAttach() {
     String token = "t".repeat(22);
-    env.get(env.another().acquire("a", OPTIONS.token(token)));
+    env.get(env.otherLocker().acquire("a", OPTIONS.token(token)));
     Lock unrelated = env.get(env.locker.acquire("b", OPTIONS.token(token)));
     HeldBack response = HeldBack.reply();
     env.store.next(EXTEND, response);
@@ -162,7 +163,7 @@ class DelayedCommandTest {
     HeldBack grant = HeldBack.reply();
     env.store.next(EXTEND, ScriptedStore.replies(true)).next(ACQUIRE, grant);
     env.run(env.locker.attach(List.of("a"), token, fenced));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     env.get(env.locker.acquire("a", fenced));
 
     grant.letThrough();
@@ -178,9 +179,9 @@ class DelayedCommandTest {
   }
 
   private void assertFreedWhenMinimumHoldEnds() {
-    env.pass(MINIMUM_HOLD.minusMillis(1));
+    env.advanceTime(MINIMUM_HOLD.minusMillis(1));
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(env.isFree("a")).isTrue();
   }
 }

@@ -27,7 +27,7 @@ class DepartingWaitersTest {
   @BeforeEach
   void holdInOtherProcess() {
     otherProcessLock =
-        env.get(env.another().tryAcquire("a", LockOptions.of(Duration.ofMinutes(10))));
+        env.get(env.otherLocker().tryAcquire("a", LockOptions.of(Duration.ofMinutes(10))));
   }
 
   private Disposable waiters(Duration atMost) {
@@ -44,7 +44,7 @@ class DepartingWaitersTest {
     assertThat(waiter.isPending()).isTrue();
     env.run(otherProcessLock.release());
     env.store.wakeUp("a");
-    env.pass(Duration.ofMillis(10)); // a wake-up is delayed by 5 ms at most
+    env.advanceTime(Duration.ofMillis(10)); // a wake-up is delayed by 5 ms at most
     assertThat(waiter.values).hasSize(1);
   }
 
@@ -52,10 +52,10 @@ class DepartingWaitersTest {
   void fiveThousandTimeoutsCostAtMostFiftyCommands() {
     waiters(Duration.ofSeconds(5));
     SignalProbe<Lock> remaining = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(4_900));
+    env.advanceTime(Duration.ofMillis(4_900));
     long sent = env.store.count(ACQUIRE);
 
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(200));
     assertThat(env.store.count(ACQUIRE) - sent).as("commands").isLessThanOrEqualTo(50);
     assertAcquiresAfterRelease(remaining);
   }
@@ -64,12 +64,12 @@ class DepartingWaitersTest {
   void waitersTimingOutAtSteadyRateCauseFewAttempts() {
     for (int i = 0; i < 1_000; i++) {
       env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(5))));
-      env.pass(Duration.ofMillis(3));
+      env.advanceTime(Duration.ofMillis(3));
     }
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     long sent = env.store.count(ACQUIRE);
 
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(env.queueCount()).isZero();
     assertThat(env.store.count(ACQUIRE) - sent).as("commands").isLessThanOrEqualTo(10);
@@ -79,11 +79,11 @@ class DepartingWaitersTest {
   void fiveThousandCancelsCostAtMostFiftyCommands() {
     Disposable waiters = waiters(Duration.ofMinutes(1));
     SignalProbe<Lock> remaining = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(4_900));
+    env.advanceTime(Duration.ofMillis(4_900));
     long sent = env.store.count(ACQUIRE);
 
     waiters.dispose();
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(200));
     assertThat(env.store.count(ACQUIRE) - sent).as("commands").isLessThanOrEqualTo(50);
     assertAcquiresAfterRelease(remaining);
   }
@@ -95,12 +95,12 @@ class DepartingWaitersTest {
         Flux.range(0, WAITERS)
             .flatMap(i -> env.locker.acquire("a", modes.get(i % modes.size())), WAITERS)
             .subscribe();
-    env.pass(Duration.ofMillis(900));
+    env.advanceTime(Duration.ofMillis(900));
     SignalProbe<Lock> remaining = env.run(env.locker.acquire("a", OPTIONS));
     int sent = env.store.calls().size();
 
     waiters.dispose();
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
     assertThat(env.store.calls().size() - sent).as("commands").isLessThanOrEqualTo(50);
     assertAcquiresAfterRelease(remaining);
   }

@@ -26,10 +26,10 @@ class DrainTest {
 
     var drain = env.run(env.locker.drain());
     var later = env.run(env.locker.withLock("later", finishing, Mono.never()));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(drain.isPending()).isTrue();
     work.tryEmitEmpty();
-    env.pass(Duration.ofMillis(100));
+    env.advanceTime(Duration.ofMillis(100));
 
     assertThat(drain.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(later.isPending()).isTrue();
@@ -41,9 +41,9 @@ class DrainTest {
     var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
 
     var closed = env.run(env.locker.drain().then(env.locker.close()));
-    env.pass(Duration.ofMillis(4_900));
+    env.advanceTime(Duration.ofMillis(4_900));
     assertThat(body.isPending()).isTrue();
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(200));
 
     assertThat(body.error).isInstanceOf(LockerClosedException.class);
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
@@ -53,10 +53,10 @@ class DrainTest {
   void timeBetweenDrainAndCloseDoesNotCountTowardTimeout() {
     env.run(env.locker.drain());
     var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     env.run(env.locker.close());
-    env.pass(Duration.ofMillis(4_900));
+    env.advanceTime(Duration.ofMillis(4_900));
 
     assertThat(body.isPending()).isTrue();
   }
@@ -73,11 +73,11 @@ class DrainTest {
 
     var drain = env.run(env.locker.drain());
     var closed = env.run(env.locker.close());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(drain.isPending()).isTrue();
     assertThat(env.isFree("a")).isFalse();
     work.tryEmitEmpty();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(List.of(drain.end, closed.end)).containsOnly(SignalType.ON_COMPLETE);
   }

@@ -26,7 +26,7 @@ class ExtendTest {
 
   @Test
   void extensionSetsTtlFromNow() {
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     SignalProbe<Void> probe = env.run(lock.extend(Duration.ofSeconds(20)));
 
@@ -52,10 +52,10 @@ class ExtendTest {
     Lock lock = env.get(env.locker.acquire("a", TTL));
     ScriptedStore.HeldBack held = ScriptedStore.HeldBack.reply();
     env.store.next(StoreOperation.EXTEND, held);
-    env.pass(Duration.ofSeconds(9));
+    env.advanceTime(Duration.ofSeconds(9));
     SignalProbe<Void> probe = env.run(lock.extend(Duration.ofMinutes(5)));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     held.letThrough();
     env.time.advanceTime();
 
@@ -66,10 +66,10 @@ class ExtendTest {
   @Test
   void extensionWithoutReplyFailsAtDeadline() {
     env.store.next(StoreOperation.EXTEND, ScriptedStore.neverReplies());
-    env.pass(Duration.ofMillis(9_800));
+    env.advanceTime(Duration.ofMillis(9_800));
     SignalProbe<Void> probe = env.run(lock.extend(TTL));
 
-    env.pass(Duration.ofMillis(98));
+    env.advanceTime(Duration.ofMillis(98));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
   }
@@ -82,7 +82,7 @@ class ExtendTest {
     SignalProbe<Void> extension = env.run(lock.extend(Duration.ofHours(1)));
     env.run(lock.keepAlive());
 
-    env.pass(Duration.ofSeconds(30));
+    env.advanceTime(Duration.ofSeconds(30));
 
     assertThat(lock.isValid()).isTrue();
     assertThat(lock.remaining()).isLessThan(TTL);
@@ -94,7 +94,7 @@ class ExtendTest {
     env.store.next(StoreOperation.EXTEND, ScriptedStore.neverReplies());
     SignalProbe<Void> probe = env.run(lock.extend(TTL));
 
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(probe.error(LockStoreException.class).reason())
         .isEqualTo(StoreProblem.Reason.UNKNOWN_OUTCOME);
@@ -103,7 +103,7 @@ class ExtendTest {
 
   @Test
   void extendingLostLockFailsWithoutCommand() {
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     SignalProbe<Void> probe = env.run(lock.extend(TTL));
 

@@ -49,20 +49,20 @@ class FairWaitersTest {
   /** Receives only the wake-ups that a test sends. Its store calls are counted. */
   private final ReactiveLocker local = env.locker;
 
-  private final ReactiveLocker remote = env.another();
-  private final ReactiveLocker otherRemote = env.another();
+  private final ReactiveLocker remote = env.otherLocker();
+  private final ReactiveLocker otherRemote = env.otherLocker();
   private final List<SignalProbe<Lock>> allWaiters = new ArrayList<>();
 
   private SignalProbe<Lock> waiter(ReactiveLocker locker, LockOptions options) {
     SignalProbe<Lock> waiter = env.run(locker.acquire("a", options));
     allWaiters.add(waiter);
-    env.pass(TICK);
+    env.advanceTime(TICK);
     return waiter;
   }
 
   private void release(SignalProbe<Lock> holder) {
     assertThat(env.get(holder.value().release())).isTrue();
-    env.pass(TICK);
+    env.advanceTime(TICK);
   }
 
   private static boolean isServed(SignalProbe<Lock> waiter) {
@@ -81,8 +81,8 @@ class FairWaitersTest {
     }
     allWaiters.forEach(env::cancel);
     allWaiters.forEach(waiter -> waiter.values.forEach(lock -> env.run(lock.release())));
-    env.pass(Duration.ofMillis(50));
-    SignalProbe<Lock> newcomer = env.run(env.another().tryAcquire("a", FAIR));
+    env.advanceTime(Duration.ofMillis(50));
+    SignalProbe<Lock> newcomer = env.run(env.otherLocker().tryAcquire("a", FAIR));
     assertThat(newcomer.values).hasSize(1);
     env.get(newcomer.value().release());
     assertThat(env.isFree("a")).isTrue();
@@ -94,7 +94,7 @@ class FairWaitersTest {
   void waitersOfSeveralProcessesAreServedInFifoOrder() {
     SignalProbe<Lock> holder = waiter(remote, FAIR);
     List<SignalProbe<Lock>> waiters = new ArrayList<>();
-    List<ReactiveLocker> lockers = List.of(env.another(), remote, otherRemote);
+    List<ReactiveLocker> lockers = List.of(env.otherLocker(), remote, otherRemote);
     for (int i = 0; i < 30; i++) {
       waiters.add(waiter(lockers.get(i * 7 % 5 % 3), FAIR));
     }
@@ -111,11 +111,11 @@ class FairWaitersTest {
     SignalProbe<Lock> cancelled = waiterForBoth();
     SignalProbe<Lock> exclusive = waiter(remote, FAIR);
     SignalProbe<Lock> next = waiterForBoth(); // queued behind the first multi-key waiter
-    env.pass(Duration.ofSeconds(1)); // both multi-key waiters have been refused
+    env.advanceTime(Duration.ofSeconds(1)); // both multi-key waiters have been refused
     assertThat(exclusive.isPending()).isTrue();
 
     env.cancel(cancelled);
-    env.pass(TICK.multipliedBy(2));
+    env.advanceTime(TICK.multipliedBy(2));
 
     assertThat(isServed(exclusive)).isTrue();
     release(exclusive);
@@ -125,7 +125,7 @@ class FairWaitersTest {
 
   private SignalProbe<Lock> waiterForBoth() {
     SignalProbe<Lock> waiter = env.run(local.acquire(List.of("a", "b"), FAIR));
-    env.pass(TICK.multipliedBy(2));
+    env.advanceTime(TICK.multipliedBy(2));
     return waiter;
   }
 
@@ -142,9 +142,9 @@ class FairWaitersTest {
     SignalProbe<Lock> exclusive = waiter(remote, FAIR);
 
     acquired.letThrough();
-    env.pass(TICK);
+    env.advanceTime(TICK);
     transfer.letThrough();
-    env.pass(TICK);
+    env.advanceTime(TICK);
     release(second);
     release(exclusive);
   }
@@ -165,7 +165,7 @@ class FairWaitersTest {
     assertThat(isServed(remoteHolder)).isTrue();
 
     transfer.letThrough();
-    env.pass(TICK);
+    env.advanceTime(TICK);
     release(waiter);
     release(remoteHolder);
   }
@@ -227,9 +227,9 @@ class FairWaitersTest {
     for (int i = 0; i < 600; i++) {
       Duration hold = Duration.ofMillis(random.nextInt(8));
       callers.add(new Caller(lockers.get(random.nextInt(5)), options, hold));
-      env.pass(Duration.ofMillis(random.nextInt(5)));
+      env.advanceTime(Duration.ofMillis(random.nextInt(5)));
     }
-    env.pass(Duration.ofSeconds(60));
+    env.advanceTime(Duration.ofSeconds(60));
 
     assertThat(callers).allMatch(caller -> caller.served != null);
     callers.sort(Comparator.comparing(caller -> caller.served));
@@ -254,7 +254,7 @@ class FairWaitersTest {
               .doOnNext(any -> served.incrementAndGet())
               .repeat(() -> served.get() < 4_000));
     }
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(served)
         .as("callers served, of 10,000 without latency")
         .hasValueGreaterThanOrEqualTo(4_000);
@@ -296,12 +296,12 @@ class FairWaitersTest {
     env.get(holder.value().release());
     assertThat(isServed(second)).isTrue();
     env.get(second.value().release());
-    env.pass(TICK);
+    env.advanceTime(TICK);
 
     assertThat(isServed(other)).isTrue();
     assertThat(isServed(third)).isFalse();
     release(other);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(isServed(third)).isTrue();
   }
 
@@ -315,11 +315,11 @@ class FairWaitersTest {
     env.store.next(ACQUIRE, replyLost(), repeated);
     env.get(holder.value().release());
     env.store.wakeUp("a");
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     env.cancel(oldest);
     repeated.letThrough();
-    env.pass(TICK);
+    env.advanceTime(TICK);
 
     assertThat(isServed(youngest)).isFalse();
     assertThat(isServed(other)).isTrue();
@@ -331,26 +331,26 @@ class FairWaitersTest {
     SignalProbe<Lock> holder = waiter(remote, FAIR);
     List<SignalProbe<Lock>> before = new ArrayList<>();
     for (int i = 0; i < 32; i++) {
-      before.add(waiter(env.another(), FAIR));
+      before.add(waiter(env.otherLocker(), FAIR));
     }
     SignalProbe<Lock> last = waiter(local, FAIR);
     long attemptsBefore = env.store.count(ACQUIRE);
     env.get(holder.value().release());
     for (SignalProbe<Lock> earlier : before) {
       for (int i = 0; i < 20 && !isServed(earlier); i++) {
-        env.pass(Duration.ofMillis(1));
+        env.advanceTime(Duration.ofMillis(1));
         env.store.wakeUp("a");
       }
       for (int i = 0; i < heldFor; i++) {
-        env.pass(Duration.ofMillis(1));
+        env.advanceTime(Duration.ofMillis(1));
         env.store.wakeUp("a");
       }
       env.get(earlier.value().release());
     }
-    env.pass(TICK);
+    env.advanceTime(TICK);
     assertThat(env.store.count(ACQUIRE) - attemptsBefore).isLessThan(20 + heldFor);
     env.store.wakeUp("a");
-    env.pass(TICK);
+    env.advanceTime(TICK);
     assertThat(isServed(last)).isTrue();
   }
 
@@ -360,12 +360,12 @@ class FairWaitersTest {
   void waiterAttemptsOftenEnoughToKeepQueueEntry() {
     SignalProbe<Lock> holder = waiter(remote, FAIR);
     SignalProbe<Lock> waiter = waiter(local, FAIR);
-    env.pass(Duration.ofSeconds(20));
+    env.advanceTime(Duration.ofSeconds(20));
     assertThat(env.store.count(ACQUIRE)).isBetween(20L, 25L);
     env.get(holder.value().release());
-    SignalProbe<Lock> newcomer = env.run(env.another().tryAcquire("a", FAIR));
+    SignalProbe<Lock> newcomer = env.run(env.otherLocker().tryAcquire("a", FAIR));
     assertThat(newcomer.values).isEmpty();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(isServed(waiter)).isTrue();
   }
 
@@ -376,7 +376,7 @@ class FairWaitersTest {
     SignalProbe<Lock> late = waiter(local, FAIR.waitAtMost(Duration.ofSeconds(1)));
     env.cancel(cancelled);
     assertThat(env.store.count(LEAVE)).isZero();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(late.error).isNotNull();
     assertThat(env.store.count(LEAVE)).isOne();
     release(holder);
@@ -389,11 +389,11 @@ class FairWaitersTest {
     SignalProbe<Lock> waiter = waiter(local, FAIR);
     ScriptedStore.HeldBack attempt = ScriptedStore.HeldBack.call();
     env.store.next(ACQUIRE, attempt);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     env.cancel(waiter);
     assertThat(env.store.count(LEAVE)).isZero();
     attempt.letThrough();
-    env.pass(TICK);
+    env.advanceTime(TICK);
     assertThat(env.store.count(LEAVE)).isOne();
     release(holder);
   }
@@ -402,9 +402,9 @@ class FairWaitersTest {
   void closeRemovesQueueEntriesBeforeClosingStore() {
     SignalProbe<Lock> holder = waiter(remote, FAIR);
     SignalProbe<Lock> waiter = waiter(local, FAIR);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     env.run(local.close());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(waiter.error).isNotNull();
     assertThat(env.store.calls()).endsWith(LEAVE, CLOSE);
     allWaiters.clear();
@@ -431,11 +431,11 @@ class FairWaitersTest {
     env.store.next(
         ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.fails(Reason.PERMISSION, false));
     SignalProbe<Lock> writer = waiter(local, PLAIN);
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     assertThat(writer.isPending()).isTrue();
     release(reader);
     env.store.wakeUp("a");
-    env.pass(TICK);
+    env.advanceTime(TICK);
     assertThat(isServed(writer)).isTrue();
   }
 
@@ -443,10 +443,10 @@ class FairWaitersTest {
   void writerThatFailsPermanentlyStopsBlockingReaders() {
     SignalProbe<Lock> reader = waiter(remote, SHARED);
     SignalProbe<Lock> writer = waiter(local, PLAIN);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(isServed(waiter(otherRemote, SHARED.waitAtMost(Duration.ZERO)))).isFalse();
     env.store.always(ACQUIRE, ScriptedStore.fails(Reason.MISUSE, false));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(writer.error).isNotNull();
     env.store.heal(ACQUIRE);
     assertThat(isServed(waiter(otherRemote, SHARED.waitAtMost(Duration.ZERO)))).isTrue();
@@ -466,13 +466,13 @@ class FairWaitersTest {
     int served = 0;
     for (SignalProbe<Lock> earlier : fairWaiters) {
       for (int i = 0; i < 50 && !isServed(earlier) && !isServed(other); i++) {
-        env.pass(Duration.ofMillis(1));
+        env.advanceTime(Duration.ofMillis(1));
       }
       if (isServed(other)) {
         break;
       }
       served++;
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       env.run(earlier.value().release());
     }
     assertThat(isServed(other)).isTrue();
@@ -486,9 +486,9 @@ class FairWaitersTest {
     for (int i = 0; i < 200 && !isServed(other); i++) {
       SignalProbe<Lock> next = env.run(local.acquire("a", FAIR));
       allWaiters.add(next);
-      env.pass(Duration.ofMillis(2));
+      env.advanceTime(Duration.ofMillis(2));
       env.run(holder.value().release());
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       holder = next;
     }
     assertThat(isServed(other)).isTrue();

@@ -45,10 +45,10 @@ class FinishOnCancelTest {
     SignalProbe<Object> probe = runWithLock(work(Duration.ofMinutes(5)));
 
     probe.cancel();
-    env.pass(Duration.ofMinutes(5).minusMillis(1));
+    env.advanceTime(Duration.ofMinutes(5).minusMillis(1));
     assertThat(env.isFree("a")).isFalse();
     assertThat(done).isFalse();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertThat(done).isTrue();
     assertThat(cancelled).isFalse();
@@ -97,7 +97,7 @@ class FinishOnCancelTest {
     probe.cancel();
     env.store.always(StoreOperation.EXTEND, neverReplies());
 
-    env.pass(Duration.ofSeconds(9));
+    env.advanceTime(Duration.ofSeconds(9));
 
     assertThat(cancelled).isTrue();
     assertThat(env.isFree("a")).isTrue();
@@ -111,7 +111,7 @@ class FinishOnCancelTest {
 
     probe.cancel();
     held.letThrough();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(done).isFalse();
     assertThat(env.isFree("a")).isTrue();
@@ -125,7 +125,7 @@ class FinishOnCancelTest {
     probe.cancel();
 
     try (CapturedLog log = new CapturedLog()) {
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(log.lines("WARN")).singleElement().asString().contains("[a]");
     }
     assertThat(env.isFree("a")).isTrue();

@@ -74,7 +74,7 @@ class ForeignCallsTest {
     run(locker.withLock("open", options, detector.watch("body", Mono.never()).then()));
     run(locker.acquire("open", options));
     run(locker.close());
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(detector.violations()).isEmpty();
     assertThat(detector.calls())
@@ -86,15 +86,15 @@ class ForeignCallsTest {
   }
 
   private void contend(LockOptions mode) {
-    Lock other = env.get(env.another().acquire("a", TTL));
+    Lock other = env.get(env.otherLocker().acquire("a", TTL));
     run(locker.acquire("a", mode.waitAtMost(Duration.ofSeconds(1))));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     for (int seconds : new int[] {0, 4, 1}) {
       run(locker.withLock("a", mode, Mono.delay(Duration.ofSeconds(seconds), env.time)));
     }
     env.cancel(run(locker.acquire(List.of("a", "b"), mode)));
     env.get(other.release());
-    env.pass(TTL);
+    env.advanceTime(TTL);
   }
 
   private void manageManually() {
@@ -112,7 +112,7 @@ class ForeignCallsTest {
         .always(EXTEND, ScriptedStore.neverReplies())
         .always(RELEASE, ScriptedStore.neverReplies());
     run(locker.withLock("outage", options, detector.watch("body", Mono.never()).then()));
-    env.pass(TTL.multipliedBy(3));
+    env.advanceTime(TTL.multipliedBy(3));
   }
 
   private <T> SignalProbe<T> run(Publisher<T> publisher) {

@@ -22,14 +22,14 @@ class HoldAtLeastInDoubtTest {
         LockOptions.of(Duration.ofSeconds(30)).holdAtLeast(Duration.ofMinutes(10));
     env.store.next(ACQUIRE, replyLost());
     SignalProbe<Integer> job = env.run(env.locker.withLock("job", options, lock -> Mono.just(1)));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(job.value()).isEqualTo(1);
 
-    env.pass(Duration.ofMinutes(8));
+    env.advanceTime(Duration.ofMinutes(8));
     assertThat(env.isFree("job")).as("free before holdAtLeast is over").isFalse();
-    assertThat(env.run(env.another().tryAcquire("job", options)).values).isEmpty();
+    assertThat(env.run(env.otherLocker().tryAcquire("job", options)).values).isEmpty();
 
-    env.pass(Duration.ofMinutes(2));
+    env.advanceTime(Duration.ofMinutes(2));
     assertThat(env.isFree("job")).as("free after holdAtLeast").isTrue();
   }
 }

@@ -52,9 +52,9 @@ class KeepAliveTest {
   void lockIsRefreshedAfterAboutThirdOfTtl() {
     env.run(lock().keepAlive());
 
-    env.pass(PERIOD.multipliedBy(84).dividedBy(100));
+    env.advanceTime(PERIOD.multipliedBy(84).dividedBy(100));
     assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
-    env.pass(PERIOD.multipliedBy(16).dividedBy(100));
+    env.advanceTime(PERIOD.multipliedBy(16).dividedBy(100));
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
   }
 
@@ -68,7 +68,7 @@ class KeepAliveTest {
 
     all.forEach(Disposable::dispose);
 
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
   }
 
@@ -78,11 +78,11 @@ class KeepAliveTest {
     for (int i = 0; i < count; i++) {
       env.run(env.get(env.locker.acquire("key" + i, LockOptions.of(TTL))).keepAlive());
     }
-    env.pass(PERIOD.multipliedBy(85).dividedBy(100));
+    env.advanceTime(PERIOD.multipliedBy(85).dividedBy(100));
 
     long before = 0;
     for (int tenth = 0; tenth < 10; tenth++) {
-      env.pass(PERIOD.multipliedBy(15).dividedBy(1_000));
+      env.advanceTime(PERIOD.multipliedBy(15).dividedBy(1_000));
       long sent = env.store.count(StoreOperation.EXTEND);
       assertThat(sent - before).isLessThan(count / 3);
       before = sent;
@@ -95,7 +95,7 @@ class KeepAliveTest {
     Lock lock = lock();
     env.run(lock.keepAlive());
 
-    env.pass(Duration.ofHours(1));
+    env.advanceTime(Duration.ofHours(1));
 
     assertThat(lock.isValid()).isTrue();
     assertThat(env.get(lock.ttl())).isGreaterThanOrEqualTo(TTL.minus(PERIOD));
@@ -104,11 +104,11 @@ class KeepAliveTest {
   @Test
   void cancelStopsRefresh() {
     SignalProbe<Object> probe = env.run(lock().keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     probe.cancel();
     long sent = env.store.count(StoreOperation.EXTEND);
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
   }
@@ -120,7 +120,7 @@ class KeepAliveTest {
     env.run(lock.keepAlive());
     env.run(lock.keepAlive());
 
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
   }
@@ -132,7 +132,7 @@ class KeepAliveTest {
     env.run(lock.keepAlive());
 
     first.cancel();
-    env.pass(TTL.multipliedBy(2));
+    env.advanceTime(TTL.multipliedBy(2));
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -141,11 +141,11 @@ class KeepAliveTest {
   void resubscribingResumesRefresh() {
     Lock lock = lock();
     env.run(lock.keepAlive()).cancel();
-    env.pass(PERIOD.multipliedBy(2));
+    env.advanceTime(PERIOD.multipliedBy(2));
     assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
 
     env.run(lock.keepAlive());
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -156,7 +156,7 @@ class KeepAliveTest {
     env.run(lock.keepAlive());
     env.run(lock.extend(Duration.ofMinutes(1)));
 
-    env.pass(Duration.ofMinutes(5));
+    env.advanceTime(Duration.ofMinutes(5));
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -167,7 +167,7 @@ class KeepAliveTest {
     env.store.next(StoreOperation.EXTEND, TRANSIENT_ERROR, TRANSIENT_ERROR, TRANSIENT_ERROR);
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(TTL.multipliedBy(3));
+    env.advanceTime(TTL.multipliedBy(3));
 
     assertThat(probe.isPending()).isTrue();
     assertThat(lock.isValid()).isTrue();
@@ -179,10 +179,10 @@ class KeepAliveTest {
     Lock lock = lock();
     env.store.always(StoreOperation.EXTEND, TRANSIENT_ERROR);
     env.run(lock.keepAlive());
-    env.pass(lock.remaining().minus(TTL.dividedBy(20)));
+    env.advanceTime(lock.remaining().minus(TTL.dividedBy(20)));
 
     env.store.heal(StoreOperation.EXTEND);
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -193,13 +193,13 @@ class KeepAliveTest {
     env.store.always(StoreOperation.EXTEND, neverReplies());
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(lock.remaining().minusNanos(1));
+    env.advanceTime(lock.remaining().minusNanos(1));
     assertThat(probe.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
     assertThat(env.observed.count("lost [a] UNREACHABLE")).isEqualTo(1);
-    env.pass(TTL.multipliedBy(2));
+    env.advanceTime(TTL.multipliedBy(2));
     assertThat(lock.isValid()).isFalse();
   }
 
@@ -209,9 +209,9 @@ class KeepAliveTest {
     env.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(lock.remaining().minusNanos(1));
+    env.advanceTime(lock.remaining().minusNanos(1));
     assertThat(probe.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
 
     assertRefused(probe.error(LockLostException.class));
     assertRefused(env.run(lock.keepAlive()).error(LockLostException.class));
@@ -223,10 +223,10 @@ class KeepAliveTest {
     Lock lock = lock();
     env.store.always(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
     SignalProbe<Object> probe = env.run(lock.keepAlive());
-    env.pass(lock.remaining().dividedBy(2));
+    env.advanceTime(lock.remaining().dividedBy(2));
     env.store.always(StoreOperation.EXTEND, TRANSIENT_ERROR);
 
-    env.pass(lock.remaining());
+    env.advanceTime(lock.remaining());
 
     assertRefused(probe.error(LockLostException.class));
   }
@@ -246,7 +246,7 @@ class KeepAliveTest {
     env.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.PERMISSION, false));
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(TTL.multipliedBy(3));
+    env.advanceTime(TTL.multipliedBy(3));
 
     assertThat(probe.isPending()).isTrue();
     assertThat(lock.isValid()).isTrue();
@@ -256,10 +256,10 @@ class KeepAliveTest {
   void refreshInFlightAtDeadlineGivesReasonUnreachable() {
     Lock lock = lock();
     env.store.always(StoreOperation.EXTEND, neverReplies());
-    env.pass(lock.remaining().minusMillis(1));
+    env.advanceTime(lock.remaining().minusMillis(1));
 
     SignalProbe<Object> probe = env.run(lock.keepAlive());
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
   }
@@ -269,7 +269,7 @@ class KeepAliveTest {
     SignalProbe<Object> probe = env.run(lock().keepAlive());
     env.get(env.locker.forceRelease("a"));
 
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
   }
@@ -278,9 +278,9 @@ class KeepAliveTest {
   void otherHolderIsDetectedAtNextRefreshAndKeepsItsTtl() {
     SignalProbe<Object> probe = env.run(lock().keepAlive());
     env.get(env.locker.forceRelease("a"));
-    Lock otherLock = env.get(env.another().acquire("a", Duration.ofMinutes(1)));
+    Lock otherLock = env.get(env.otherLocker().acquire("a", Duration.ofMinutes(1)));
 
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
     assertThat(env.get(otherLock.ttl())).isEqualTo(Duration.ofMinutes(1).minus(PERIOD));
@@ -290,10 +290,10 @@ class KeepAliveTest {
   void noRefreshIsSentAfterLoss() {
     env.run(lock().keepAlive());
     env.get(env.locker.forceRelease("a"));
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     long sent = env.store.count(StoreOperation.EXTEND);
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(sent);
   }
@@ -304,9 +304,9 @@ class KeepAliveTest {
     Lock lock = lock(LockOptions.of(TTL).maxHold(limit));
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(limit.minusMillis(3).minus(TTL.dividedBy(100)));
+    env.advanceTime(limit.minusMillis(3).minus(TTL.dividedBy(100)));
     assertThat(probe.isPending()).isTrue();
-    env.pass(TTL.dividedBy(100).plusMillis(3));
+    env.advanceTime(TTL.dividedBy(100).plusMillis(3));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.MAX_HOLD);
     assertThat(env.isFree("a")).isTrue();
@@ -317,7 +317,7 @@ class KeepAliveTest {
     Lock lock = lock(LockOptions.of(TTL).autoRefresh(false));
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
     assertThat(env.store.count(StoreOperation.EXTEND)).isZero();
@@ -337,7 +337,7 @@ class KeepAliveTest {
   @Test
   void keepAliveOfLostLockFailsImmediately() {
     Lock lock = lock();
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     SignalProbe<Object> probe = env.run(lock.keepAlive());
 
@@ -351,10 +351,10 @@ class KeepAliveTest {
     env.store.next(StoreOperation.EXTEND, slow);
     env.run(lock.keepAlive());
 
-    env.pass(PERIOD.plusSeconds(1));
+    env.advanceTime(PERIOD.plusSeconds(1));
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
     slow.letThrough();
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -364,7 +364,7 @@ class KeepAliveTest {
     Lock lock = lock();
     env.store.always(StoreOperation.EXTEND, HeldBack.reply());
     SignalProbe<Object> first = env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     first.cancel();
     env.run(lock.keepAlive());
@@ -378,11 +378,11 @@ class KeepAliveTest {
     HeldBack slow = HeldBack.call();
     env.store.next(StoreOperation.EXTEND, slow);
     env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     env.run(lock.release());
     slow.letThrough();
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
     assertThat(env.isFree("a")).isTrue();
@@ -395,10 +395,10 @@ class KeepAliveTest {
     env.store.next(StoreOperation.EXTEND, afterReleaseOf(lock));
     env.run(lock.keepAlive());
 
-    env.pass(minimum.minusMillis(1));
+    env.advanceTime(minimum.minusMillis(1));
     assertThat(lock.isValid()).isFalse();
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofMillis(2)); // the remainder of holdAtLeast is rounded up
+    env.advanceTime(Duration.ofMillis(2)); // the remainder of holdAtLeast is rounded up
     assertThat(env.isFree("a")).isTrue();
   }
 
@@ -420,11 +420,11 @@ class KeepAliveTest {
     HeldBack slow = HeldBack.call();
     env.store.next(StoreOperation.EXTEND, slow);
     env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     env.run(lock.release());
     slow.letThrough();
-    env.pass(minimum.minus(PERIOD).plusMillis(1));
+    env.advanceTime(minimum.minus(PERIOD).plusMillis(1));
 
     assertThat(env.isFree("a")).isTrue();
   }
@@ -434,7 +434,7 @@ class KeepAliveTest {
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(Duration.ofMillis(1)));
     env.store.next(StoreOperation.EXTEND, neverReplies());
     env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     env.run(lock.release());
 
@@ -446,11 +446,11 @@ class KeepAliveTest {
     Lock lock = lock(LockOptions.of(TTL).holdAtLeast(PERIOD.plusMillis(1_500)));
     env.store.next(StoreOperation.EXTEND, neverReplies());
     env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     env.run(lock.release());
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(env.isFree("a")).isTrue();
   }
@@ -461,11 +461,11 @@ class KeepAliveTest {
     Hooks.onErrorDropped(dropped::add);
     Lock lock = lock();
     SignalProbe<Object> probe = env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     probe.cancel();
     lock.release().subscribe();
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(dropped).isEmpty();
   }
@@ -474,7 +474,7 @@ class KeepAliveTest {
   void leakedHandleLogsOneWarningAndIsNotReleasedAtClose() {
     try (CapturedLog log = new CapturedLog()) {
       lock();
-      env.pass(TTL.multipliedBy(3));
+      env.advanceTime(TTL.multipliedBy(3));
 
       assertThat(log.lines("WARN")).singleElement().asString().contains("[a]");
     }
@@ -486,7 +486,7 @@ class KeepAliveTest {
   void usedHandleIsNotReportedAsLeaked() {
     try (CapturedLog log = new CapturedLog()) {
       env.run(lock().keepAlive()).cancel();
-      env.pass(TTL);
+      env.advanceTime(TTL);
 
       assertThat(log.lines("WARN"))
           .singleElement()
@@ -500,10 +500,10 @@ class KeepAliveTest {
   void nothingIsScheduledAfterRelease() {
     Lock lock = lock();
     env.run(lock.keepAlive());
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     env.run(lock.release());
 
-    env.pass(Duration.ofMinutes(2));
+    env.advanceTime(Duration.ofMinutes(2));
 
     assertThat(env.isIdle()).isTrue();
   }

@@ -27,7 +27,7 @@ class LimitsTest {
       new VirtualLocker(builder -> builder.maxWaiters(3).maxAwaitedKeySets(2).maxRequestBytes(10));
 
   private SignalProbe<Lock> waitFor(String key) {
-    env.run(env.another().tryAcquire(key, OPTIONS));
+    env.run(env.otherLocker().tryAcquire(key, OPTIONS));
     return env.run(env.locker.acquire(key, OPTIONS));
   }
 
@@ -64,7 +64,7 @@ class LimitsTest {
     env.get(env.locker.forceRelease("a"));
     assertThat(granted.values).hasSize(1);
     env.cancel(cancelled);
-    env.pass(OPTIONS.waitAtMost());
+    env.advanceTime(OPTIONS.waitAtMost());
 
     assertThat(List.of(waitFor("c"), waitFor("c"), waitFor("d"))).allMatch(SignalProbe::isPending);
     assertRejected(waitFor("d"), "maxWaiters=3");
@@ -80,7 +80,7 @@ class LimitsTest {
 
   @Test
   void burstOfReadersIsLimitedOnceItHasToWait() {
-    env.get(env.another().acquire("a", OPTIONS));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
     HeldBack refusal = HeldBack.reply();
     env.store.next(ScriptedStore.StoreOperation.ACQUIRE, refusal);
     List<SignalProbe<Lock>> readers =
@@ -89,7 +89,7 @@ class LimitsTest {
             .toList();
 
     refusal.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(readers.subList(0, 3)).allMatch(SignalProbe::isPending);
     readers.subList(3, 200).forEach(reader -> assertRejected(reader, "maxWaiters=3"));
@@ -97,7 +97,7 @@ class LimitsTest {
 
   @Test
   void waitersHeldBackForStarvingWaiterAreLimited() {
-    env.get(env.another().acquire("b", OPTIONS));
+    env.get(env.otherLocker().acquire("b", OPTIONS));
     env.store.next(ScriptedStore.StoreOperation.ACQUIRE, HeldBack.reply());
     env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));
     for (int overtakes = 0; overtakes < 8; overtakes++) {

@@ -36,14 +36,14 @@ class ListTest {
 
   @Test
   void slowSubscriberReceivesAllLocks() {
-    ReactiveLocker other = env.another();
+    ReactiveLocker other = env.otherLocker();
     IntStream.range(0, 100).forEach(i -> env.get(other.acquire("job:" + i, Duration.ofHours(1))));
     SignalProbe<LockInfo> listing = env.run(env.locker.list("job:"), 1);
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
     assertThat(listing.values).hasSize(1);
 
     listing.requestUnbounded();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(listing.values).hasSize(100);
     assertThat(listing.end).isEqualTo(SignalType.ON_COMPLETE);
@@ -61,9 +61,9 @@ class ListTest {
   @Test
   void storeIsPromptedToCheckConnectionDuringScan() {
     SignalProbe<LockInfo> listing = env.run(lockerListing(Flux.never()).list("a"));
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
     env.cancel(listing);
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
 
     assertThat(env.store.overdue()).hasSize(2);
   }

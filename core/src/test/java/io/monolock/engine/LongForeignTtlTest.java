@@ -33,7 +33,7 @@ class LongForeignTtlTest {
     refuseOnce();
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
     env.store.wakeUp("a");
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
 
     assertThat(waiter.values).hasSize(1);
   }
@@ -42,7 +42,7 @@ class LongForeignTtlTest {
   void waiterRetriesAccordingToRetrySpec() {
     refuseOnce();
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(waiter.values).hasSize(1);
   }

@@ -64,7 +64,7 @@ class LossReportTest {
             .then(granted.asMono().flatMap(Lock::release)));
     granted.tryEmitValue(env.get(env.locker.acquire("a", OPTIONS)));
 
-    env.pass(OPTIONS.ttl());
+    env.advanceTime(OPTIONS.ttl());
 
     assertThat(env.observed.events).containsOnlyOnce("lost [a] EXPIRED");
   }

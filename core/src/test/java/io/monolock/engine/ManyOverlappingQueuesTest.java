@@ -85,13 +85,13 @@ class ManyOverlappingQueuesTest {
 
   @Test
   void releaseTriggersOneFairAttemptAndThenServesDefaultWaiter() {
-    env.get(env.another().acquire("remote", OPTIONS));
+    env.get(env.otherLocker().acquire("remote", OPTIONS));
     Lock hot = env.get(env.locker.acquire("hot", OPTIONS));
     for (int i = 0; i < 20; i++) {
       env.run(env.locker.acquire(List.of("hot", "remote", "own" + i), OPTIONS.fair(true)));
     }
     SignalProbe<Lock> ordinary = env.run(env.locker.acquire(List.of("hot", "free"), OPTIONS));
-    env.pass(Duration.ofMillis(50));
+    env.advanceTime(Duration.ofMillis(50));
     long attempts = env.store.count(ACQUIRE);
 
     env.get(hot.release());
@@ -102,15 +102,15 @@ class ManyOverlappingQueuesTest {
 
   @Test
   void wakeUpCausesOneAttemptAmongCallerSuppliedTokens() {
-    env.get(env.another().acquire("hot", OPTIONS));
+    env.get(env.otherLocker().acquire("hot", OPTIONS));
     for (int i = 0; i < QUEUES; i++) {
       env.run(env.locker.acquire("hot", OPTIONS.token("%022d".formatted(i))));
     }
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
     env.store.always(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(1), env.time));
 
     env.store.wakeUp("hot");
-    env.pass(Duration.ofMillis(50));
+    env.advanceTime(Duration.ofMillis(50));
 
     assertThat(env.store.count(ACQUIRE)).isEqualTo(QUEUES + 1);
   }

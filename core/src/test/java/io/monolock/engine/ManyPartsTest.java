@@ -29,7 +29,7 @@ class ManyPartsTest extends InVirtualTime {
     LockOptions options =
         callerSuppliedToken ? locker.defaults().token("t".repeat(22)) : locker.defaults();
     if (refused) {
-      run(another().acquire("\u9999"));
+      run(otherLocker().acquire("\u9999"));
     }
 
     long few = Allocation.of(() -> lock(100, options, refused));
@@ -42,7 +42,7 @@ class ManyPartsTest extends InVirtualTime {
     List<String> keys =
         IntStream.range(0, parts).mapToObj(i -> Character.toString(0x9999 - i)).toList();
     var call = run(locker.tryWithLock(keys, options, lock -> Mono.just(1)));
-    pass(Duration.ofMillis(50));
+    advanceTime(Duration.ofMillis(50));
     assertThat(call.isPending()).isFalse();
     assertThat(call.values).hasSize(refused ? 0 : 1);
     assertThat(isFree(keys.get(parts - 1))).isTrue();

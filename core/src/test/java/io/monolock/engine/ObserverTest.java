@@ -44,7 +44,7 @@ class ObserverTest {
   void lockIsReportedFromGrantToRelease() {
     env.run(env.locker.withLock("a", TTL, Mono.delay(Duration.ofSeconds(4), env.time)));
 
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
 
     assertThat(observed.events)
         .containsExactly("acquired [a] attempts=1", "refreshed [a]", "released [a] wasOurs=true");
@@ -62,12 +62,12 @@ class ObserverTest {
 
   @Test
   void waitingIsReportedOnceBeforeGrant() {
-    Lock other = env.get(env.another().acquire("a", TTL));
+    Lock other = env.get(env.otherLocker().acquire("a", TTL));
     env.run(env.locker.acquire("a", TTL));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
     other.release().subscribe();
 
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(observed.events).hasSize(2);
     assertThat(observed.events.get(0)).isEqualTo("waiting [a]");
@@ -96,7 +96,7 @@ class ObserverTest {
     VirtualLocker env =
         new VirtualLocker(
             builder -> builder.publishOn(Schedulers.immediate()).observer(cancelling));
-    env.get(env.another().acquire("a", TTL));
+    env.get(env.otherLocker().acquire("a", TTL));
     ScriptedStore.HeldBack refusal = ScriptedStore.HeldBack.reply();
     env.store.next(StoreOperation.ACQUIRE, refusal);
     LockOptions shared = LockOptions.of(TTL).shared(true);
@@ -113,7 +113,7 @@ class ObserverTest {
     env.store.next(StoreOperation.EXTEND, fails(StoreProblem.Reason.SERVER_STATE, true));
     env.run(env.get(env.locker.acquire("a", TTL)).keepAlive());
 
-    env.pass(TTL.dividedBy(2));
+    env.advanceTime(TTL.dividedBy(2));
 
     assertThat(observed.events).contains("refreshFailed [a]", "refreshed [a]");
     assertThat(observed.reasons)
@@ -128,7 +128,7 @@ class ObserverTest {
     env.run(env.locker.withLock("a", TTL, Mono.never()));
     env.get(env.locker.forceRelease("a"));
 
-    env.pass(TTL.dividedBy(3));
+    env.advanceTime(TTL.dividedBy(3));
 
     assertThat(observed.events)
         .containsExactly("acquired [a] attempts=1", "lost [a] TAKEN", "released [a] wasOurs=false");
@@ -149,7 +149,7 @@ class ObserverTest {
                     .delayElements(Duration.ofSeconds(1), env.time)
                     .doOnCancel(held::letThrough));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", LockOptions.of(TTL).retry(retry)));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     waiter.cancel();
 
@@ -242,7 +242,7 @@ class ObserverTest {
 
   @Test
   void notAcquiredReasonDistinguishesCancellation() {
-    env.get(env.another().acquire("a", TTL));
+    env.get(env.otherLocker().acquire("a", TTL));
     env.run(env.locker.acquire("a", TTL)).cancel();
     env.run(env.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ZERO)));
     env.time.advanceTime();

@@ -64,7 +64,7 @@ class OnErrorContinueTest {
         handle ? lock : env.locker,
         call -> {
           var probe = env.run(call);
-          env.pass(Duration.ofMinutes(1));
+          env.advanceTime(Duration.ofMinutes(1));
           return probe;
         });
   }
@@ -72,7 +72,7 @@ class OnErrorContinueTest {
   @Test
   void retrySpecErrorStillEndsWait() {
     VirtualLocker env = new VirtualLocker();
-    env.get(env.another().acquire("a"));
+    env.get(env.otherLocker().acquire("a"));
     Retry givesUp =
         Retry.from(signals -> signals.concatMap(any -> Mono.error(new ArithmeticException())));
     LockOptions options = env.locker.defaults().retry(givesUp);

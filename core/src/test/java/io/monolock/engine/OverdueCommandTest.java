@@ -37,9 +37,9 @@ class OverdueCommandTest {
     env.store.next(StoreOperation.ACQUIRE, ScriptedStore.neverReplies());
     env.run(env.locker.tryAcquire("a", TTL));
 
-    env.pass(Duration.ofMillis(999));
+    env.advanceTime(Duration.ofMillis(999));
     assertThat(env.store.overdue()).isEmpty();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(env.store.overdue()).containsExactly(COMMAND_TIMEOUT);
   }
 
@@ -52,7 +52,7 @@ class OverdueCommandTest {
               reply.tryEmitError(new StoreFailure(reason, true, "by test", null));
               return Duration.ZERO;
             });
-    env.pass(COMMAND_TIMEOUT);
+    env.advanceTime(COMMAND_TIMEOUT);
     return probe;
   }
 
@@ -80,7 +80,7 @@ class OverdueCommandTest {
             timeout -> {
               throw new IllegalStateException("by test");
             });
-    env.pass(COMMAND_TIMEOUT);
+    env.advanceTime(COMMAND_TIMEOUT);
 
     assertThat(probe.error(LockStoreException.class).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
@@ -90,9 +90,9 @@ class OverdueCommandTest {
     Duration openedAfter = COMMAND_TIMEOUT.multipliedBy(3).dividedBy(4);
 
     SignalProbe<Lock> probe = acquireOnce(Sinks.one(), timeout -> openedAfter);
-    env.pass(COMMAND_TIMEOUT.plus(openedAfter).minusMillis(1));
+    env.advanceTime(COMMAND_TIMEOUT.plus(openedAfter).minusMillis(1));
     assertThat(probe.isPending()).isTrue();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertThat(probe.error(LockStoreException.class).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
@@ -100,7 +100,7 @@ class OverdueCommandTest {
   @Test
   void timeoutIsExtendedByConnectTimeOnlyOnce() {
     SignalProbe<Lock> probe = acquireOnce(Sinks.one(), timeout -> timeout);
-    env.pass(COMMAND_TIMEOUT.multipliedBy(2));
+    env.advanceTime(COMMAND_TIMEOUT.multipliedBy(2));
 
     assertThat(probe.error(LockStoreException.class).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
@@ -134,7 +134,7 @@ class OverdueCommandTest {
     env.store.always(StoreOperation.RELEASE, ScriptedStore.neverReplies());
     env.run(env.locker.acquire("a", TTL).flatMap(Lock::release));
 
-    env.pass(COMMAND_TIMEOUT);
+    env.advanceTime(COMMAND_TIMEOUT);
 
     assertThat(env.store.overdue()).isNotEmpty();
   }
@@ -144,7 +144,7 @@ class OverdueCommandTest {
     env.store.always(StoreOperation.EXTEND, ScriptedStore.neverReplies());
     env.run(env.locker.acquire("a", TTL).flatMap(Lock::keepAlive));
 
-    env.pass(TTL.dividedBy(3).plus(COMMAND_TIMEOUT));
+    env.advanceTime(TTL.dividedBy(3).plus(COMMAND_TIMEOUT));
 
     assertThat(env.store.overdue()).isNotEmpty();
   }
@@ -154,7 +154,7 @@ class OverdueCommandTest {
     env.store.next(StoreOperation.INSPECT, ScriptedStore.neverReplies());
     env.run(env.locker.inspect("a"));
 
-    env.pass(COMMAND_TIMEOUT);
+    env.advanceTime(COMMAND_TIMEOUT);
 
     assertThat(env.store.overdue()).containsExactly(COMMAND_TIMEOUT);
   }
@@ -163,7 +163,7 @@ class OverdueCommandTest {
   void timelyRepliesAreNotReported() {
     env.run(env.locker.withLock("a", TTL, lock -> env.locker.inspect("a")));
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.store.overdue()).isEmpty();
   }
@@ -173,7 +173,7 @@ class OverdueCommandTest {
     env.store.next(StoreOperation.ACQUIRE, ScriptedStore.neverReplies());
     env.run(env.locker.acquire("a", Duration.ofMillis(20)));
 
-    env.pass(Duration.ofMillis(20));
+    env.advanceTime(Duration.ofMillis(20));
 
     assertThat(env.store.overdue()).containsExactly(COMMAND_TIMEOUT);
   }

@@ -17,7 +17,7 @@ class OversizedInputTest extends InVirtualTime {
 
   private static final String TEXT = "é".repeat(2_000_000);
 
-  private final ReactiveLocker locker = another();
+  private final ReactiveLocker locker = otherLocker();
 
   private static void assertRejectedCheaply(ThrowingCallable call, String message) {
     long bytes =

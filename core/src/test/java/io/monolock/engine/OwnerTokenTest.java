@@ -44,7 +44,7 @@ class OwnerTokenTest {
     env.store.next(ACQUIRE, ScriptedStore.fails(UNAVAILABLE, true), ScriptedStore.replyLost());
     Retry retry = Retry.fixedDelay(5, Duration.ofMillis(100));
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.store.tokens()).hasSize(3).containsOnly(probe.value().token());
   }
@@ -102,8 +102,8 @@ class OwnerTokenTest {
 
     @Test
     void attachTakesOverLockOfOtherProcess() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
-      env.pass(Duration.ofSeconds(5));
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
+      env.advanceTime(Duration.ofSeconds(5));
 
       Lock attached = env.get(env.locker.attach(List.of("a"), first.token(), OPTIONS));
 
@@ -115,7 +115,7 @@ class OwnerTokenTest {
 
     @Test
     void attachIsEmptyUnlessTokenHoldsAllKeys() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
 
       SignalProbe<Lock> probe =
           env.run(env.locker.attach(List.of("a", "b"), first.token(), OPTIONS));
@@ -127,15 +127,15 @@ class OwnerTokenTest {
 
     @Test
     void attachIsEmptyForExpiredLock() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
-      env.pass(TTL);
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
+      env.advanceTime(TTL);
 
       assertThat(env.run(env.locker.attach(List.of("a"), first.token(), OPTIONS)).values).isEmpty();
     }
 
     @Test
     void attachKeepsFencingToken() {
-      Lock first = env.get(env.another().acquire("a", fenced));
+      Lock first = env.get(env.otherLocker().acquire("a", fenced));
 
       Lock attached = env.get(env.locker.attach(List.of("a"), first.token(), fenced));
 
@@ -144,7 +144,7 @@ class OwnerTokenTest {
 
     @Test
     void attachDoesNotReacquireConcurrentlyReleasedLock() {
-      Lock first = env.get(env.another().acquire("a", fenced));
+      Lock first = env.get(env.otherLocker().acquire("a", fenced));
       HeldBack held = HeldBack.call();
       env.store.next(ACQUIRE, held);
       SignalProbe<Lock> probe = env.run(env.locker.attach(List.of("a"), first.token(), fenced));
@@ -154,17 +154,17 @@ class OwnerTokenTest {
 
       assertThat(probe.end).isEqualTo(SignalType.ON_COMPLETE);
       assertThat(probe.values).isEmpty();
-      assertThat(env.get(env.another().tryAcquire("a", OPTIONS)).isValid()).isTrue();
+      assertThat(env.get(env.otherLocker().tryAcquire("a", OPTIONS)).isValid()).isTrue();
     }
 
     @Test
     void cancelledAttachDoesNotReleaseLock() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
       HeldBack held = HeldBack.reply();
       env.store.next(EXTEND, held);
       env.run(env.locker.attach(List.of("a"), first.token(), OPTIONS)).cancel();
       held.letThrough();
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
 
       assertThat(env.store.count(RELEASE)).isZero();
       assertThat(env.run(env.memory.inspect("a")).values).hasSize(1);
@@ -173,11 +173,11 @@ class OwnerTokenTest {
     @Test
     void attachFailsIfReplyArrivesAfterDeadline() {
       LockOptions shortTtl = OPTIONS.ttl(Duration.ofSeconds(1));
-      Lock first = env.get(env.another().acquire("a", shortTtl));
+      Lock first = env.get(env.otherLocker().acquire("a", shortTtl));
       HeldBack held = HeldBack.reply();
       env.store.next(EXTEND, held);
       SignalProbe<Lock> probe = env.run(env.locker.attach(List.of("a"), first.token(), shortTtl));
-      env.pass(Duration.ofMillis(995));
+      env.advanceTime(Duration.ofMillis(995));
       held.letThrough();
       env.time.advanceTime();
 
@@ -189,7 +189,7 @@ class OwnerTokenTest {
     void attachFailsAfterCommandTimeout() {
       env.store.next(EXTEND, ScriptedStore.neverReplies());
       SignalProbe<Lock> probe = env.run(env.locker.attach(List.of("a"), TOKEN, OPTIONS));
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
 
       assertThat(probe.error)
           .isInstanceOf(LockStoreException.class)
@@ -205,7 +205,7 @@ class OwnerTokenTest {
 
       env.get(first.release());
       held.letThrough();
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(attached.values).isEmpty();
       assertThat(attached.isPending()).isFalse();
@@ -213,7 +213,7 @@ class OwnerTokenTest {
 
     @Test
     void attachIsEmptyIfOtherAttachedHandleIsReleasedBeforeReply() {
-      String token = env.get(env.another().acquire("a", OPTIONS)).token();
+      String token = env.get(env.otherLocker().acquire("a", OPTIONS)).token();
       HeldBack reply = HeldBack.reply();
       env.store.next(ScriptedStore.StoreOperation.EXTEND, ScriptedStore.succeeds(), reply);
       Lock first = env.get(env.locker.attach(List.of("a"), token, OPTIONS));
@@ -228,7 +228,7 @@ class OwnerTokenTest {
 
     @Test
     void attachEmitsNoValidLockIfTokenIsReleasedBeforeDelivery() {
-      String token = env.get(env.another().acquire("a", OPTIONS)).token();
+      String token = env.get(env.otherLocker().acquire("a", OPTIONS)).token();
       SignalProbe<Lock> second = new SignalProbe<>();
       env.locker
           .attach(List.of("a"), token, OPTIONS)
@@ -238,7 +238,7 @@ class OwnerTokenTest {
                 return first.release();
               })
           .subscribe();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(second.values).allMatch(lock -> !lock.isValid());
       assertThat(second.isPending()).isFalse();
@@ -260,12 +260,12 @@ class OwnerTokenTest {
 
     @Test
     void releaseOfAttachedLockIsRetriedAfterTransientError() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
       Lock attached = env.get(env.locker.attach(List.of("a"), first.token(), OPTIONS));
       env.store.next(RELEASE, ScriptedStore.fails(UNAVAILABLE, true));
 
       SignalProbe<Boolean> released = env.run(attached.release());
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(released.value()).isTrue();
       assertThat(env.isFree("a")).isTrue();
@@ -277,7 +277,7 @@ class OwnerTokenTest {
       Lock attached =
           env.get(
               env.locker.attach(List.of("a"), several.token(), OPTIONS.ttl(TTL.multipliedBy(6))));
-      env.pass(TTL);
+      env.advanceTime(TTL);
 
       assertThat(env.get(several.release())).isFalse();
 
@@ -287,10 +287,10 @@ class OwnerTokenTest {
 
     @Test
     void attachedLockIsRefreshedAndReleasedAtClose() {
-      Lock first = env.get(env.another().acquire("a", OPTIONS));
+      Lock first = env.get(env.otherLocker().acquire("a", OPTIONS));
       Lock attached = env.get(env.locker.attach(List.of("a"), first.token(), OPTIONS));
       SignalProbe<Object> kept = env.run(attached.keepAlive());
-      env.pass(Duration.ofMinutes(1));
+      env.advanceTime(Duration.ofMinutes(1));
 
       assertThat(kept.isPending()).isTrue();
       assertThat(attached.isValid()).isTrue();

@@ -44,7 +44,7 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   private Lock block(String key) {
-    return run(another().acquire(key, OPTIONS)).value();
+    return run(otherLocker().acquire(key, OPTIONS)).value();
   }
 
   @ParameterizedTest
@@ -61,13 +61,13 @@ class PartPatienceTest extends InVirtualTime {
     ReactiveLocker nesting = sameLocker ? together : lockerWithLatency();
     Mono<Integer> inner = nesting.withLock("a", options.waitAtMost(ofSeconds(2)), Mono.just(1));
     var nested = run(nesting.withLock("b", options, work(ofMillis(300)).then(inner)));
-    pass(ofMillis(10));
+    advanceTime(ofMillis(10));
 
     List<SignalProbe<Integer>> both = new ArrayList<>();
     for (int i = 0; i < callers; i++) {
       both.add(run(together.withLock(BOTH, options, Mono.just(2))));
     }
-    pass(ofSeconds(5));
+    advanceTime(ofSeconds(5));
 
     assertThat(nested.value()).isOne();
     assertThat(both).allMatch(call -> call.value() == 2);
@@ -84,11 +84,11 @@ class PartPatienceTest extends InVirtualTime {
     var waiter = run(locker.acquire(BOTH, OPTIONS));
     assertThat(isFree("a")).isFalse();
 
-    pass(ofMillis(1_500));
+    advanceTime(ofMillis(1_500));
 
     for (int second = 0; second < 120; second++) {
       assertThat(isFree("a")).isTrue();
-      pass(ofSeconds(1));
+      advanceTime(ofSeconds(1));
     }
     assertThat(waiter.isPending()).isTrue();
   }
@@ -98,9 +98,9 @@ class PartPatienceTest extends InVirtualTime {
     store.next(ACQUIRE, ScriptedStore.succeeds()).always(ACQUIRE, ScriptedStore.neverReplies());
     var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
 
-    pass(ofMillis(1_500));
+    advanceTime(ofMillis(1_500));
     assertThat(isFree("a")).isTrue();
-    pass(locker.commandTimeout().multipliedBy(2));
+    advanceTime(locker.commandTimeout().multipliedBy(2));
 
     attempt.error(LockStoreException.class);
   }
@@ -111,7 +111,7 @@ class PartPatienceTest extends InVirtualTime {
         ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(ofMillis(1_700), time));
 
     var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
-    pass(ofSeconds(3));
+    advanceTime(ofSeconds(3));
 
     assertThat(attempt.value().isValid()).isTrue();
   }
@@ -121,7 +121,7 @@ class PartPatienceTest extends InVirtualTime {
     store.always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1_600), time));
 
     var waiter = run(locker.acquire(List.of("a", "b", "c"), OPTIONS));
-    pass(ofMillis(3 * 1_600));
+    advanceTime(ofMillis(3 * 1_600));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -129,14 +129,14 @@ class PartPatienceTest extends InVirtualTime {
   @Test
   void backlogClearsAfterLongHoldOfLaterPart() {
     List<ReactiveLocker> fleet = Stream.generate(this::lockerWithLatency).limit(5).toList();
-    run(another().withLock("b", OPTIONS, work(ofSeconds(5))));
+    run(otherLocker().withLock("b", OPTIONS, work(ofSeconds(5))));
     List<SignalProbe<Long>> calls = new ArrayList<>();
 
     for (int i = 0; i < 1_000; i++) {
       calls.add(run(fleet.get(i % 5).withLock(BOTH, OPTIONS, work(ofMillis(2)))));
-      pass(ofMillis(20));
+      advanceTime(ofMillis(20));
     }
-    pass(ofMillis(100));
+    advanceTime(ofMillis(100));
 
     assertThat(calls).noneMatch(SignalProbe::isPending);
   }
@@ -146,11 +146,11 @@ class PartPatienceTest extends InVirtualTime {
     Lock blocker = block("b");
     var waiter = run(locker.acquire(BOTH, OPTIONS));
     String firstToken = store.tokens().get(0);
-    pass(ofSeconds(5));
+    advanceTime(ofSeconds(5));
 
     run(blocker.release());
     store.wakeUp("b");
-    pass(ofMillis(100));
+    advanceTime(ofMillis(100));
 
     assertThat(waiter.value().token()).isNotEqualTo(firstToken);
     assertThat(run(waiter.value().ttl()).value()).isPositive();
@@ -161,7 +161,7 @@ class PartPatienceTest extends InVirtualTime {
     block("b");
     run(locker.acquire(BOTH, OPTIONS.token("t".repeat(22))));
 
-    pass(ofMinutes(1));
+    advanceTime(ofMinutes(1));
 
     assertThat(isFree("a")).isFalse();
     assertThat(store.count(RELEASE)).isZero();
@@ -175,16 +175,16 @@ class PartPatienceTest extends InVirtualTime {
     Lock blocker = block("b");
     List<String> served = new ArrayList<>();
     run(first.withLock(BOTH, options, Mono.fromRunnable(() -> served.add("both"))));
-    pass(ofMillis(100));
+    advanceTime(ofMillis(100));
     run(first.withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
     if (fair) {
       run(lockerWithLatency().withLock("b", options, Mono.fromRunnable(() -> served.add("later"))));
     }
-    pass(ofSeconds(2));
+    advanceTime(ofSeconds(2));
     assertThat(isFree("a")).isTrue();
 
     run(blocker.release());
-    pass(ofSeconds(1));
+    advanceTime(ofSeconds(1));
 
     assertThat(served).startsWith("both").endsWith("later");
   }
@@ -195,11 +195,11 @@ class PartPatienceTest extends InVirtualTime {
     LockOptions options = OPTIONS.fair(fair);
     for (String key : List.of("a", "a", "b", "b")) {
       run(lockerWithLatency().withLock(key, options, work(ofMillis(holdMillis))).repeat().then());
-      pass(ofMillis(holdMillis / 3));
+      advanceTime(ofMillis(holdMillis / 3));
     }
 
     var both = run(lockerWithLatency().withLock(BOTH, options, Mono.just(1)));
-    pass(ofMillis(1_000 + 20L * holdMillis));
+    advanceTime(ofMillis(1_000 + 20L * holdMillis));
 
     assertThat(both.value()).isOne();
   }
@@ -215,7 +215,7 @@ class PartPatienceTest extends InVirtualTime {
       run(call.doOnNext(any -> served.incrementAndGet()).repeat().then());
     }
 
-    pass(ofSeconds(30));
+    advanceTime(ofSeconds(30));
 
     assertThat(served).as("callers served, of 600 without latency").hasValueGreaterThan(480);
   }
@@ -228,9 +228,9 @@ class PartPatienceTest extends InVirtualTime {
     }
     run(busy.acquire(BOTH, OPTIONS));
 
-    pass(ofMillis(1_400));
+    advanceTime(ofMillis(1_400));
     assertThat(isFree("a")).isFalse();
-    pass(ofMillis(1_700));
+    advanceTime(ofMillis(1_700));
     assertThat(isFree("a")).isTrue();
   }
 }

@@ -50,20 +50,20 @@ class PartitionedLockTest extends InVirtualTime {
   private final ReactiveLocker locker = builder(store).observer(observed).build();
 
   private Lock block(String key) {
-    return run(another().acquire(key, OPTIONS.ttl(Duration.ofHours(1)))).value();
+    return run(otherLocker().acquire(key, OPTIONS.ttl(Duration.ofHours(1)))).value();
   }
 
   private void unblock(Lock blocker) {
     run(blocker.release());
     blocker.keys().forEach(store::wakeUp);
-    pass(Duration.ofMillis(20));
+    advanceTime(Duration.ofMillis(20));
   }
 
   /** The caller restarts when it acquires "c", which the test must have blocked. */
   private SignalProbe<Integer> waitForCAndLoseB(LockOptions options) {
     var caller = run(locker.withLock(List.of("b", "c"), options, Mono.just(1)));
     run(memory.forceRelease("b"));
-    pass(Duration.ofSeconds(2));
+    advanceTime(Duration.ofSeconds(2));
     return caller;
   }
 
@@ -129,7 +129,7 @@ class PartitionedLockTest extends InVirtualTime {
     switch (end) {
       case "cancellation" -> cancel(waiter);
       case "close" -> run(locker.close());
-      default -> pass(options.waitAtMost());
+      default -> advanceTime(options.waitAtMost());
     }
 
     assertThat(waiter.isPending()).isFalse();
@@ -173,7 +173,7 @@ class PartitionedLockTest extends InVirtualTime {
                     .autoRefresh(false)
                     .maxHold(TTL)
                     .holdAtLeast(TTL.multipliedBy(2))));
-    pass(Duration.ofMillis(20_500));
+    advanceTime(Duration.ofMillis(20_500));
     assertThat(heldKeys()).hasSize(3);
 
     unblock(blocker);
@@ -193,7 +193,7 @@ class PartitionedLockTest extends InVirtualTime {
     var waiter = run(locker.acquire(KEYS, OPTIONS));
     String firstToken = store.tokens().get(0);
     run(memory.forceRelease("a"));
-    pass(Duration.ofMillis(millisUntilGrant));
+    advanceTime(Duration.ofMillis(millisUntilGrant));
 
     unblock(blocker);
 
@@ -205,7 +205,7 @@ class PartitionedLockTest extends InVirtualTime {
   void timeoutAfterWaitingForBusyPartFailsAsNotAcquired() {
     Lock blocker = block("a");
     var waiter = run(locker.acquire(KEYS, OPTIONS.waitAtMost(Duration.ofMillis(60))));
-    pass(Duration.ofMillis(40));
+    advanceTime(Duration.ofMillis(40));
     store.next(ACQUIRE, succeeds(), ScriptedStore.HeldBack.reply());
 
     unblock(blocker);
@@ -223,10 +223,10 @@ class PartitionedLockTest extends InVirtualTime {
             scoped
                 ? locker.withLock(KEYS, OPTIONS, work)
                 : locker.acquire(KEYS, OPTIONS).flatMap(lock -> lock.whileHeld(work)));
-    pass(TTL.multipliedBy(3));
+    advanceTime(TTL.multipliedBy(3));
 
     run(memory.forceRelease("b"));
-    pass(TTL.dividedBy(2));
+    advanceTime(TTL.dividedBy(2));
 
     assertThat(call.error(LockLostException.class).keys()).hasSize(3);
     assertThat(heldAtCancellation).containsExactly(List.of("a", "c"));
@@ -250,7 +250,7 @@ class PartitionedLockTest extends InVirtualTime {
 
     var release = run(lock.release());
     assertThat(heldKeys()).containsExactly("b");
-    pass(Duration.ofMillis(100));
+    advanceTime(Duration.ofMillis(100));
 
     assertThat(release.value()).isTrue();
     assertThat(heldKeys()).isEmpty();
@@ -273,7 +273,7 @@ class PartitionedLockTest extends InVirtualTime {
     store.next(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(1), time));
     var split = run(locker.acquire(KEYS, OPTIONS));
     var behind = run(locker.acquire("a", OPTIONS));
-    pass(Duration.ofMillis(1));
+    advanceTime(Duration.ofMillis(1));
     cancel(behind);
 
     run(split.value().release());
@@ -288,7 +288,7 @@ class PartitionedLockTest extends InVirtualTime {
     var sameKeys = run(locker.acquire(KEYS, OPTIONS));
     store.next(ACQUIRE, fails(StoreProblem.Reason.PERMISSION, false));
 
-    pass(Duration.ofMillis(5));
+    advanceTime(Duration.ofMillis(5));
 
     split.error(LockStoreException.class);
     assertThat(sameKeys.value().token()).isNotEqualTo(store.tokens().get(0));
@@ -303,7 +303,7 @@ class PartitionedLockTest extends InVirtualTime {
 
     Lock again = run(locker.acquire("a", withToken)).value();
     store.heal(RELEASE);
-    pass(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
 
     assertThat(heldKeys()).containsExactly("a");
     assertThat(again.isValid()).isTrue();
@@ -339,7 +339,7 @@ class PartitionedLockTest extends InVirtualTime {
     store.next(ACQUIRE, succeeds(), ScriptedStore.neverReplies());
 
     unblock(blocker);
-    pass(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
 
     waiter.error(LockStoreException.class);
   }
@@ -367,7 +367,7 @@ class PartitionedLockTest extends InVirtualTime {
     store.always(EXTEND, executedButFails(StoreProblem.Reason.UNKNOWN_OUTCOME, true));
 
     var alive = run(lock.keepAlive());
-    pass(TTL);
+    advanceTime(TTL);
 
     alive.error(LockLostException.class);
     assertThat(heldKeys()).hasSize(tokenWasRead ? 3 : 0);
@@ -385,7 +385,7 @@ class PartitionedLockTest extends InVirtualTime {
                 i ->
                     looping.withLock(
                         List.of("a" + i, "b"), OPTIONS, Mono.delay(Duration.ofMillis(50), time))));
-    pass(Duration.ofMillis(200));
+    advanceTime(Duration.ofMillis(200));
 
     var turns =
         run(
@@ -393,7 +393,7 @@ class PartitionedLockTest extends InVirtualTime {
                 .withLock("b", OPTIONS, Mono.just(1))
                 .delayElement(Duration.ofSeconds(1), time)
                 .repeat(4));
-    pass(Duration.ofSeconds(7));
+    advanceTime(Duration.ofSeconds(7));
 
     assertThat(turns.values).hasSize(5);
   }
@@ -408,7 +408,7 @@ class PartitionedLockTest extends InVirtualTime {
     }
 
     unblock(blocker);
-    pass(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
 
     assertThat(served).hasSize(30).isSorted();
   }
@@ -420,7 +420,7 @@ class PartitionedLockTest extends InVirtualTime {
       run(locker.acquire(List.of("a" + i, "b"), OPTIONS));
     }
 
-    pass(Duration.ofSeconds(5));
+    advanceTime(Duration.ofSeconds(5));
 
     assertThat(store.count(ACQUIRE)).isBetween(101L, 150L);
   }
@@ -441,7 +441,7 @@ class PartitionedLockTest extends InVirtualTime {
     var next = run(locker.acquire("b", OPTIONS));
 
     cancel(leaving);
-    pass(Duration.ofMillis(20));
+    advanceTime(Duration.ofMillis(20));
 
     assertThat(next.value().token()).isNotEqualTo(store.tokens().get(0));
     assertThat(heldKeys()).containsExactly("b");
@@ -455,7 +455,7 @@ class PartitionedLockTest extends InVirtualTime {
     var split = run(locker.acquire(List.of("a", "b"), OPTIONS.permits(3)));
 
     assertThat(split.value().isValid()).isTrue();
-    pass(Duration.ofMillis(50));
+    advanceTime(Duration.ofMillis(50));
     assertThat(head.value().token()).isNotEqualTo(split.value().token());
   }
 
@@ -470,7 +470,7 @@ class PartitionedLockTest extends InVirtualTime {
     var split = run(locker.withLock(List.of("a", "b"), permit, Mono.just(1)));
 
     unblock(blocker);
-    pass(Duration.ofSeconds(2));
+    advanceTime(Duration.ofSeconds(2));
 
     assertThat(restarting.value()).isOne();
     assertThat(split.value()).isOne();
@@ -482,16 +482,16 @@ class PartitionedLockTest extends InVirtualTime {
     var ahead = run(locker.acquire("b", OPTIONS));
     var split = run(locker.acquire(List.of("a", "b"), OPTIONS));
     run(memory.forceRelease("a"));
-    pass(Duration.ofSeconds(2));
+    advanceTime(Duration.ofSeconds(2));
     run(blocker.release());
     store.always(ACQUIRE, ScriptedStore.replyLost());
     cancel(ahead);
     store.wakeUp("b");
-    pass(Duration.ofMillis(20));
+    advanceTime(Duration.ofMillis(20));
     assertThat(heldKeys()).containsExactly("b");
 
     cancel(split);
-    pass(Duration.ofMillis(20));
+    advanceTime(Duration.ofMillis(20));
 
     assertThat(heldKeys()).isEmpty();
   }
@@ -507,7 +507,7 @@ class PartitionedLockTest extends InVirtualTime {
     assertThat(heldKeys()).containsExactly("a", "b", "c");
 
     unblock(blocker);
-    pass(Duration.ofSeconds(2));
+    advanceTime(Duration.ofSeconds(2));
 
     assertThat(restarting.value()).isOne();
     assertThat(split.value()).isOne();
@@ -525,7 +525,7 @@ class PartitionedLockTest extends InVirtualTime {
     run(locker.acquire("b", shared));
     var split = run(locker.acquire(List.of("a", "b"), shared));
 
-    pass(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
 
     assertThat(split.value().isValid()).isTrue();
     assertThat(store.count(RELEASE)).isZero();
@@ -545,7 +545,7 @@ class PartitionedLockTest extends InVirtualTime {
     unblock(blocker);
 
     var releases = run(Flux.merge(first.release(), second.release()));
-    pass(Duration.ofSeconds(3));
+    advanceTime(Duration.ofSeconds(3));
 
     assertThat(releases.values).containsExactly(true, true);
     assertThat(restarting.value()).isOne();
@@ -555,13 +555,13 @@ class PartitionedLockTest extends InVirtualTime {
   @Test
   void permitCallerDoesNotOvertakeFairWaiterOnLaterPart() {
     LockOptions permit = OPTIONS.permits(3);
-    Lock holder = run(another().acquire("b", permit)).value();
-    var fair = run(another().acquire("b", OPTIONS.fair(true)));
-    pass(Duration.ofMillis(50));
+    Lock holder = run(otherLocker().acquire("b", permit)).value();
+    var fair = run(otherLocker().acquire("b", OPTIONS.fair(true)));
+    advanceTime(Duration.ofMillis(50));
     ReactiveLocker late = builder(new FirstLetterPartitionedStore(memory)).build();
 
     var split = run(late.acquire(List.of("a", "b"), permit));
-    pass(Duration.ofMillis(500));
+    advanceTime(Duration.ofMillis(500));
     assertThat(split.isPending()).isTrue();
     unblock(holder);
     assertThat(split.isPending()).isTrue();
@@ -606,7 +606,7 @@ class PartitionedLockTest extends InVirtualTime {
       } else {
         uncancelled.add(run(call));
       }
-      pass(Duration.ofMillis(random.nextInt(6)));
+      advanceTime(Duration.ofMillis(random.nextInt(6)));
       if (losesKeys) {
         // Restarting callers overtake the attempts of younger callers.
         run(
@@ -618,7 +618,7 @@ class PartitionedLockTest extends InVirtualTime {
       }
     }
 
-    pass(Duration.ofSeconds(20));
+    advanceTime(Duration.ofSeconds(20));
 
     assertThat(uncancelled).allMatch(call -> call.value().toMinutes() > 50 || losesKeys);
     assertThat(run(Flux.fromIterable(KEYS).concatMap(memory::list)).values).isEmpty();

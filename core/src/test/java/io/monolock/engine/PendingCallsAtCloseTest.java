@@ -28,7 +28,7 @@ class PendingCallsAtCloseTest {
     env.store.always(operation, ScriptedStore.neverReplies());
     SignalProbe<?> pending = env.run(call);
     SignalProbe<Void> closing = env.run(env.locker.close());
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(closing.end).as("end of close()").isNotNull();
     assertThat(pending.end).as("end of the call").isNotNull();
@@ -63,7 +63,7 @@ class PendingCallsAtCloseTest {
   @Test
   void pendingReleaseOfLostLockTerminates() {
     Lock lost = acquireLock();
-    env.pass(OPTIONS.ttl().plusSeconds(1));
+    env.advanceTime(OPTIONS.ttl().plusSeconds(1));
     assertTerminatesAfterClose(StoreOperation.RELEASE, lost.release());
   }
 }

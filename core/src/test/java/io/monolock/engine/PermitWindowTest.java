@@ -38,13 +38,13 @@ class PermitWindowTest extends InVirtualTime {
   @ParameterizedTest
   @CsvSource({"false, 1, 2", "false, 3, 2", "true, 1, 1", "true, 3, 1"})
   void fullSemaphoreHasFixedNumberOfQueueEntries(boolean approximate, int maxWeight, int entries) {
-    run(another().acquire("a", OPTIONS.permits(100).weight(100)));
+    run(otherLocker().acquire("a", OPTIONS.permits(100).weight(100)));
     ReactiveLocker locker = builderWithLatency().approximatePermitOrder(approximate).build();
 
     for (int i = 0; i < 200; i++) {
       run(locker.acquire("a", OPTIONS.permits(100).weight(1 + i % maxWeight)));
     }
-    pass(ofSeconds(1));
+    advanceTime(ofSeconds(1));
 
     assertThat(run(memory.list("a")).value().queued()).hasValue(entries);
   }
@@ -55,15 +55,17 @@ class PermitWindowTest extends InVirtualTime {
     List<String> keys = List.of("a", "b").subList(0, keyCount);
     LockOptions permit = OPTIONS.permits(32);
     List<Lock> held =
-        IntStream.range(0, 32).mapToObj(i -> run(another().acquire(keys, permit)).value()).toList();
+        IntStream.range(0, 32)
+            .mapToObj(i -> run(otherLocker().acquire(keys, permit)).value())
+            .toList();
     ReactiveLocker locker = builderWithLatency().build();
     var waiters = IntStream.range(0, 100).mapToObj(i -> run(locker.acquire(keys, permit))).toList();
-    pass(ofSeconds(5));
+    advanceTime(ofSeconds(5));
     attempts.set(0);
 
     for (Lock lock : held) {
       run(lock.release());
-      pass(ofMillis(200));
+      advanceTime(ofMillis(200));
     }
 
     assertThat(waiters.subList(0, 32)).noneMatch(SignalProbe::isPending);
@@ -72,16 +74,16 @@ class PermitWindowTest extends InVirtualTime {
 
   @Test
   void backlogIsAdmittedInFewRoundTripsOncePermitsAreFree() {
-    Lock drain = run(another().acquire("a", OPTIONS)).value();
+    Lock drain = run(otherLocker().acquire("a", OPTIONS)).value();
     ReactiveLocker locker = builderWithLatency().build();
     var waiters =
         IntStream.range(0, 100)
             .mapToObj(i -> run(locker.acquire("a", OPTIONS.permits(100))))
             .toList();
-    pass(ofMillis(500));
+    advanceTime(ofMillis(500));
 
     run(drain.release());
-    pass(ofMillis(120));
+    advanceTime(ofMillis(120));
 
     assertThat(waiters).noneMatch(SignalProbe::isPending);
   }
@@ -103,7 +105,7 @@ class PermitWindowTest extends InVirtualTime {
       LockOptions options = OPTIONS.permits(10_000).weight(1 + random.nextInt(5));
       run(locker.acquire("a", options).doOnNext(lock -> served.add(caller)));
     }
-    pass(ofMillis(130));
+    advanceTime(ofMillis(130));
 
     assertThat(served).hasSize(320).isSorted();
     assertThat(store.calls()).hasSize(320);
@@ -115,7 +117,7 @@ class PermitWindowTest extends InVirtualTime {
     LockOptions options = OPTIONS.permits(10_000).waitAtMost(ofMillis(25));
 
     var waiters = IntStream.range(0, 200).mapToObj(i -> run(locker.acquire("a", options))).toList();
-    pass(ofMillis(50));
+    advanceTime(ofMillis(50));
 
     assertThat(waiters.get(0).value().isValid()).isTrue();
     waiters.subList(64, 200).forEach(waiter -> waiter.error(LockNotAcquiredException.class));
@@ -140,7 +142,7 @@ class PermitWindowTest extends InVirtualTime {
       }
     }
 
-    pass(ofSeconds(10));
+    advanceTime(ofSeconds(10));
 
     assertThat(served).allMatch(count -> count.get() > 40);
   }

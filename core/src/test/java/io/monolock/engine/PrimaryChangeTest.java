@@ -26,7 +26,7 @@ class PrimaryChangeTest {
 
   private void failOver() {
     env.store.changePrimary();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
   }
 
   @Test
@@ -47,7 +47,7 @@ class PrimaryChangeTest {
   @Test
   void unreplicatedTtlIsRestoredWithoutMovingDeadline() {
     Lock lock = env.get(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
     env.get(env.memory.release(LockKeys.of("a"), lock.token(), Duration.ofSeconds(1)));
     Duration remaining = lock.remaining();
 
@@ -65,7 +65,7 @@ class PrimaryChangeTest {
     failOver();
     assertThat(lock.isValid()).isTrue();
 
-    env.pass(Duration.ofMillis(250));
+    env.advanceTime(Duration.ofMillis(250));
 
     assertThat(lock.isValid()).isFalse();
   }
@@ -75,7 +75,7 @@ class PrimaryChangeTest {
     Lock lock = env.get(env.locker.acquire("a", OPTIONS));
     SignalProbe<Lock> next = env.run(env.locker.acquire("a", OPTIONS));
     env.get(env.memory.forceRelease("a"));
-    env.get(env.another().acquire("a", OPTIONS));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
     env.store.always(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
     failOver();
 
@@ -103,12 +103,12 @@ class PrimaryChangeTest {
     env.store.next(ScriptedStore.StoreOperation.ACQUIRE, grant);
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
     env.get(env.memory.forceRelease("a"));
-    env.get(env.another().acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(1));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
+    env.advanceTime(Duration.ofMillis(1));
     failOver();
 
     grant.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(probe.values).noneMatch(Lock::isValid);
   }

@@ -21,7 +21,7 @@ class RecentContentionTest extends InVirtualTime {
     store.next(ScriptedStore.StoreOperation.ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1), time));
     var call = run(locker.acquire("a", fair));
     boolean subscribed = store.wakeUpSubscribers() > 0;
-    pass(ofMillis(1));
+    advanceTime(ofMillis(1));
     run(call.value().release());
     return subscribed;
   }
@@ -29,11 +29,11 @@ class RecentContentionTest extends InVirtualTime {
   @Test
   void onlyCallAfterContentionSubscribesBeforeFirstAttempt() {
     assertThat(subscribesFirst()).isFalse();
-    Lock other = run(another().acquire("a")).value();
+    Lock other = run(otherLocker().acquire("a")).value();
     var waiter = run(locker.acquire("a", fair));
     run(other.release());
     store.wakeUp("a");
-    pass(ofMillis(10));
+    advanceTime(ofMillis(10));
     run(waiter.value().release());
 
     assertThat(subscribesFirst()).isTrue();

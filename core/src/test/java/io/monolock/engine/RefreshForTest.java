@@ -22,12 +22,12 @@ class RefreshForTest {
     Lock lock =
         env.get(env.locker.acquire("a", LockOptions.of(TTL).maxHold(TTL).autoRefresh(autoRefresh)));
     var alive = env.run(lock.keepAlive());
-    env.pass(Duration.ofSeconds(afterSeconds));
+    env.advanceTime(Duration.ofSeconds(afterSeconds));
 
     lock.refreshFor(Duration.ofMinutes(5));
-    env.pass(Duration.ofSeconds(299));
+    env.advanceTime(Duration.ofSeconds(299));
     assertThat(lock.isValid()).isTrue();
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(alive.error).hasMessageContaining("MAX_HOLD");
     assertThat(env.isFree("a")).isTrue();
@@ -38,7 +38,7 @@ class RefreshForTest {
     Lock lock = env.get(env.locker.acquire("a", TTL));
 
     lock.refreshFor(Duration.ofHours(1));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(lock.isValid()).isFalse();
   }

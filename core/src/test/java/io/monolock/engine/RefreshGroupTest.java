@@ -105,7 +105,7 @@ class RefreshGroupTest {
 
   private List<Call> callsDuring(Duration time) {
     calls.clear();
-    env.pass(time);
+    env.advanceTime(time);
     return List.copyOf(calls);
   }
 
@@ -128,7 +128,7 @@ class RefreshGroupTest {
   @Test
   void laterLocksJoinExistingGroups() {
     acquireAndKeepAlive("early", LOCKS, OPTIONS);
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     acquireAndKeepAlive("late", LOCKS, OPTIONS);
 
     assertThat(callsDuring(PERIOD)).hasSizeLessThanOrEqualTo(SLOTS);
@@ -183,12 +183,12 @@ class RefreshGroupTest {
     List<Lock> others = acquireAndKeepAlive("key", LOCKS, OPTIONS);
     Lock failing = env.get(locker.acquire("failing", OPTIONS));
     var loss = env.run(failing.keepAlive());
-    env.pass(TTL);
+    env.advanceTime(TTL);
     perKey = (key, call) -> key.equals("failing") ? fault.apply(call) : call;
 
-    env.pass(failing.remaining().minusNanos(1));
+    env.advanceTime(failing.remaining().minusNanos(1));
     assertThat(loss.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
 
     assertThat(loss.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
     assertThat(others).allMatch(lock -> lock.remaining().compareTo(TTL.dividedBy(2)) > 0);
@@ -200,7 +200,7 @@ class RefreshGroupTest {
     perCall = results -> calls.size() == 1 ? Flux.empty() : results;
 
     assertThat(callsDuring(PERIOD.plusMillis(20))).hasSize(2);
-    env.pass(TTL);
+    env.advanceTime(TTL);
     assertThat(lock.isValid()).isTrue();
   }
 
@@ -211,7 +211,7 @@ class RefreshGroupTest {
     perCall = results -> Flux.error(outage());
     List<Call> failed = callsDuring(PERIOD.plusSeconds(1));
     perCall = UnaryOperator.identity();
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(failed.size()).isBetween(2 * groups, 10 * groups);
     assertThat(locks).allMatch(Lock::isValid);
@@ -222,11 +222,11 @@ class RefreshGroupTest {
   void limitRaisedDuringShortenedRefreshAppliesAfterReply() {
     Lock lock = acquireAndKeepAlive(locker, "key", OPTIONS.maxHold(TTL.plusSeconds(1)));
     perKey = (key, call) -> call.delayElement(Duration.ofSeconds(1), env.time);
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     calls.clear();
 
     lock.refreshFor(Duration.ofHours(1));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(members(calls)).singleElement().matches(all -> all.get(0).ttl().equals(TTL));
   }
@@ -247,7 +247,7 @@ class RefreshGroupTest {
                 });
     acquireAndKeepAlive(locker(proxy), "key", OPTIONS);
 
-    env.pass(PERIOD.multipliedBy(2));
+    env.advanceTime(PERIOD.multipliedBy(2));
 
     assertThat(extended).containsExactly(LockKeys.of("key"), LockKeys.of("key"));
   }
@@ -257,7 +257,7 @@ class RefreshGroupTest {
     Store$Generated store = new Store$Generated(env.memory);
     acquireAndKeepAlive(locker(store), "key", OPTIONS);
 
-    env.pass(PERIOD.multipliedBy(2));
+    env.advanceTime(PERIOD.multipliedBy(2));
 
     assertThat(store.extensions).isEqualTo(2);
   }
@@ -273,10 +273,10 @@ class RefreshGroupTest {
           }
         };
     perKey = (key, call) -> Mono.error(unprintable);
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     perKey = (key, call) -> call;
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(lock.isValid()).isTrue();
   }
@@ -298,7 +298,7 @@ class RefreshGroupTest {
 
     for (int i = 0; i < 1_000; i++) {
       lock.refreshFor(PERIOD);
-      env.pass(Duration.ofMillis(20));
+      env.advanceTime(Duration.ofMillis(20));
     }
 
     assertThat(lock.isValid()).isTrue();
@@ -373,23 +373,23 @@ class RefreshGroupTest {
     ReactiveLocker owner =
         ReactiveLocker.builder(env.memory).timer(counting).publishOn(env.time).build();
     Lock lock = acquireAndKeepAlive(owner, "key", OPTIONS);
-    env.pass(TTL);
+    env.advanceTime(TTL);
     disposed.set(0);
 
     env.get(lock.release());
     assertThat(disposed).hasValue(0);
 
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
     assertThat(disposed).as("the group's interval and the timer wheel's").hasValue(2);
   }
 
   @Test
   void intervalsEndWithLastLock() {
     List<Lock> locks = acquireAndKeepAlive("key", LOCKS, OPTIONS);
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     locks.forEach(lock -> env.run(lock.release()));
-    env.pass(Duration.ofMinutes(2));
+    env.advanceTime(Duration.ofMinutes(2));
 
     assertThat(env.isIdle()).isTrue();
     assertThat(calls).isNotEmpty();

@@ -37,15 +37,15 @@ class ReleaseTest {
 
   @Test
   void releaseOfExpiredLockReturnsFalse() {
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.get(lock.release())).isFalse();
   }
 
   @Test
   void releaseDoesNotAffectNextHolder() {
-    env.pass(TTL);
-    Lock nextHolder = env.get(env.another().acquire("a", TTL));
+    env.advanceTime(TTL);
+    Lock nextHolder = env.get(env.otherLocker().acquire("a", TTL));
 
     env.get(lock.release());
 
@@ -74,7 +74,7 @@ class ReleaseTest {
   @Test
   void remainingKeysAreFreedIfOneKeyWasLost() {
     Lock both = env.get(env.locker.acquire(List.of("b", "c"), TTL));
-    env.get(env.another().forceRelease("b"));
+    env.get(env.otherLocker().forceRelease("b"));
 
     assertThat(env.get(both.release())).isFalse();
 
@@ -85,7 +85,7 @@ class ReleaseTest {
   void separatelyExtendedKeyIsFreedAfterOthersExpire() {
     Lock both = env.get(env.locker.acquire(List.of("b", "c"), TTL));
     env.run(both.extend(List.of("c"), Duration.ofHours(1)));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.get(both.release())).isFalse();
 
@@ -132,7 +132,7 @@ class ReleaseTest {
     env.store.next(StoreOperation.RELEASE, TRANSIENT_ERROR, TRANSIENT_ERROR, TRANSIENT_ERROR);
 
     SignalProbe<Boolean> probe = env.run(lock.release());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isTrue();
     assertThat(env.isFree("a")).isTrue();
@@ -144,15 +144,15 @@ class ReleaseTest {
     env.store.next(StoreOperation.ACQUIRE, neverReplies()); // stays in doubt for 2 s plus one TTL
     Retry soon = Retry.fixedDelay(5, Duration.ofMillis(1));
     SignalProbe<Lock> acquired = env.run(env.locker.acquire("b", LockOptions.of(ttl).retry(soon)));
-    env.pass(Duration.ofMillis(2_010));
+    env.advanceTime(Duration.ofMillis(2_010));
     Lock late = acquired.value();
-    env.pass(Duration.ofMillis(8_500));
+    env.advanceTime(Duration.ofMillis(8_500));
     env.store.next(StoreOperation.EXTEND, HeldBack.reply());
     env.run(late.extend(ttl));
     HeldBack cleaningUp = HeldBack.call();
     HeldBack releasing = HeldBack.call();
     env.store.next(StoreOperation.RELEASE, cleaningUp, releasing);
-    env.pass(Duration.ofMillis(600));
+    env.advanceTime(Duration.ofMillis(600));
     assertThat(env.store.count(StoreOperation.RELEASE)).as("cleanup releases").isEqualTo(1);
     SignalProbe<Boolean> released = env.run(late.release());
 
@@ -171,7 +171,7 @@ class ReleaseTest {
     env.store.next(StoreOperation.RELEASE, replyLost());
 
     SignalProbe<Boolean> probe = env.run(lock.release());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isTrue();
     assertThat(env.observed.count("lost")).isZero();
@@ -181,13 +181,13 @@ class ReleaseTest {
   void laterReleaseJoinsBackgroundRetry() {
     env.store.always(StoreOperation.RELEASE, neverReplies());
     SignalProbe<Boolean> first = env.run(lock.release());
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     assertThat(first.error(LockStoreException.class).reason())
         .isEqualTo(StoreProblem.Reason.UNKNOWN_OUTCOME);
 
     env.store.heal(StoreOperation.RELEASE);
     SignalProbe<Boolean> second = env.run(lock.release());
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(second.value()).isTrue();
     assertThat(env.isFree("a")).isTrue();
@@ -209,7 +209,7 @@ class ReleaseTest {
     env.run(lock.release());
     assertThat(env.isFree("a")).isFalse();
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.isFree("a")).isTrue();
   }
@@ -219,10 +219,10 @@ class ReleaseTest {
     env.store.always(StoreOperation.RELEASE, TRANSIENT_ERROR);
     env.run(lock.release());
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
     assertThat(env.observed.events).contains("released [a] wasOurs=false");
     long sent = env.store.count(StoreOperation.RELEASE);
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
     assertThat(env.store.count(StoreOperation.RELEASE)).isEqualTo(sent);
   }
 
@@ -232,9 +232,9 @@ class ReleaseTest {
     env.store.always(StoreOperation.RELEASE, TRANSIENT_ERROR);
     env.run(lock.release());
 
-    env.pass(Duration.ofMinutes(59).plusSeconds(50));
+    env.advanceTime(Duration.ofMinutes(59).plusSeconds(50));
     env.store.heal(StoreOperation.RELEASE);
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(env.observed.events).contains("released [a] wasOurs=true");
   }
@@ -245,29 +245,29 @@ class ReleaseTest {
 
     assertThat(env.get(lock.release())).isTrue();
 
-    env.pass(Duration.ofMillis(4_999));
+    env.advanceTime(Duration.ofMillis(4_999));
     assertThat(env.isFree("b")).isFalse();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(env.isFree("b")).isTrue();
   }
 
   @Test
   void holdAtLeastFreesKeysBeforeTtlExpires() {
     Lock lock = acquireWithHoldAtLeast(Duration.ofMinutes(1), Duration.ofSeconds(5));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     env.get(lock.release());
 
-    env.pass(Duration.ofMillis(1_999));
+    env.advanceTime(Duration.ofMillis(1_999));
     assertThat(env.isFree("b")).isFalse();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(env.isFree("b")).isTrue();
   }
 
   @Test
   void releaseAfterHoldAtLeastFreesKeysImmediately() {
     Lock lock = acquireWithHoldAtLeast(Duration.ofMinutes(1), Duration.ofSeconds(5));
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     env.get(lock.release());
 

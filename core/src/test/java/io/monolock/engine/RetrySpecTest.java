@@ -43,7 +43,7 @@ class RetrySpecTest {
 
   @BeforeEach
   void holdInOtherProcess() {
-    env.get(env.another().tryAcquire("a", Duration.ofHours(1)));
+    env.get(env.otherLocker().tryAcquire("a", Duration.ofHours(1)));
     env.store.always(
         ACQUIRE,
         new ScriptedStore.CallOutcome() {
@@ -57,7 +57,7 @@ class RetrySpecTest {
 
   private SignalProbe<Lock> waitWith(Retry retry) {
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
     return probe;
   }
 
@@ -121,7 +121,7 @@ class RetrySpecTest {
   @Test
   void specWithoutDelayRetriesEveryMillisecond() {
     env.run(env.locker.acquire("a", OPTIONS.retry(Retry.indefinitely()).waitAtMost(MS_100)));
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertThat(attemptedAt)
         .startsWith(LongStream.range(0, 100).boxed().toArray(Long[]::new))
@@ -137,7 +137,7 @@ class RetrySpecTest {
                 OPTIONS
                     .retry(Retry.fixedDelay(Long.MAX_VALUE, MS_100))
                     .waitAtMost(Duration.ofMillis(250))));
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertGaveUp(probe, 3);
   }
@@ -165,7 +165,7 @@ class RetrySpecTest {
         env.locker
             .acquire("a", OPTIONS.retry(retry))
             .contextWrite(context -> context.put("user", "alice")));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(seen).containsExactly("alice");
   }
@@ -272,7 +272,7 @@ class RetrySpecTest {
     Retry retry = Retry.fixedDelay(3, MS_100);
     SignalProbe<Lock> first = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
     SignalProbe<Lock> second = env.run(env.locker.acquire("a", OPTIONS.retry(retry)));
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertThat(((LockNotAcquiredException) first.error).attempts()).isEqualTo(4);
     // It inherits the last refusal when it becomes the head, and then retries three times.
@@ -282,7 +282,7 @@ class RetrySpecTest {
   @Test
   void attemptAtHolderExpiryDoesNotCountAsRetry() {
     env.run(env.locker.forceRelease("a"));
-    env.get(env.another().tryAcquire("a", MS_100));
+    env.get(env.otherLocker().tryAcquire("a", MS_100));
     env.store.next(ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.fails(UNAVAILABLE, true));
 
     SignalProbe<Lock> probe = waitWith(Retry.fixedDelay(1, Duration.ofSeconds(1)));

@@ -59,7 +59,7 @@ class SharedWaitersTest {
   }
 
   private Lock holdInOtherProcess(LockOptions options) {
-    return env.get(env.another().tryAcquire("a", options));
+    return env.get(env.otherLocker().tryAcquire("a", options));
   }
 
   private static long servedCount(List<SignalProbe<Lock>> waiters) {
@@ -82,10 +82,10 @@ class SharedWaitersTest {
     }
     for (int i = 0; i < 3; i++) {
       allWaiters.forEach(waiter -> waiter.values.forEach(lock -> env.run(lock.release())));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
     }
     allWaiters.forEach(env::cancel);
-    env.pass(Duration.ofSeconds(130));
+    env.advanceTime(Duration.ofSeconds(130));
     assertThat(env.isFree("a")).isTrue();
     assertThat(env.queueCount()).isZero();
     assertThat(env.locker.activity()).isEmpty();
@@ -100,7 +100,7 @@ class SharedWaitersTest {
       List<SignalProbe<Lock>> readers = waiters(10, SHARED);
       assertThat(env.store.count(ACQUIRE)).isEqualTo(1);
 
-      env.pass(ROUND_TRIP.multipliedBy(2));
+      env.advanceTime(ROUND_TRIP.multipliedBy(2));
 
       assertThat(servedCount(readers)).isEqualTo(10);
       assertThat(env.observed.count("waiting")).isZero();
@@ -114,7 +114,7 @@ class SharedWaitersTest {
       SignalProbe<Lock> trying = env.run(env.locker.tryAcquire("a", SHARED));
       allWaiters.add(trying);
 
-      env.pass(ROUND_TRIP.multipliedBy(2));
+      env.advanceTime(ROUND_TRIP.multipliedBy(2));
 
       assertThat(trying.value().isValid()).isTrue();
       assertThat(servedCount(readers)).isEqualTo(2);
@@ -126,11 +126,11 @@ class SharedWaitersTest {
       delayRepliesByRoundTrip();
       waiters(100, SHARED);
 
-      env.pass(ROUND_TRIP);
+      env.advanceTime(ROUND_TRIP);
 
       assertThat(env.store.count(ACQUIRE)).isEqualTo(1);
       assertThat(env.observed.count("waiting")).isEqualTo(100);
-      env.pass(Duration.ofSeconds(21));
+      env.advanceTime(Duration.ofSeconds(21));
     }
 
     @Test
@@ -141,7 +141,7 @@ class SharedWaitersTest {
 
       env.get(writer.release());
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
 
       assertThat(servedCount(readers)).isEqualTo(40);
     }
@@ -150,12 +150,12 @@ class SharedWaitersTest {
     void thousandReadersAreServedInBatches() {
       delayRepliesByRoundTrip();
       SignalProbe<Lock> writer = waiter(EXCLUSIVE);
-      env.pass(ROUND_TRIP);
+      env.advanceTime(ROUND_TRIP);
       List<SignalProbe<Lock>> readers = waiters(1_000, SHARED);
-      env.pass(Duration.ofMillis(50));
+      env.advanceTime(Duration.ofMillis(50));
 
       env.run(writer.value().release());
-      env.pass(ROUND_TRIP.multipliedBy(1 + 32));
+      env.advanceTime(ROUND_TRIP.multipliedBy(1 + 32));
 
       assertThat(servedCount(readers)).isEqualTo(1_000);
       assertThat(env.store.count(ACQUIRE)).isLessThan(1_010);
@@ -165,15 +165,15 @@ class SharedWaitersTest {
     void atMostThirtyTwoAttemptsAreInFlight() {
       Lock writer = holdInOtherProcess(EXCLUSIVE);
       List<SignalProbe<Lock>> readers = waiters(100, SHARED);
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       env.get(writer.release());
       delayRepliesByRoundTrip();
       long before = env.store.count(ACQUIRE);
 
       env.store.wakeUp("a");
-      env.pass(ROUND_TRIP.multipliedBy(4)); // one attempt first, then three batches
+      env.advanceTime(ROUND_TRIP.multipliedBy(4)); // one attempt first, then three batches
       assertThat(servedCount(readers)).isBetween(1L, 99L);
-      env.pass(Duration.ofMillis(16));
+      env.advanceTime(Duration.ofMillis(16));
 
       assertThat(servedCount(readers)).isEqualTo(100);
       assertThat(env.store.count(ACQUIRE) - before).isBetween(100L, 105L);
@@ -185,17 +185,17 @@ class SharedWaitersTest {
       SignalProbe<Lock> writer = waiter(EXCLUSIVE);
       List<SignalProbe<Lock>> after = waiters(3, SHARED);
       assertThat(servedCount(before)).isEqualTo(3);
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
       assertThat(writer.isPending()).isTrue();
       assertThat(servedCount(after)).isZero();
 
       before.forEach(SharedWaitersTest.this::release);
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       assertThat(writer.value().isValid()).isTrue();
       assertThat(servedCount(after)).isZero();
 
       release(writer);
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
       assertThat(servedCount(after)).isEqualTo(3);
     }
 
@@ -207,7 +207,7 @@ class SharedWaitersTest {
       List<SignalProbe<Lock>> behind = waiters(5, SHARED);
 
       release(holder);
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
 
       assertThat(servedCount(front)).isEqualTo(5);
       assertThat(writer.isPending()).isTrue();
@@ -220,12 +220,12 @@ class SharedWaitersTest {
       SignalProbe<Lock> reader = waiter(SHARED);
 
       release(holder);
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(reader.value().isValid()).isTrue();
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
       assertThat(env.store.count(TRANSFER)).isZero();
-      assertThat(env.get(env.another().tryAcquire("a", SHARED)).release()).isNotNull();
+      assertThat(env.get(env.otherLocker().tryAcquire("a", SHARED)).release()).isNotNull();
     }
 
     @Test
@@ -235,12 +235,12 @@ class SharedWaitersTest {
       SignalProbe<Lock> writer = waiter(EXCLUSIVE);
 
       release(reader);
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
       assertThat(writer.isPending()).isTrue();
 
       env.get(other.release());
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       assertThat(writer.value().isValid()).isTrue();
     }
 
@@ -249,11 +249,11 @@ class SharedWaitersTest {
       Lock other = holdInOtherProcess(SHARED);
       SignalProbe<Lock> writer = waiter(EXCLUSIVE);
       List<SignalProbe<Lock>> readers = waiters(4, SHARED);
-      env.pass(Duration.ofSeconds(3));
+      env.advanceTime(Duration.ofSeconds(3));
       assertThat(servedCount(readers)).isZero();
 
       env.cancel(writer);
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(servedCount(readers)).isEqualTo(4);
       env.get(other.release());
@@ -271,7 +271,7 @@ class SharedWaitersTest {
       SignalProbe<Lock> refused = waiter(SHARED);
       SignalProbe<Lock> writer = waiter(EXCLUSIVE);
 
-      env.pass(Duration.ofMillis(10));
+      env.advanceTime(Duration.ofMillis(10));
 
       assertThat(first.value().isValid()).isTrue();
       assertThat(refused.value().isValid()).isTrue();
@@ -298,7 +298,7 @@ class SharedWaitersTest {
                   lock -> Mono.delay(Duration.ofSeconds(10), env.time).map(i -> "done")));
       SignalProbe<Lock> other = waiter(SHARED.ttl(Duration.ofSeconds(5)));
 
-      env.pass(Duration.ofSeconds(10));
+      env.advanceTime(Duration.ofSeconds(10));
 
       assertThat(scope.value()).isEqualTo("done");
       assertThat(other.value().isValid()).isFalse();
@@ -318,12 +318,12 @@ class SharedWaitersTest {
           parallelReply);
       waiters(2, SHARED);
       SignalProbe<Lock> cancelled = waiter(SHARED);
-      env.pass(ROUND_TRIP);
+      env.advanceTime(ROUND_TRIP);
       assertThat(env.store.count(ACQUIRE)).isEqualTo(3);
 
       env.cancel(cancelled);
       parallelReply.letThrough();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
       assertThat(env.observed.count("abandoned")).isEqualTo(1);
@@ -339,7 +339,7 @@ class SharedWaitersTest {
       waiters(2, SHARED);
       SignalProbe<Lock> lost = waiter(SHARED);
 
-      env.pass(Duration.ofMillis(10));
+      env.advanceTime(Duration.ofMillis(10));
 
       assertThat(lost.value().isValid()).isTrue();
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
@@ -366,13 +366,13 @@ class SharedWaitersTest {
       waiter(SHARED);
       SignalProbe<Lock> second = waiter(SHARED);
       SignalProbe<Lock> third = waiter(SHARED);
-      env.pass(ROUND_TRIP.multipliedBy(2));
+      env.advanceTime(ROUND_TRIP.multipliedBy(2));
       env.cancel(second);
       parallelReply.letThrough();
       assertThat(third.value().isValid()).isTrue();
 
       allWaiters.forEach(waiter -> waiter.values.forEach(lock -> env.run(lock.release())));
-      env.pass(ROUND_TRIP);
+      env.advanceTime(ROUND_TRIP);
 
       assertThat(env.isFree("a")).isTrue();
     }
@@ -387,7 +387,7 @@ class SharedWaitersTest {
       waiters(2, SHARED);
       SignalProbe<Lock> silent = waiter(SHARED);
 
-      env.pass(Duration.ofSeconds(3));
+      env.advanceTime(Duration.ofSeconds(3));
 
       assertThat(silent.value().isValid()).isTrue();
     }
@@ -401,7 +401,7 @@ class SharedWaitersTest {
 
       env.cancel(first);
       held.letThrough();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       assertThat(second.value().isValid()).isTrue();
     }
@@ -429,7 +429,7 @@ class SharedWaitersTest {
       List<SignalProbe<Lock>> callers = waiters(8, three);
 
       assertThat(servedCount(callers)).isEqualTo(3);
-      env.pass(Duration.ofSeconds(5));
+      env.advanceTime(Duration.ofSeconds(5));
       assertThat(servedCount(callers)).isEqualTo(3);
     }
 
@@ -439,14 +439,14 @@ class SharedWaitersTest {
     @Test
     void localHandoffOfPermitNeedsNoCommand() {
       List<SignalProbe<Lock>> callers = waiters(5, three);
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       release(callers.get(0));
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
       assertThat(callers.get(3).value().isValid()).isTrue();
       int sent = env.store.calls().size();
 
       release(callers.get(3));
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(callers.get(4).value().isValid()).isTrue();
       assertThat(env.store.calls().subList(sent, env.store.calls().size())).isEmpty();
@@ -459,10 +459,10 @@ class SharedWaitersTest {
       SignalProbe<Lock> holder = slow.run(slow.locker.acquire("a", EXCLUSIVE.permits(2)));
       slow.run(slow.locker.acquire("a", EXCLUSIVE.permits(2)));
       SignalProbe<Lock> waiter = slow.run(slow.locker.acquire("a", EXCLUSIVE.permits(2)));
-      slow.pass(Duration.ofSeconds(30));
+      slow.advanceTime(Duration.ofSeconds(30));
 
       slow.get(holder.value().release());
-      slow.pass(Duration.ZERO);
+      slow.advanceTime(Duration.ZERO);
 
       assertThat(waiter.value().isValid()).isTrue();
       assertThat(slow.store.count(TRANSFER)).isEqualTo(1);
@@ -476,12 +476,12 @@ class SharedWaitersTest {
       SignalProbe<Lock> two = waiter(EXCLUSIVE.permits(2));
 
       release(callers.get(0));
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
       assertThat(two.isPending()).isTrue();
       assertThat(env.memory.holders("a").count().block()).isEqualTo(2);
 
       release(callers.get(1));
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       assertThat(two.value().isValid()).isTrue();
     }
 
@@ -489,7 +489,7 @@ class SharedWaitersTest {
     void permitWaitersAreServedInFifoOrder() {
       List<SignalProbe<Lock>> callers = waiters(30, three);
       for (int i = 0; i < 30; i++) {
-        env.pass(Duration.ofMillis(50));
+        env.advanceTime(Duration.ofMillis(50));
         assertThat(callers.get(i).values).as("caller %d", i).hasSize(1);
         release(callers.get(i));
       }
@@ -504,12 +504,12 @@ class SharedWaitersTest {
 
       release(callers.get(0));
       release(callers.get(1));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(writer.isPending()).isTrue();
       assertThat(later.isPending()).isTrue();
 
       release(callers.get(2));
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       assertThat(writer.value().isValid()).isTrue();
       assertThat(later.isPending()).isTrue();
     }
@@ -561,7 +561,7 @@ class SharedWaitersTest {
           .withMessageContaining("[a, b]");
       assertThat(env.get(env.locker.tryAcquire("a", SHARED.fenced(true))).fencingToken())
           .isPresent();
-      env.pass(TTL);
+      env.advanceTime(TTL);
     }
 
     @Test
@@ -592,8 +592,8 @@ class SharedWaitersTest {
     SignalProbe<Lock> reader = waiter(SHARED);
     String token = reader.value().token();
 
-    Lock attached = env.get(env.another().attach(List.of("a"), token, SHARED));
-    assertThat(env.run(env.another().attach(List.of("a"), token, EXCLUSIVE)).values).isEmpty();
+    Lock attached = env.get(env.otherLocker().attach(List.of("a"), token, SHARED));
+    assertThat(env.run(env.otherLocker().attach(List.of("a"), token, EXCLUSIVE)).values).isEmpty();
 
     assertThat(attached.isValid()).isTrue();
     assertThat(env.get(env.locker.holders("a"))).isNotNull();

@@ -182,7 +182,7 @@ class SignalDeliveryTest {
     Flux.range(0, 300)
         .flatMap(i -> env.locker.acquire("k" + i, OPTIONS).flatMap(Lock::release), 300)
         .subscribe(any -> released.incrementAndGet());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(released).hasValue(300);
   }
@@ -195,7 +195,7 @@ class SignalDeliveryTest {
     pool.shutdown();
     CompletableFuture<Boolean> released =
         env.locker.acquire("a", OPTIONS).flatMap(Lock::release).toFuture();
-    env.pass(Duration.ofSeconds(11));
+    env.advanceTime(Duration.ofSeconds(11));
 
     assertThat(released).succeedsWithin(SOON).isEqualTo(true);
   }
@@ -250,7 +250,7 @@ class SignalDeliveryTest {
             .withLock("b" + i, OPTIONS, lock -> Mono.fromRunnable(() -> callbacks.hang(end)))
             .subscribe(any -> {}, e -> {});
       }
-      env.pass(Duration.ofSeconds(2));
+      env.advanceTime(Duration.ofSeconds(2));
 
       assertThat(env.memory.inspect("a").block(SOON)).as("holder after two TTLs").isNotNull();
     } finally {
@@ -424,7 +424,7 @@ class SignalDeliveryTest {
                     .onErrorComplete(),
             keys)
         .subscribe(any -> released.incrementAndGet());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     end.set(true);
 
     await().atMost(SOON).until(() -> released.get() + errors.size() == keys);

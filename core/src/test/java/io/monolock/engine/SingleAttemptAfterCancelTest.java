@@ -51,7 +51,7 @@ class SingleAttemptAfterCancelTest {
   private void assertSucceedsAfter(HeldBack obstacle, SignalProbe<String> attempt) {
     assertThat(attempt.isPending()).isTrue();
     obstacle.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
     assertThat(attempt.value()).isEqualTo("done");
   }
 
@@ -67,7 +67,7 @@ class SingleAttemptAfterCancelTest {
         Mono.defer(() -> calls.incrementAndGet() == 1 ? Mono.never() : Mono.just("done"));
 
     var result = env.run(env.locker.tryWithLock("a", hangsOnce).timeout(SECOND, env.time).retry(1));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(result.value()).isEqualTo("done");
   }
@@ -80,7 +80,7 @@ class SingleAttemptAfterCancelTest {
         env.locker.withLockMany(List.of("a", "b"), options, Flux.interval(SECOND, env.time));
 
     var attempt = env.run(rows.next().then(tryWork("b")));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertSucceedsAfter(slowCall, attempt);
   }
@@ -91,7 +91,7 @@ class SingleAttemptAfterCancelTest {
     Flux<Long> nested = env.locker.withLockMany("a", env.locker.withLockMany("b", rows));
 
     var attempt = env.run(nested.next().then(tryWork("c")));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(attempt.value()).isEqualTo("done");
   }
@@ -108,9 +108,9 @@ class SingleAttemptAfterCancelTest {
   @Test
   void fairAttemptWaitsForQueueEntryOfCancelledWaiter() {
     LockOptions fair = OPTIONS.fair(true);
-    Lock other = env.get(env.another().acquire("a", fair));
+    Lock other = env.get(env.otherLocker().acquire("a", fair));
     var waiter = env.run(env.locker.acquire("a", fair));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
     env.store.next(LEAVE, slowCall);
     env.cancel(waiter);
     env.get(other.release());
@@ -124,7 +124,7 @@ class SingleAttemptAfterCancelTest {
     env.run(env.get(env.locker.acquire("a", OPTIONS)).release());
 
     var attempt = env.run(tryWork("a"));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertSucceedsAfter(slowCall, attempt);
   }
@@ -135,9 +135,9 @@ class SingleAttemptAfterCancelTest {
     env.run(env.get(env.locker.acquire("a", OPTIONS)).release());
 
     var attempt = env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ZERO)));
-    env.pass(TWO_COMMAND_TIMEOUTS.minusMillis(1));
+    env.advanceTime(TWO_COMMAND_TIMEOUTS.minusMillis(1));
     assertThat(attempt.isPending()).isTrue();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertThat(attempt.error).isInstanceOf(LockNotAcquiredException.class);
   }
@@ -153,7 +153,7 @@ class SingleAttemptAfterCancelTest {
     env.run(second.release());
 
     slowCall.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertRefused(attempt);
     assertThat(env.observed.events).contains("notAcquired [a] attempts=2");
@@ -168,7 +168,7 @@ class SingleAttemptAfterCancelTest {
 
   @Test
   void releaseOfOtherKeyDoesNotDelayRefusal() {
-    env.get(env.another().acquire("a", OPTIONS));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
     env.store.next(RELEASE, slowCall);
     env.run(env.get(env.locker.acquire("b", OPTIONS)).release());
 
@@ -184,7 +184,7 @@ class SingleAttemptAfterCancelTest {
 
     env.run(env.locker.close());
     slowCall.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(attempt.error).isInstanceOf(LockerClosedException.class);
     assertThat(env.store.count(ACQUIRE)).isEqualTo(3);
@@ -201,7 +201,7 @@ class SingleAttemptAfterCancelTest {
     env.run(env.locker.acquire("a", OPTIONS));
 
     slowCall.letThrough();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
 
     assertThat(attempt.error)
         .isInstanceOfSatisfying(

@@ -53,16 +53,16 @@ class SingleAttemptRetryTest {
     SignalProbe<Integer> job =
         env.run(env.locker.withLock("a", options.waitAtMost(Duration.ZERO), Mono.just(1)));
 
-    env.pass(COMMAND_TIMEOUT.minusNanos(1));
+    env.advanceTime(COMMAND_TIMEOUT.minusNanos(1));
     assertThat(env.store.count(ACQUIRE)).isOne();
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(job.value()).isOne();
   }
 
   @Test
   void retryCompletesEmptyIfKeyIsBusy() {
-    env.get(env.another().acquire("a", OPTIONS));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
     env.store.next(ACQUIRE, ScriptedStore.replyLost());
 
     SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
@@ -89,7 +89,7 @@ class SingleAttemptRetryTest {
     env.store.next(ACQUIRE, ScriptedStore.neverReplies());
     env.cancel(env.run(env.locker.tryAcquire("a", OPTIONS)));
 
-    env.pass(COMMAND_TIMEOUT.multipliedBy(2));
+    env.advanceTime(COMMAND_TIMEOUT.multipliedBy(2));
 
     assertThat(env.store.count(ACQUIRE)).isOne();
   }

@@ -43,14 +43,14 @@ class StarvationTest {
     SignalProbe<Lock> second = acquire();
     SignalProbe<Lock> waiter = acquire();
     env.run(first.release());
-    env.pass(YIELD_TIME);
+    env.advanceTime(YIELD_TIME);
     env.run(second.value().release());
     assertThat(env.isFree("a")).as("left to other processes").isTrue();
     long sent = env.store.count(ACQUIRE);
 
     assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).values).isEmpty();
     assertThat(env.store.count(ACQUIRE)).isEqualTo(sent);
-    env.pass(YIELD_TIME);
+    env.advanceTime(YIELD_TIME);
     assertThat(waiter.values).hasSize(1);
   }
 
@@ -85,7 +85,7 @@ class StarvationTest {
 
   @Test
   void newCallersOvertakeAtMostEightTimesWhileAttemptIsInFlight() {
-    Lock elsewhere = env.get(env.another().tryAcquire("a", OPTIONS));
+    Lock elsewhere = env.get(env.otherLocker().tryAcquire("a", OPTIONS));
     HeldBack reply = HeldBack.reply();
     env.store.next(ACQUIRE, reply);
     SignalProbe<Lock> waiter = env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));
@@ -100,29 +100,29 @@ class StarvationTest {
 
     env.get(elsewhere.release());
     reply.letThrough();
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     assertThat(waiter.value().isValid()).isTrue();
   }
 
   @Test
   void writerIsNotStarvedByMultiKeyReadersThatNeverWait() {
-    Lock elsewhere = env.get(env.another().tryAcquire("a", OPTIONS.shared(true)));
+    Lock elsewhere = env.get(env.otherLocker().tryAcquire("a", OPTIONS.shared(true)));
     SignalProbe<Lock> waiter = acquire();
     int served = 0;
     SignalProbe<Lock> reader = acquireShared();
     while (!reader.values.isEmpty() && served < 100) {
       served++;
       env.run(reader.value().release());
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       reader = acquireShared();
     }
     assertThat(served).as("times overtaken").isBetween(1, 8);
 
     env.get(elsewhere.release());
     env.store.wakeUp("a");
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
     env.run(waiter.value().release());
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
     assertThat(reader.value().isValid()).isTrue();
   }
 
@@ -133,7 +133,7 @@ class StarvationTest {
         env.run(env.locker.acquire(List.of("a", "b"), OPTIONS).flatMap(Lock::release));
     for (int i = 0; i < 30; i++) {
       SignalProbe<Lock> nested = acquire();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       env.get(nested.value().release());
     }
     env.get(other.release());
@@ -142,18 +142,18 @@ class StarvationTest {
 
   @Test
   void holderThatBlocksStarvedWaiterCanAcquireItsOtherKey() {
-    Lock elsewhere = env.get(env.another().tryAcquire("b", OPTIONS));
+    Lock elsewhere = env.get(env.otherLocker().tryAcquire("b", OPTIONS));
     LockOptions longWait = OPTIONS.waitAtMost(Duration.ofMinutes(1));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire(List.of("a", "b"), longWait));
     env.get(elsewhere.release());
     Lock younger = env.get(env.locker.acquire("b", OPTIONS));
     for (int i = 0; i < 20; i++) {
       SignalProbe<Lock> nested = acquire();
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       env.get(nested.value().release());
     }
     env.get(younger.release());
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
   }
 
@@ -177,7 +177,7 @@ class StarvationTest {
       Mono<Long> work = Mono.delay(Duration.ofMillis(1), env.time);
       all.add(env.run(locker.withLock(List.of("shared by all", "own " + i), OPTIONS, work)));
     }
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(all).allSatisfy(caller -> assertThat(caller.values).hasSize(1));
     assertThat(attempts).hasValueLessThan(20 * callers);
@@ -192,7 +192,7 @@ class StarvationTest {
       List<String> keys = random.ints(0, 20).distinct().limit(3).mapToObj(k -> "key " + k).toList();
       env.run(env.locker.withLock(keys, OPTIONS, work).doOnNext(any -> served.incrementAndGet()));
     }
-    env.pass(Duration.ofMillis(300));
+    env.advanceTime(Duration.ofMillis(300));
     assertThat(served).as("callers served within twice the optimal time").hasValue(500);
     assertThat(env.store.count(ACQUIRE)).isLessThan(3 * 500);
   }
@@ -207,13 +207,13 @@ class StarvationTest {
       assertThat(env.run(env.locker.tryAcquire("a", ours)).values).hasSize(1);
     }
     env.get(first.release());
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
   }
 
   @Test
   void starvedWaiterStopsReservingKeyOnceServed() {
-    Lock elsewhere = env.get(env.another().tryAcquire("a", OPTIONS));
+    Lock elsewhere = env.get(env.otherLocker().tryAcquire("a", OPTIONS));
     HeldBack reply = HeldBack.reply();
     env.store.next(ACQUIRE, reply);
     SignalProbe<Lock> waiter = acquire();
@@ -226,7 +226,7 @@ class StarvationTest {
     assertThat(other.isPending()).isTrue();
     env.cancel(other);
     reply.letThrough();
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
     env.get(waiter.value().release());
 
     assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).values).hasSize(1);
@@ -256,7 +256,7 @@ class StarvationTest {
               .doOnNext(any -> served.incrementAndGet())
               .repeat());
     }
-    env.pass(Duration.ofMillis(500));
+    env.advanceTime(Duration.ofMillis(500));
     assertThat(served).hasValueGreaterThan(100);
 
     int before = served.get();
@@ -269,9 +269,9 @@ class StarvationTest {
                 .acquire(keys, options)
                 .doOnNext(any -> overtaken.set(served.get() - before))
                 .flatMap(Lock::release));
-    env.pass(firstReplyDelay);
+    env.advanceTime(firstReplyDelay);
     reply.letThrough();
-    env.pass(Duration.ofSeconds(9));
+    env.advanceTime(Duration.ofSeconds(9));
     assertThat(waiter.values).as("served in 9 s").containsExactly(true);
     assertThat(overtaken).as("times overtaken").hasValueLessThanOrEqualTo(16 + 8);
   }

@@ -69,16 +69,16 @@ class StoreErrorTest {
         };
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(env.time).publishOn(env.time).build();
-    Lock holder = env.get(env.another().acquire("a", OPTIONS));
+    Lock holder = env.get(env.otherLocker().acquire("a", OPTIONS));
     SignalProbe<Lock> waiter =
         env.run(locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(9, Duration.ofSeconds(1)))));
 
     subscriptions.get(0).tryEmitError(new IllegalStateException("by test"));
-    env.pass(Duration.ofMillis(1100));
+    env.advanceTime(Duration.ofMillis(1100));
     assertThat(subscriptions).hasSize(2);
     env.get(holder.release());
     subscriptions.get(1).tryEmitNext(LockKeys.of("a"));
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -95,9 +95,9 @@ class StoreErrorTest {
         };
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(env.time).publishOn(env.time).build();
-    Lock holder = env.get(env.another().acquire("a", OPTIONS));
+    Lock holder = env.get(env.otherLocker().acquire("a", OPTIONS));
     SignalProbe<Lock> first = env.run(locker.acquire("a", OPTIONS));
-    env.pass(OPTIONS.waitAtMost());
+    env.advanceTime(OPTIONS.waitAtMost());
     assertThat(first.error).isInstanceOf(LockNotAcquiredException.class);
     env.get(holder.release());
 
@@ -121,7 +121,7 @@ class StoreErrorTest {
   void acquireRetriesTransientErrors(Reason reason) {
     env.store.next(ACQUIRE, fails(reason, true), fails(reason, true));
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(200));
 
     assertThat(probe.value().isValid()).isTrue();
     assertThat(env.observed.events).containsExactly("waiting [a]", "acquired [a] attempts=3");
@@ -132,7 +132,7 @@ class StoreErrorTest {
   void permanentErrorEndsWaitImmediately(Reason reason) {
     env.store.next(ACQUIRE, BUSY, fails(reason, false));
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(100));
+    env.advanceTime(Duration.ofMillis(100));
 
     assertStoreError(probe, reason);
     assertThat(((LockStoreException) probe.error).isTransient()).isFalse();
@@ -142,9 +142,9 @@ class StoreErrorTest {
   void transientErrorsAreRetriedOnlyUntilWaitAtMost() {
     env.store.always(ACQUIRE, fails(Reason.SERVER_STATE, true));
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(2_999));
+    env.advanceTime(Duration.ofMillis(2_999));
     assertThat(probe.isPending()).isTrue();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertStoreError(probe, Reason.SERVER_STATE);
   }
@@ -172,7 +172,7 @@ class StoreErrorTest {
       String name, CallOutcome first, CallOutcome later, Reason expected) {
     env.store.next(ACQUIRE, first).always(ACQUIRE, later);
     SignalProbe<Lock> probe = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     if (expected == null) {
       assertThat(probe.error).isInstanceOf(LockNotAcquiredException.class);
@@ -187,10 +187,10 @@ class StoreErrorTest {
     CallOutcome busy = replies(new Grant.Busy(Optional.of(Duration.ofSeconds(5))));
     env.store.next(ACQUIRE, busy).always(ACQUIRE, fails(Reason.UNAVAILABLE, true));
     SignalProbe<Lock> first = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
     SignalProbe<Lock> next =
         env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(4))));
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
 
     assertThat(first.error).isInstanceOf(LockNotAcquiredException.class);
     assertStoreError(next, Reason.UNAVAILABLE);
@@ -199,12 +199,12 @@ class StoreErrorTest {
   @Test
   void lateRefusalDoesNotDisturbAttemptInFlight() {
     HeldBack late = HeldBack.reply();
-    env.get(env.another().tryAcquire("a", Duration.ofHours(1)));
+    env.get(env.otherLocker().tryAcquire("a", Duration.ofHours(1)));
     env.store.next(ACQUIRE, late).always(ACQUIRE, neverReplies());
     env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(2_100));
+    env.advanceTime(Duration.ofMillis(2_100));
     late.letThrough();
-    env.pass(Duration.ofMillis(800));
+    env.advanceTime(Duration.ofMillis(800));
 
     assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
   }
@@ -213,7 +213,7 @@ class StoreErrorTest {
   void attemptThatWasNeverSentIsNotReleased() {
     env.store.always(ACQUIRE, fails(Reason.UNAVAILABLE, true));
     env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.store.count(RELEASE)).isZero();
   }
@@ -236,7 +236,7 @@ class StoreErrorTest {
   void timeoutErrorNamesTimeoutAndWhatToCheck() {
     env.store.always(ACQUIRE, neverReplies());
     SignalProbe<Lock> probe = env.run(env.locker.tryAcquire("a", OPTIONS));
-    env.pass(Duration.ofSeconds(4));
+    env.advanceTime(Duration.ofSeconds(4));
 
     assertThat(probe.error).hasMessageContaining("2000 ms").hasMessageContaining("check the");
   }
@@ -288,7 +288,7 @@ class StoreErrorTest {
     env.store.always(
         ACQUIRE, ScriptedStore.replies(new Grant.Busy(Optional.of(Duration.ofMillis(-2)))));
     env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(100));
+    env.advanceTime(Duration.ofMillis(100));
 
     assertThat(env.store.count(ACQUIRE)).isBetween(2L, 101L);
   }
@@ -299,7 +299,7 @@ class StoreErrorTest {
     env.store.next(
         RELEASE, ScriptedStore.executedButFails(Reason.NOT_REPLICATED, true), succeeds());
     SignalProbe<Boolean> release = env.run(lock.release());
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(release.value()).isTrue();
   }

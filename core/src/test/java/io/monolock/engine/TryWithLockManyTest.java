@@ -28,7 +28,7 @@ class TryWithLockManyTest {
         env.locker.tryWithLockMany("a", Flux.just(1, 2).filter(i -> !env.isFree("a")));
     assertThat(env.get(call.collectList())).containsExactly(1, 2);
 
-    Lock other = env.get(env.another().acquire("a"));
+    Lock other = env.get(env.otherLocker().acquire("a"));
     assertThat(env.get(call.collectList())).isEmpty();
     assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
 
@@ -56,7 +56,7 @@ class TryWithLockManyTest {
     var call =
         env.run(env.locker.tryWithLockMany("a", options.ttl(ttl).autoRefresh(false), Flux.never()));
 
-    env.pass(ttl);
+    env.advanceTime(ttl);
 
     call.error(LockLostException.class);
   }

@@ -36,7 +36,7 @@ class UnstoppableWorkTest {
 
   private void stop() {
     stopped.tryEmitEmpty();
-    env.pass(Duration.ZERO);
+    env.advanceTime(Duration.ZERO);
   }
 
   @ParameterizedTest
@@ -50,7 +50,7 @@ class UnstoppableWorkTest {
         };
     env.cancel(env.run(lock.releaseAfter(body, stopped.asMono())));
 
-    env.pass(TTL.multipliedBy(3));
+    env.advanceTime(TTL.multipliedBy(3));
     assertThat(env.isFree("a")).isFalse();
     stop();
 
@@ -62,7 +62,7 @@ class UnstoppableWorkTest {
     var scope = env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
 
     env.get(env.memory.forceRelease("a"));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(scope.error).isInstanceOf(LockLostException.class);
     assertThat(env.locker.activity()).isEmpty();
@@ -96,11 +96,11 @@ class UnstoppableWorkTest {
     env.run(lock.releaseAfter(Mono.never(), stopped.asMono()));
     var closed = env.run(env.locker.close());
 
-    env.pass(Duration.ofSeconds(6));
+    env.advanceTime(Duration.ofSeconds(6));
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(env.isFree("a")).isFalse();
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
     assertThat(env.isFree("a")).isTrue();
   }
 }

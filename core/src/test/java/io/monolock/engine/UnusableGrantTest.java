@@ -21,21 +21,21 @@ class UnusableGrantTest {
   @Test
   void grantGoesToHeadEvenIfItsTransferIsDelayed() {
     Lock local = env.get(env.locker.acquire("a", PERMIT));
-    Lock remote = env.get(env.another().acquire("a", PERMIT));
+    Lock remote = env.get(env.otherLocker().acquire("a", PERMIT));
     SignalProbe<Lock> head = env.run(env.locker.acquire("a", PERMIT.metadata("head")));
     SignalProbe<Lock> next = env.run(env.locker.acquire("a", PERMIT.metadata("next")));
-    env.pass(Duration.ofMillis(20));
+    env.advanceTime(Duration.ofMillis(20));
     HeldBack delayed = HeldBack.reply();
     env.store.next(TRANSFER, delayed);
     env.store.always(TRANSFER, ScriptedStore.repliesAfter(Duration.ofMillis(1), env.time));
 
     env.run(local.release());
     env.run(remote.release());
-    env.pass(Duration.ofMillis(1_500));
+    env.advanceTime(Duration.ofMillis(1_500));
 
     assertThat(env.store.count(TRANSFER)).isLessThan(5);
     delayed.letThrough();
-    env.pass(Duration.ofMillis(20));
+    env.advanceTime(Duration.ofMillis(20));
     assertThat(head.value().isValid()).isTrue();
     assertThat(next.value().isValid()).isTrue();
   }

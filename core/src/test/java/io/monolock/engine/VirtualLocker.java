@@ -36,7 +36,7 @@ public final class VirtualLocker extends InVirtualTime {
   /** Advances time by one hour, and returns whether no task was scheduled meanwhile. */
   public boolean isIdle() {
     long before = time.getScheduledTaskCount();
-    pass(Duration.ofHours(1));
+    advanceTime(Duration.ofHours(1));
     return time.getScheduledTaskCount() == before;
   }
 }

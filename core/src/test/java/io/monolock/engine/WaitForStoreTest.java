@@ -41,9 +41,9 @@ class WaitForStoreTest {
   }
 
   private void recoverAfter(Duration outage) {
-    env.pass(outage);
+    env.advanceTime(outage);
     env.store.heal(ACQUIRE);
-    env.pass(ofSeconds(3));
+    env.advanceTime(ofSeconds(3));
   }
 
   @Test
@@ -58,7 +58,7 @@ class WaitForStoreTest {
 
   @Test
   void firstRefusalEndsCall() {
-    assertThat(env.get(env.another().acquire("job", OPTIONS)).isValid()).isTrue();
+    assertThat(env.get(env.otherLocker().acquire("job", OPTIONS)).isValid()).isTrue();
     env.store.always(ACQUIRE, DOWN);
     SignalProbe<Lock> call = attempt(OPTIONS);
 
@@ -79,11 +79,11 @@ class WaitForStoreTest {
                 .waitForStore(ofSeconds(waitForStore))
                 .holdAtLeast(ofSeconds(holdAtLeast)));
 
-    env.pass(ofSeconds(limit).minusMillis(50));
+    env.advanceTime(ofSeconds(limit).minusMillis(50));
     assertThat(call.isPending()).isTrue();
-    env.pass(Duration.ofMillis(100));
+    env.advanceTime(Duration.ofMillis(100));
     assertThat(call.error(LockStoreException.class).isTransient()).isTrue();
-    env.pass(ofSeconds(5));
+    env.advanceTime(ofSeconds(5));
     assertThat(env.isFree("job")).isTrue();
   }
 
@@ -92,7 +92,7 @@ class WaitForStoreTest {
     env.store.next(ACQUIRE, DOWN, DOWN, DOWN, fails(StoreProblem.Reason.MISUSE, false));
     SignalProbe<Lock> call = attempt(OPTIONS);
 
-    env.pass(ofSeconds(5));
+    env.advanceTime(ofSeconds(5));
 
     assertThat(call.error(LockStoreException.class).reason()).isEqualTo(StoreProblem.Reason.MISUSE);
   }
@@ -117,11 +117,11 @@ class WaitForStoreTest {
     var unused = env.run(earlier.release());
     SignalProbe<Lock> call = attempt(OPTIONS);
 
-    env.pass(ofSeconds(20));
+    env.advanceTime(ofSeconds(20));
     env.store.heal(ACQUIRE);
-    env.pass(ofSeconds(1));
+    env.advanceTime(ofSeconds(1));
     env.store.heal(RELEASE);
-    env.pass(ofSeconds(10));
+    env.advanceTime(ofSeconds(10));
 
     assertThat(call.value().isValid()).isTrue();
   }
@@ -146,7 +146,7 @@ class WaitForStoreTest {
                     OPTIONS.holdAtLeast(ofMinutes(30)),
                     Mono.fromCallable(runs::incrementAndGet)));
       }
-      world.pass(ofMinutes(2));
+      world.advanceTime(ofMinutes(2));
       assertThat(runs).as("runs with seed %d", seed).hasValue(1);
     }
   }

@@ -47,7 +47,7 @@ class WaitQueueTest {
   }
 
   private Lock holdInOtherProcess() {
-    return env.get(env.another().tryAcquire("a", TTL));
+    return env.get(env.otherLocker().tryAcquire("a", TTL));
   }
 
   private SignalProbe<Lock> waiter() {
@@ -75,7 +75,7 @@ class WaitQueueTest {
       for (int i = 0; i < 100; i++) {
         env.run(env.locker.acquire("a", LockOptions.of(TTL).waitAtMost(Duration.ofSeconds(5))));
       }
-      env.pass(Duration.ofSeconds(4));
+      env.advanceTime(Duration.ofSeconds(4));
 
       assertThat(env.store.count(ACQUIRE)).isGreaterThan(4);
       assertThat(new HashSet<>(env.store.tokens())).hasSize(1);
@@ -86,11 +86,11 @@ class WaitQueueTest {
     void headPollsEverySecondWhileOtherWaitersAreQueued() {
       holdInOtherProcess();
       waiter();
-      env.pass(Duration.ofMillis(3_500));
+      env.advanceTime(Duration.ofMillis(3_500));
       assertThat(env.store.count(ACQUIRE)).isEqualTo(1);
 
       waiter();
-      env.pass(Duration.ofMillis(3_500));
+      env.advanceTime(Duration.ofMillis(3_500));
       assertThat(env.store.count(ACQUIRE)).isEqualTo(4);
     }
 
@@ -125,7 +125,7 @@ class WaitQueueTest {
 
     @Test
     void overlappingKeySetsHaveSeparateQueues() {
-      env.get(env.another().tryAcquire("b", TTL));
+      env.get(env.otherLocker().tryAcquire("b", TTL));
       SignalProbe<Lock> both = env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));
 
       assertThat(waiter().value().isValid()).isTrue();
@@ -134,7 +134,7 @@ class WaitQueueTest {
 
     @Test
     void queueBlockedByOlderWaiterResumesAfterThatWaiterIsServed() {
-      Lock foreign = env.get(env.another().tryAcquire("b", TTL));
+      Lock foreign = env.get(env.otherLocker().tryAcquire("b", TTL));
       Retry often = Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(20));
       SignalProbe<Lock> older =
           env.run(env.locker.acquire(List.of("a", "b"), OPTIONS.retry(often)));
@@ -150,9 +150,9 @@ class WaitQueueTest {
       assertThat(younger.isPending()).isTrue();
 
       env.get(other.release());
-      env.pass(Duration.ofMillis(50));
+      env.advanceTime(Duration.ofMillis(50));
       env.get(older.value().release());
-      env.pass(Duration.ofMillis(50));
+      env.advanceTime(Duration.ofMillis(50));
 
       assertThat(younger.value().isValid()).isTrue();
     }
@@ -164,7 +164,7 @@ class WaitQueueTest {
       env.get(holder.release());
 
       waiters.get(0).cancel();
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(waiters.get(1).value().isValid()).isTrue();
     }
@@ -174,10 +174,10 @@ class WaitQueueTest {
       Lock holder = holdInOtherProcess();
       env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofMillis(500))));
       SignalProbe<Lock> next = waiter();
-      env.pass(Duration.ofMillis(400));
+      env.advanceTime(Duration.ofMillis(400));
       env.get(holder.release());
 
-      env.pass(Duration.ofMillis(100));
+      env.advanceTime(Duration.ofMillis(100));
 
       assertThat(next.value().isValid()).isTrue();
     }
@@ -188,9 +188,9 @@ class WaitQueueTest {
       waiter();
       SignalProbe<Lock> shortWaiter =
           env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-      env.pass(Duration.ofMillis(999));
+      env.advanceTime(Duration.ofMillis(999));
       assertThat(shortWaiter.isPending()).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       LockNotAcquiredException busy = shortWaiter.error(LockNotAcquiredException.class);
       assertThat(busy.attempts()).isZero();
@@ -203,7 +203,7 @@ class WaitQueueTest {
       waiter();
       SignalProbe<Lock> behind =
           env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(behind.error(LockStoreException.class).reason())
           .isEqualTo(StoreProblem.Reason.UNAVAILABLE);
@@ -229,7 +229,7 @@ class WaitQueueTest {
       SignalProbe<Lock> next = waiter();
       env.get(holder.release());
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       env.get(withToken.value().release());
 
@@ -289,7 +289,7 @@ class WaitQueueTest {
       SignalProbe<Lock> first = env.run(env.locker.acquire("a", OPTIONS));
       SignalProbe<Lock> second = env.run(env.locker.acquire("a", OPTIONS));
       env.get(env.locker.forceRelease("a"));
-      Lock others = env.get(env.another().acquire("a", OPTIONS));
+      Lock others = env.get(env.otherLocker().acquire("a", OPTIONS));
       reply.letThrough();
 
       env.run(first.value().release());
@@ -380,7 +380,7 @@ class WaitQueueTest {
 
       waiters.get(0).cancel();
       held.letThrough();
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(waiters.get(0).values).isEmpty();
       assertThat(waiters.get(1).value().isValid()).isTrue();
@@ -397,7 +397,7 @@ class WaitQueueTest {
 
       only.cancel();
       held.letThrough();
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(env.isFree("a")).isTrue();
       assertThat(env.queueCount()).isZero();
@@ -410,7 +410,7 @@ class WaitQueueTest {
       env.store.next(TRANSFER, ScriptedStore.fails(SERVER_STATE, true));
 
       assertThat(env.get(holder.release())).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
       assertThat(next.value().isValid()).isTrue();
@@ -423,7 +423,7 @@ class WaitQueueTest {
       env.store.next(TRANSFER, ScriptedStore.fails(PERMISSION, false));
 
       assertThat(env.get(holder.release())).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       waiters.get(0).error(LockStoreException.class);
       assertThat(waiters.get(1).value().isValid()).isTrue();
@@ -443,7 +443,7 @@ class WaitQueueTest {
           });
 
       assertThat(env.get(holder.release())).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       waiters.get(0).error(LockStoreException.class);
       assertThat(waiters.get(1).value().isValid()).isTrue();
@@ -456,7 +456,7 @@ class WaitQueueTest {
       env.store.next(TRANSFER, ScriptedStore.replyLost());
 
       assertThat(env.get(holder.release())).isTrue();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       assertThat(next.value().isValid()).isTrue();
       assertThat(env.get(next.value().ttl())).isPositive();
@@ -469,7 +469,7 @@ class WaitQueueTest {
       env.store.next(TRANSFER, ScriptedStore.neverReplies());
 
       SignalProbe<Boolean> release = env.run(holder.release());
-      env.pass(Duration.ofSeconds(2).plusMillis(1));
+      env.advanceTime(Duration.ofSeconds(2).plusMillis(1));
 
       assertThat(release.end).isNotNull();
       assertThat(next.value().isValid()).isTrue();
@@ -482,9 +482,9 @@ class WaitQueueTest {
 
       env.get(holder.release());
       assertThat(env.store.count(TRANSFER)).isZero();
-      env.pass(Duration.ofMillis(99));
+      env.advanceTime(Duration.ofMillis(99));
       assertThat(next.isPending()).isTrue();
-      env.pass(Duration.ofMillis(3));
+      env.advanceTime(Duration.ofMillis(3));
       assertThat(next.value().isValid()).isTrue();
     }
 
@@ -498,7 +498,7 @@ class WaitQueueTest {
       assertThat(next.value().isValid()).isTrue();
 
       held.letThrough();
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(next.values).hasSize(1);
       env.get(next.value().release());
@@ -510,7 +510,7 @@ class WaitQueueTest {
       env.get(env.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(1))));
       SignalProbe<Lock> next = waiter();
 
-      env.pass(Duration.ofMillis(1_002));
+      env.advanceTime(Duration.ofMillis(1_002));
 
       assertThat(next.value().isValid()).isTrue();
     }
@@ -536,7 +536,7 @@ class WaitQueueTest {
           return Duration.ofMillis(ms);
         }
         servedCount++;
-        env.pass(Duration.ofMillis(1));
+        env.advanceTime(Duration.ofMillis(1));
         ms++;
       }
     }
@@ -544,7 +544,7 @@ class WaitQueueTest {
     /** Advances time until the next waiter holds the lock. */
     private void awaitNext(List<SignalProbe<Lock>> waiters) {
       for (int i = 0; i < 100 && waiters.get(servedCount).isPending(); i++) {
-        env.pass(Duration.ofNanos(500_000));
+        env.advanceTime(Duration.ofNanos(500_000));
       }
     }
 
@@ -554,18 +554,18 @@ class WaitQueueTest {
       List<SignalProbe<Lock>> waiters = waiters(3);
       env.run(holder.release());
       assertThat(env.store.count(RELEASE)).isZero();
-      env.pass(turn);
+      env.advanceTime(turn);
 
       env.run(waiters.get(0).value().release());
 
       assertThat(env.store.count(RELEASE)).isEqualTo(1);
       assertThat(env.store.count(TRANSFER)).isZero();
       assertThat(servedCount(waiters)).isEqualTo(1);
-      Lock elsewhere = env.get(env.another().tryAcquire("a", TTL));
-      env.pass(Duration.ofMillis(10));
+      Lock elsewhere = env.get(env.otherLocker().tryAcquire("a", TTL));
+      env.advanceTime(Duration.ofMillis(10));
       assertThat(servedCount(waiters)).isEqualTo(1);
       env.get(elsewhere.release());
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
       assertThat(servedCount(waiters)).isEqualTo(2);
     }
 
@@ -573,12 +573,12 @@ class WaitQueueTest {
     void queueResumesAfterTenthOfTimeSliceWithoutContention() {
       Lock holder = holdLocally();
       List<SignalProbe<Lock>> waiters = waiters(3);
-      env.pass(turn);
+      env.advanceTime(turn);
       env.run(holder.release());
 
-      env.pass(Duration.ofNanos(9_999_999));
+      env.advanceTime(Duration.ofNanos(9_999_999));
       assertThat(servedCount(waiters)).isZero();
-      env.pass(Duration.ofNanos(1));
+      env.advanceTime(Duration.ofNanos(1));
       assertThat(servedCount(waiters)).isEqualTo(1);
     }
 
@@ -587,12 +587,12 @@ class WaitQueueTest {
       env = new VirtualLocker(builder -> builder.turn(Duration.ofMillis(1)));
       Lock holder = holdLocally();
       SignalProbe<Lock> waiter = waiter();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       env.run(holder.release());
 
-      env.pass(Duration.ofNanos(2_999_999));
+      env.advanceTime(Duration.ofNanos(2_999_999));
       assertThat(waiter.isPending()).isTrue();
-      env.pass(Duration.ofNanos(1));
+      env.advanceTime(Duration.ofNanos(1));
       assertThat(waiter.value().isValid()).isTrue();
     }
 
@@ -600,21 +600,21 @@ class WaitQueueTest {
     void wakeUpFromOwnReleaseDoesNotEndYield() {
       Lock holder = holdLocally();
       SignalProbe<Lock> waiter = waiter();
-      env.pass(turn);
+      env.advanceTime(turn);
       env.run(holder.release());
 
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(9));
+      env.advanceTime(Duration.ofMillis(9));
       assertThat(waiter.isPending()).isTrue();
 
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       assertThat(waiter.value().isValid()).isTrue();
     }
 
     /** Lets another process hold the key briefly while this locker yields. */
     private void contendFromOtherProcess(List<SignalProbe<Lock>> waiters) {
-      Lock elsewhere = env.get(env.another().tryAcquire("a", TTL));
-      env.pass(Duration.ofMillis(20));
+      Lock elsewhere = env.get(env.otherLocker().tryAcquire("a", TTL));
+      env.advanceTime(Duration.ofMillis(20));
       env.get(elsewhere.release());
       env.store.wakeUp("a");
       awaitNext(waiters);
@@ -645,9 +645,9 @@ class WaitQueueTest {
       runTimeSlice(waiters);
       SignalProbe<Lock> next = waiters.get(servedCount);
 
-      env.pass(Duration.ofNanos(5_999_999));
+      env.advanceTime(Duration.ofNanos(5_999_999));
       assertThat(next.isPending()).isTrue();
-      env.pass(Duration.ofNanos(1));
+      env.advanceTime(Duration.ofNanos(1));
       assertThat(next.value().isValid()).isTrue();
     }
 
@@ -656,9 +656,9 @@ class WaitQueueTest {
       Lock current = holdLocally();
       for (int i = 0; i < 12; i++) {
         SignalProbe<Lock> other = waiter();
-        env.pass(Duration.ofMillis(10));
+        env.advanceTime(Duration.ofMillis(10));
         env.run(current.release());
-        env.pass(Duration.ofMillis(10));
+        env.advanceTime(Duration.ofMillis(10));
         current = other.value();
       }
 
@@ -672,7 +672,7 @@ class WaitQueueTest {
       SignalProbe<Lock> next = waiter();
 
       env.run(holder.release());
-      env.pass(Duration.ofMillis(3));
+      env.advanceTime(Duration.ofMillis(3));
 
       assertThat(next.value().isValid()).isTrue();
       assertThat(env.store.count(TRANSFER)).isZero();
@@ -687,11 +687,11 @@ class WaitQueueTest {
     void wakeUpTriggersImmediateAttempt() {
       Lock holder = holdInOtherProcess();
       SignalProbe<Lock> waiter = waiter();
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       env.get(holder.release());
 
       env.store.wakeUp("a");
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(waiter.value().isValid()).isTrue();
     }
@@ -700,16 +700,16 @@ class WaitQueueTest {
     void wakeUpDuringAttemptTriggersAnotherAttempt() {
       Lock holder = holdInOtherProcess();
       SignalProbe<Lock> waiter = waiter();
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       HeldBack reply = HeldBack.reply();
       env.store.next(ACQUIRE, reply);
       env.store.wakeUp("a");
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
       env.get(holder.release());
 
       env.store.wakeUp("a");
       reply.letThrough();
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
 
       assertThat(waiter.value().isValid()).isTrue();
     }
@@ -718,11 +718,11 @@ class WaitQueueTest {
     void wakeUpForOtherKeyIsIgnored() {
       holdInOtherProcess();
       waiter();
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
       long sent = env.store.count(ACQUIRE);
 
       env.store.wakeUp("b");
-      env.pass(Duration.ZERO);
+      env.advanceTime(Duration.ZERO);
 
       assertThat(env.store.count(ACQUIRE)).isEqualTo(sent);
     }
@@ -734,7 +734,7 @@ class WaitQueueTest {
       long first = env.store.count(ACQUIRE);
       for (int i = 0; i < 1_000; i++) {
         env.store.wakeUp("a");
-        env.pass(Duration.ofNanos(100_000));
+        env.advanceTime(Duration.ofNanos(100_000));
       }
 
       // gaps of 0.25, 0.5, 1, 2, 4 and then 5 ms
@@ -750,11 +750,11 @@ class WaitQueueTest {
       long sent = env.store.count(ACQUIRE);
       for (int i = 0; i < 50; i++) {
         env.store.wakeUp("a");
-        env.pass(Duration.ofNanos(100_000));
+        env.advanceTime(Duration.ofNanos(100_000));
       }
       assertThat(env.store.count(ACQUIRE)).isEqualTo(sent);
 
-      env.pass(Duration.ofMillis(5));
+      env.advanceTime(Duration.ofMillis(5));
 
       assertThat(servedCount.value().isValid()).isTrue();
       assertThat(env.store.count(ACQUIRE)).isEqualTo(sent + 1);
@@ -767,7 +767,7 @@ class WaitQueueTest {
       env.get(env.memory.forceRelease("a"));
 
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(10));
+      env.advanceTime(Duration.ofMillis(10));
 
       assertThat(waiters.get(0).value().isValid()).isTrue();
     }
@@ -779,7 +779,7 @@ class WaitQueueTest {
       assertThat(env.store.wakeUpSubscribers()).isEqualTo(1);
       env.get(holder.release());
       env.store.wakeUp("a");
-      env.pass(Duration.ofMillis(1));
+      env.advanceTime(Duration.ofMillis(1));
       waiters.subList(1, 3).forEach(SignalProbe::cancel);
       env.get(waiters.get(0).value().release());
 
@@ -794,7 +794,7 @@ class WaitQueueTest {
     @Tag("thorough")
     @Timeout(600)
     void noQueuesRemainAfterMillionKeys() {
-      StoreLocker locker = (StoreLocker) env.another();
+      StoreLocker locker = (StoreLocker) env.otherLocker();
       for (int i = 0; i < 1_000_000; i++) {
         String key = "key" + i;
         locker.withLock(key, OPTIONS, lock -> Mono.empty()).subscribe();
@@ -812,7 +812,7 @@ class WaitQueueTest {
       }
       Collections.reverse(waiters);
       waiters.forEach(SignalProbe::cancel);
-      env.pass(Duration.ofSeconds(1));
+      env.advanceTime(Duration.ofSeconds(1));
 
       assertThat(env.queueCount()).isZero();
       assertThat(env.store.wakeUpSubscribers()).isZero();

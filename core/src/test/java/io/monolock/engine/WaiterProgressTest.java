@@ -37,7 +37,7 @@ class WaiterProgressTest {
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
     env.run(holder.release());
     refusal.letThrough();
-    env.pass(SOON);
+    env.advanceTime(SOON);
 
     assertThat(waiter.values).as("the waiter's locks").hasSize(1);
   }
@@ -59,7 +59,7 @@ class WaiterProgressTest {
         env.run(env.locker.acquire("a", OPTIONS.ttl(Duration.ofMinutes(20))));
     env.store.next(TRANSFER, fails(StoreProblem.Reason.SERVER_STATE, true));
     SignalProbe<Boolean> release = env.run(holder.release());
-    env.pass(SOON);
+    env.advanceTime(SOON);
 
     assertThat(release.value()).isTrue();
     assertThat(waiter.values).as("the waiter's locks").hasSize(1);
@@ -72,7 +72,7 @@ class WaiterProgressTest {
 
   @Test
   void waiterBehindAttachedLockAcquiresAfterFailedTransfer() {
-    String token = env.get(env.another().acquire("a", OPTIONS)).token();
+    String token = env.get(env.otherLocker().acquire("a", OPTIONS)).token();
     Lock attached = env.get(env.locker.attach(List.of("a"), token, OPTIONS));
     assertWaiterAcquiresAfterFailedTransfer(attached);
   }
@@ -89,10 +89,10 @@ class WaiterProgressTest {
   void waiterAcquiresAfterLocalLockIsForceReleased() {
     holdAfterWaiting();
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(SOON); // the waiter's first attempt is refused
+    env.advanceTime(SOON); // the waiter's first attempt is refused
 
     env.get(env.locker.forceRelease("a"));
-    env.pass(SOON);
+    env.advanceTime(SOON);
 
     assertThat(waiter.values).as("the waiter's locks").hasSize(1);
   }
@@ -101,13 +101,13 @@ class WaiterProgressTest {
   void waiterBehindDeletedLockAcquiresAfterOtherTokenReleases() {
     holdAfterWaiting();
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS));
-    env.pass(SOON); // the waiter's first attempt is refused
+    env.advanceTime(SOON); // the waiter's first attempt is refused
     env.get(env.memory.forceRelease("a"));
     Lock other = env.get(env.locker.acquire("a", OPTIONS.token("x".repeat(22))));
     assertThat(waiter.isPending()).isTrue();
 
     env.get(other.release());
-    env.pass(SOON);
+    env.advanceTime(SOON);
 
     assertThat(waiter.values).as("the waiter's locks").hasSize(1);
   }
@@ -116,21 +116,21 @@ class WaiterProgressTest {
   @Test
   void fairWaitersAreServedAfterLongTimeSlice() {
     Lock holder = env.get(env.locker.acquire("a", OPTIONS));
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(200));
     SignalProbe<Lock> first = env.run(env.locker.acquire("a", OPTIONS.fair(true)));
     SignalProbe<Lock> second = env.run(env.locker.acquire("a", OPTIONS.fair(true)));
 
     env.get(holder.release());
-    env.pass(SOON); // the locker yields to other processes first
+    env.advanceTime(SOON); // the locker yields to other processes first
     env.get(first.value().release());
-    env.pass(SOON);
+    env.advanceTime(SOON);
 
     assertThat(second.values).as("the second waiter's locks").hasSize(1);
   }
 
   @Test
   void headPollsEverySecondIfSecondWaiterRacesWithRefusal() {
-    env.get(env.another().acquire("a", LockOptions.of(Duration.ofDays(1))));
+    env.get(env.otherLocker().acquire("a", LockOptions.of(Duration.ofDays(1))));
     for (int round = 0; round < 500; round++) {
       SignalProbe<Lock> first = new SignalProbe<>();
       SignalProbe<Lock> second = new SignalProbe<>();
@@ -144,7 +144,7 @@ class WaiterProgressTest {
             }
             env.locker.acquire("a", OPTIONS).subscribe(second);
           });
-      env.pass(Duration.ofMillis(2_500));
+      env.advanceTime(Duration.ofMillis(2_500));
 
       assertThat(env.store.count(ACQUIRE) - sent)
           .as("attempts of round %s in 2.5 s", round)

@@ -27,7 +27,7 @@ class WaitingTest {
   private final VirtualLocker env = new VirtualLocker();
 
   private Lock holdInOtherProcess(Duration ttl) {
-    return env.get(env.another().tryAcquire("a", ttl));
+    return env.get(env.otherLocker().tryAcquire("a", ttl));
   }
 
   private LockNotAcquiredException notAcquiredError(SignalProbe<Lock> probe) {
@@ -39,12 +39,12 @@ class WaitingTest {
   void waiterAcquiresAtNextRetryAfterRelease() {
     Lock holder = holdInOtherProcess(Duration.ofSeconds(10));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(EVERY_100_MS)));
-    env.pass(Duration.ofMillis(150));
+    env.advanceTime(Duration.ofMillis(150));
     env.get(holder.release());
 
-    env.pass(Duration.ofNanos(49_999_999));
+    env.advanceTime(Duration.ofNanos(49_999_999));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
     assertThat(waiter.value().isValid()).isTrue();
     assertThat(env.observed.events).containsExactly("waiting [a]", "acquired [a] attempts=3");
   }
@@ -54,9 +54,9 @@ class WaitingTest {
     holdInOtherProcess(Duration.ofSeconds(1));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
 
-    env.pass(Duration.ofMillis(1_000));
+    env.advanceTime(Duration.ofMillis(1_000));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
     assertThat(env.store.count(ACQUIRE)).isEqualTo(2);
   }
@@ -65,12 +65,12 @@ class WaitingTest {
   void waiterTracksExtendedTtlOfHolder() {
     Lock holder = holdInOtherProcess(Duration.ofSeconds(1));
     SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
-    env.pass(Duration.ofMillis(500));
+    env.advanceTime(Duration.ofMillis(500));
     env.run(holder.extend(Duration.ofSeconds(2)));
 
-    env.pass(Duration.ofMillis(2_000));
+    env.advanceTime(Duration.ofMillis(2_000));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
     assertThat(waiter.value().isValid()).isTrue();
     assertThat(env.store.count(ACQUIRE)).isEqualTo(3);
   }
@@ -81,9 +81,9 @@ class WaitingTest {
     SignalProbe<Lock> waiter =
         env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
 
-    env.pass(Duration.ofNanos(999_999_999));
+    env.advanceTime(Duration.ofNanos(999_999_999));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
     assertThat(notAcquiredError(waiter).waited()).isEqualTo(Duration.ofSeconds(1));
   }
 
@@ -91,10 +91,10 @@ class WaitingTest {
   void timedOutWaiterSendsNoFurtherAttempts() {
     holdInOtherProcess(Duration.ofDays(1));
     env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     long sent = env.store.count(ACQUIRE);
 
-    env.pass(Duration.ofHours(1));
+    env.advanceTime(Duration.ofHours(1));
 
     assertThat(env.store.count(ACQUIRE)).isEqualTo(sent);
     assertThat(env.run(env.locker.close()).end).isEqualTo(SignalType.ON_COMPLETE);
@@ -107,7 +107,7 @@ class WaitingTest {
         env.run(
             env.locker.acquire(
                 "a", OPTIONS.retry(EVERY_100_MS).waitAtMost(Duration.ofMillis(1_050))));
-    env.pass(Duration.ofMillis(1_050));
+    env.advanceTime(Duration.ofMillis(1_050));
 
     assertThat(notAcquiredError(waiter).attempts()).isEqualTo(11);
     assertThat(env.store.count(ACQUIRE)).isEqualTo(11);
@@ -122,7 +122,7 @@ class WaitingTest {
     SignalProbe<Lock> waiter =
         env.run(
             env.locker.acquire("a", OPTIONS.retry(EVERY_100_MS).waitAtMost(Duration.ofSeconds(2))));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(notAcquiredError(waiter).retryAfter()).contains(Duration.ofSeconds(8));
   }
@@ -131,7 +131,7 @@ class WaitingTest {
   void observerIsNotifiedOfWaitingOnce() {
     holdInOtherProcess(Duration.ofSeconds(10));
     env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.store.count(ACQUIRE)).isGreaterThan(2);
     assertThat(env.observed.count("waiting")).isEqualTo(1);
@@ -143,7 +143,7 @@ class WaitingTest {
     holdInOtherProcess(Duration.ofSeconds(5));
     SignalProbe<Lock> waiter =
         env.run(env.locker.acquire("a", LockOptions.of(Duration.ofSeconds(1))));
-    env.pass(Duration.ofMillis(5_001));
+    env.advanceTime(Duration.ofMillis(5_001));
 
     assertThat(env.get(waiter.value().ttl())).isEqualTo(Duration.ofSeconds(1));
   }
@@ -155,8 +155,8 @@ class WaitingTest {
     env.store.next(ACQUIRE, ScriptedStore.succeeds(), slow);
     SignalProbe<Lock> waiter =
         env.run(env.locker.acquire("a", OPTIONS.ttl(Duration.ofSeconds(2)).retry(ALMOST_NEVER)));
-    env.pass(Duration.ofMillis(5_001));
-    env.pass(Duration.ofMillis(200));
+    env.advanceTime(Duration.ofMillis(5_001));
+    env.advanceTime(Duration.ofMillis(200));
     slow.letThrough();
     env.time.advanceTime();
 
@@ -167,7 +167,7 @@ class WaitingTest {
   void observerReceivesWaitDuration() {
     holdInOtherProcess(Duration.ofSeconds(5));
     env.run(env.locker.acquire("a", OPTIONS.retry(ALMOST_NEVER)));
-    env.pass(Duration.ofMillis(5_001));
+    env.advanceTime(Duration.ofMillis(5_001));
 
     assertThat(env.observed.durations).containsExactly(Duration.ofMillis(5_001));
   }
@@ -182,10 +182,10 @@ class WaitingTest {
           .withLock("a", options, lock -> Mono.delay(Duration.ofMillis(100), env.time))
           .subscribe(any -> ends[0]++, e -> ends[1]++, () -> ends[2]++);
     }
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertThat(ends[0]).isGreaterThan(2).isEqualTo(ends[2]);
     assertThat(ends[0] + ends[1]).isCloseTo(50, within(0));
-    env.get(env.another().tryAcquire("a", OPTIONS));
+    env.get(env.otherLocker().tryAcquire("a", OPTIONS));
   }
 }

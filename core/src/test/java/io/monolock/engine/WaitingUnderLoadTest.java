@@ -63,7 +63,7 @@ class WaitingUnderLoadTest {
       long delay = random.nextLong(ofSeconds(seconds).toNanos());
       env.time.schedule(() -> call.accept(locker), delay, NANOSECONDS);
     }
-    env.pass(ofSeconds(seconds).minusNanos(1));
+    env.advanceTime(ofSeconds(seconds).minusNanos(1));
   }
 
   @ParameterizedTest
@@ -131,7 +131,7 @@ class WaitingUnderLoadTest {
           .subscribe(done -> served[instance]++, timeout -> {});
     }
 
-    env.pass(ofSeconds(3));
+    env.advanceTime(ofSeconds(3));
 
     int even = Arrays.stream(served).sum() / served.length;
     assertThat(Arrays.stream(served).min().orElseThrow()).isPositive().isGreaterThan(even * 3 / 4);
@@ -152,10 +152,10 @@ class WaitingUnderLoadTest {
     ReactiveLocker far = locker(100 + 500L * extraMillis);
 
     for (int i = 0; i < 5; i++) {
-      env.pass(ofMillis(333));
+      env.advanceTime(ofMillis(333));
       SignalProbe<String> result =
           env.run(far.withLock("a", OPTIONS.waitAtMost(ofMillis(400)), Mono.just("done")));
-      env.pass(ofMillis(500));
+      env.advanceTime(ofMillis(500));
       assertThat(result.value()).isEqualTo("done");
     }
   }
@@ -163,9 +163,9 @@ class WaitingUnderLoadTest {
   /** Returns a locker that has seen notifications work, and so queues for default locks. */
   private ReactiveLocker notifiedLocker() {
     ReactiveLocker locker = locker(100);
-    env.run(env.another().withLock("other", work(5)));
+    env.run(env.otherLocker().withLock("other", work(5)));
     env.run(locker.withLock("other", work(1)));
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
     return locker;
   }
 
@@ -173,19 +173,19 @@ class WaitingUnderLoadTest {
   @ValueSource(ints = {1, 3})
   void crashedWaitersDelayDefaultLockOnlyBriefly(int crashed) {
     ReactiveLocker locker = notifiedLocker();
-    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    Lock held = env.get(env.otherLocker().acquire("a", OPTIONS));
     LockStore fair = env.memory.in(new Mode(1, true));
     for (int i = 0; i < crashed; i++) {
       Turn turn = new Turn(ofSeconds(1), false);
       env.get(fair.acquire(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false, turn));
     }
     SignalProbe<Lock> waiter = env.run(locker.acquire("a", OPTIONS));
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
 
     env.get(held.release());
-    env.pass(ofMillis(100));
+    env.advanceTime(ofMillis(100));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(ofMillis(250L * crashed - 100));
+    env.advanceTime(ofMillis(250L * crashed - 100));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -194,17 +194,17 @@ class WaitingUnderLoadTest {
   void crashedWaiterDelaysLockerOnlyBrieflyAfterItsTimeSlice() {
     ReactiveLocker locker = locker(100);
     env.run(locker.withLock("a", OPTIONS, work(200)));
-    env.pass(ofMillis(10));
+    env.advanceTime(ofMillis(10));
     Turn turn = new Turn(Duration.ZERO, false);
     LockStore fair = env.memory.in(new Mode(1, true));
     env.get(fair.acquire(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false, turn));
-    env.pass(ofMillis(200));
+    env.advanceTime(ofMillis(200));
 
     SignalProbe<Lock> waiter =
         env.run(locker.acquire("a", OPTIONS.retry(Retry.fixedDelay(1, ofSeconds(60)))));
-    env.pass(ofMillis(100));
+    env.advanceTime(ofMillis(100));
     assertThat(waiter.isPending()).isTrue();
-    env.pass(ofMillis(155));
+    env.advanceTime(ofMillis(155));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -212,37 +212,37 @@ class WaitingUnderLoadTest {
   @Test
   void nestedDefaultLockDoesNotDeadlockWithFairWaitersForBothKeys() {
     ReactiveLocker locker = notifiedLocker();
-    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    Lock held = env.get(env.otherLocker().acquire("a", OPTIONS));
     env.run(locker.acquire("b", OPTIONS));
-    env.pass(ofMillis(1));
+    env.advanceTime(ofMillis(1));
     for (int i = 0; i < 2; i++) {
-      env.run(env.another().acquire(List.of("a", "b"), OPTIONS.fair(true)));
+      env.run(env.otherLocker().acquire(List.of("a", "b"), OPTIONS.fair(true)));
     }
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
     SignalProbe<Lock> inner = env.run(locker.acquire("a", OPTIONS));
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
 
     env.get(held.release());
-    env.pass(ofMillis(500));
+    env.advanceTime(ofMillis(500));
 
     assertThat(inner.value().isValid()).isTrue();
   }
 
   @Test
   void cancelledWriterPassesNoDeadlineToNextReader() {
-    Lock held = env.get(env.another().acquire("a", OPTIONS));
-    env.run(env.another().acquire("a", OPTIONS.fair(true)));
-    env.pass(ofMillis(20));
+    Lock held = env.get(env.otherLocker().acquire("a", OPTIONS));
+    env.run(env.otherLocker().acquire("a", OPTIONS.fair(true)));
+    env.advanceTime(ofMillis(20));
     SignalProbe<Lock> writer = env.run(env.locker.acquire("a", OPTIONS));
     env.run(env.locker.acquire("a", OPTIONS.shared(true)));
     for (int i = 0; i < 2; i++) {
       env.store.wakeUp("a");
-      env.pass(ofMillis(20));
+      env.advanceTime(ofMillis(20));
     }
     env.store.always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(1), env.time));
 
     env.cancel(writer);
-    env.pass(ofSeconds(1));
+    env.advanceTime(ofSeconds(1));
 
     assertThat(env.store.count(ACQUIRE)).isLessThan(20);
     assertThat(held.isValid()).isTrue();
@@ -259,22 +259,22 @@ class WaitingUnderLoadTest {
       }
     }
 
-    env.pass(ofSeconds(3));
+    env.advanceTime(ofSeconds(3));
 
     assertThat(Math.min(served[0], served[1])).isGreaterThan(Math.max(served[0], served[1]) / 2);
   }
 
   @Test
   void queuedDefaultWaiterBacksOffDuringStoreErrors() {
-    env.get(env.another().acquire("a", OPTIONS));
+    env.get(env.otherLocker().acquire("a", OPTIONS));
     env.run(env.locker.acquire("a", OPTIONS));
     for (int i = 0; i < 2; i++) {
       env.store.wakeUp("a");
-      env.pass(ofMillis(20));
+      env.advanceTime(ofMillis(20));
     }
     env.store.always(ACQUIRE, ScriptedStore.fails(Reason.SERVER_STATE, true));
 
-    env.pass(ofSeconds(5));
+    env.advanceTime(ofSeconds(5));
 
     assertThat(env.store.calls()).hasSizeLessThan(50);
   }
@@ -287,7 +287,7 @@ class WaitingUnderLoadTest {
     SignalProbe<Lock> first = env.run(env.locker.acquire("a", permits.metadata("first")));
     SignalProbe<Lock> second = env.run(env.locker.acquire("a", permits.metadata("second")));
 
-    env.pass(ofMillis(100));
+    env.advanceTime(ofMillis(100));
 
     assertThat(List.of(first, second)).noneMatch(SignalProbe::isPending);
     assertThat(env.store.count(ACQUIRE)).isLessThan(5);
@@ -299,10 +299,10 @@ class WaitingUnderLoadTest {
     for (int i = 0; i < 100; i++) {
       env.run(near.withLock("a", OPTIONS.token("%022d".formatted(i)), work(20)));
     }
-    env.pass(ofMillis(200));
+    env.advanceTime(ofMillis(200));
 
     SignalProbe<Lock> far = env.run(locker(5_000).acquire("a", OPTIONS));
-    env.pass(ofMillis(200));
+    env.advanceTime(ofMillis(200));
 
     assertThat(far.value().isValid()).isTrue();
   }
@@ -319,7 +319,7 @@ class WaitingUnderLoadTest {
 
     SignalProbe<String> far =
         env.run(locker(10_000).withLock("a", OPTIONS.waitAtMost(ofSeconds(60)), Mono.just("done")));
-    env.pass(ofMillis(6L * holdMillis));
+    env.advanceTime(ofMillis(6L * holdMillis));
 
     assertThat(far.value()).isEqualTo("done");
   }
@@ -329,10 +329,10 @@ class WaitingUnderLoadTest {
     ReactiveLocker locker = notifiedLocker();
     env.run(locker.acquire("b", OPTIONS));
     env.run(locker.acquire(List.of("a", "b"), OPTIONS.fair(true)));
-    env.pass(ofMillis(50));
+    env.advanceTime(ofMillis(50));
 
     SignalProbe<Lock> inner = env.run(locker.acquire("a", OPTIONS.token("x".repeat(22))));
-    env.pass(ofMillis(1));
+    env.advanceTime(ofMillis(1));
 
     assertThat(inner.value().isValid()).isTrue();
   }
@@ -351,10 +351,11 @@ class WaitingUnderLoadTest {
       env.run(yielding.withLock("a", fair, work(5).doOnNext(done -> served.add("earlier"))));
     }
     for (int i = 0; i < 25; i++) {
-      env.pass(ofMillis(1));
-      env.run(env.another().tryWithLock("a", fair, work(1).doOnNext(done -> served.add("later"))));
+      env.advanceTime(ofMillis(1));
+      env.run(
+          env.otherLocker().tryWithLock("a", fair, work(1).doOnNext(done -> served.add("later"))));
     }
-    env.pass(ofSeconds(1));
+    env.advanceTime(ofSeconds(1));
 
     assertThat(served).startsWith("earlier", "earlier", "earlier");
   }
@@ -364,12 +365,12 @@ class WaitingUnderLoadTest {
     ReactiveLocker locker = notifiedLocker();
     ReactiveLocker other = notifiedLocker();
     env.run(locker.withLock("a", OPTIONS, work(200)));
-    env.pass(ofMillis(10));
+    env.advanceTime(ofMillis(10));
     SignalProbe<Lock> local = env.run(locker.acquire("a", OPTIONS));
-    env.pass(ofMillis(150));
+    env.advanceTime(ofMillis(150));
     SignalProbe<Lock> remote = env.run(other.acquire("a", OPTIONS));
 
-    env.pass(ofMillis(100));
+    env.advanceTime(ofMillis(100));
 
     assertThat(remote.value().isValid()).isTrue();
     assertThat(local.isPending()).isTrue();
@@ -380,14 +381,14 @@ class WaitingUnderLoadTest {
     ReactiveLocker near = locker(100);
     ReactiveLocker far = notifiedLocker();
     SignalProbe<Lock> holder = env.run(near.acquire("a", OPTIONS));
-    env.pass(ofMillis(1));
+    env.advanceTime(ofMillis(1));
     SignalProbe<Lock> waiter = env.run(far.acquire("a", OPTIONS));
-    env.pass(ofMillis(400));
+    env.advanceTime(ofMillis(400));
 
     env.run(holder.value().release());
-    env.pass(Duration.ofNanos(1_000));
+    env.advanceTime(Duration.ofNanos(1_000));
     env.run(near.acquire("a", OPTIONS));
-    env.pass(ofMillis(10));
+    env.advanceTime(ofMillis(10));
 
     assertThat(waiter.value().isValid()).isTrue();
   }
@@ -395,16 +396,16 @@ class WaitingUnderLoadTest {
   @Test
   void freePermitsGoToOldestCallersAcrossProcesses() {
     LockOptions permits = OPTIONS.permits(2);
-    Lock writer = env.get(env.another().acquire("a", OPTIONS));
+    Lock writer = env.get(env.otherLocker().acquire("a", OPTIONS));
     ReactiveLocker far = locker(2_000);
     List<SignalProbe<Lock>> older =
         List.of(env.run(far.acquire("a", permits)), env.run(far.acquire("a", permits)));
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
     SignalProbe<Lock> younger = env.run(locker(100).acquire("a", permits));
-    env.pass(ofMillis(20));
+    env.advanceTime(ofMillis(20));
 
     env.get(writer.release());
-    env.pass(ofMillis(50));
+    env.advanceTime(ofMillis(50));
 
     assertThat(older).noneMatch(SignalProbe::isPending);
     assertThat(younger.isPending()).isTrue();
@@ -418,7 +419,7 @@ class WaitingUnderLoadTest {
         .forEach(millis -> env.run(locker.withLock("a", permits, work(millis))));
     SignalProbe<Lock> reader = env.run(locker.acquire("a", OPTIONS.shared(true)));
 
-    env.pass(ofMillis(7));
+    env.advanceTime(ofMillis(7));
 
     assertThat(reader.value().isValid()).isTrue();
   }
@@ -432,7 +433,7 @@ class WaitingUnderLoadTest {
     }
 
     SignalProbe<Lock> attempt = env.run(locker.tryAcquire("a", permits));
-    env.pass(ofMillis(1));
+    env.advanceTime(ofMillis(1));
 
     assertThat(attempt.value().isValid()).isTrue();
   }
@@ -440,19 +441,19 @@ class WaitingUnderLoadTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void spuriousWakeUpsCauseFewAttemptsAndDoNotHideRelease(boolean fair) {
-    Lock held = env.get(env.another().acquire("a", OPTIONS));
+    Lock held = env.get(env.otherLocker().acquire("a", OPTIONS));
     SignalProbe<Lock> waiter =
         env.run(
             env.locker.acquire("a", OPTIONS.fair(fair).retry(Retry.fixedDelay(1, ofSeconds(60)))));
     for (int i = 0; i < 5_000; i++) {
       env.store.wakeUp("a");
-      env.pass(ofMillis(1));
+      env.advanceTime(ofMillis(1));
     }
     assertThat(env.store.count(ACQUIRE)).isLessThan(64 + 5 * 20);
 
     env.get(held.release());
     env.store.wakeUp("a");
-    env.pass(ofMillis(64));
+    env.advanceTime(ofMillis(64));
 
     assertThat(waiter.value().isValid()).isTrue();
   }

@@ -38,7 +38,7 @@ class WarningsTest {
     env.run(lock.keepAlive());
     env.get(env.memory.forceRelease("a\nb"));
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(warnings())
         .singleElement()
@@ -56,7 +56,7 @@ class WarningsTest {
 
   @Test
   void forceReleaseIsLoggedOnlyIfKeyWasHeld() {
-    env.get(env.another().acquire("a", TTL));
+    env.get(env.otherLocker().acquire("a", TTL));
 
     env.get(env.locker.forceRelease("a"));
     env.get(env.locker.forceRelease("a"));
@@ -67,11 +67,11 @@ class WarningsTest {
   @Test
   void massLossIsSummarizedAndLoggingResumes() {
     IntStream.range(0, 100).forEach(i -> env.get(env.locker.acquire("key" + i, TTL)));
-    env.pass(TTL.plusSeconds(10));
+    env.advanceTime(TTL.plusSeconds(10));
     assertThat(warnings()).hasSize(21).last().asString().contains("Suppressed 80 more");
 
     env.get(env.locker.acquire("later", TTL));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(warnings()).last().asString().contains("[later]");
   }

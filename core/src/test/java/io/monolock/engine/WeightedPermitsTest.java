@@ -26,7 +26,7 @@ class WeightedPermitsTest extends InVirtualTime {
   private static final LockOptions TEN =
       LockOptions.of(Duration.ofSeconds(30)).permits(10).waitAtMost(Duration.ofMinutes(1));
 
-  private final ReactiveLocker locker = another();
+  private final ReactiveLocker locker = otherLocker();
 
   private int inUse;
   private int maxInUse;
@@ -82,13 +82,13 @@ class WeightedPermitsTest extends InVirtualTime {
 
   @Test
   void lighterLeaseIsNotHandedToHeavierWaiter() {
-    run(another().acquire("a", TEN.weight(8))).value();
-    Lock blocker = run(another().acquire("a", TEN.weight(2))).value();
+    run(otherLocker().acquire("a", TEN.weight(8))).value();
+    Lock blocker = run(otherLocker().acquire("a", TEN.weight(2))).value();
     var light = run(locker.acquire("a", TEN.weight(2)));
     var heavy = run(locker.acquire("a", TEN.weight(3)));
-    pass(Duration.ofMillis(1));
+    advanceTime(Duration.ofMillis(1));
     run(blocker.release());
-    pass(Duration.ofMillis(5));
+    advanceTime(Duration.ofMillis(5));
 
     run(light.value().release());
 
@@ -101,10 +101,10 @@ class WeightedPermitsTest extends InVirtualTime {
     for (int i = 0; i < 8; i++) {
       run(hold(locker, 1, 50 + 7L * i).repeat());
     }
-    pass(Duration.ofMillis(500));
+    advanceTime(Duration.ofMillis(500));
 
-    var large = run(hold(sameLocker ? locker : another(), 9, 1));
-    pass(Duration.ofMillis(150));
+    var large = run(hold(sameLocker ? locker : otherLocker(), 9, 1));
+    advanceTime(Duration.ofMillis(150));
 
     assertThat(large.error).isNull();
     assertThat(large.isPending()).isFalse();
@@ -114,7 +114,7 @@ class WeightedPermitsTest extends InVirtualTime {
   @Test
   void mixedWeightsOfSeveralLockersAllFinishWithinLimit() {
     Random random = new Random(1);
-    List<ReactiveLocker> lockers = List.of(locker, another(), another());
+    List<ReactiveLocker> lockers = List.of(locker, otherLocker(), otherLocker());
 
     var all =
         run(
@@ -122,7 +122,7 @@ class WeightedPermitsTest extends InVirtualTime {
                 .flatMap(
                     i -> hold(lockers.get(i % 3), 1 + random.nextInt(10), 1 + random.nextInt(20)),
                     300));
-    pass(Duration.ofSeconds(6));
+    advanceTime(Duration.ofSeconds(6));
 
     assertThat(all.error).isNull();
     assertThat(all.isPending()).isFalse();
@@ -134,10 +134,10 @@ class WeightedPermitsTest extends InVirtualTime {
   void attachCannotClaimMoreWeightThanTokenHolds() {
     String token = run(locker.acquire("a", TEN.weight(3))).value().token();
 
-    assertThat(run(another().attach(List.of("a"), token, TEN.weight(3))).value().weight())
+    assertThat(run(otherLocker().attach(List.of("a"), token, TEN.weight(3))).value().weight())
         .isEqualTo(3);
     assertThat(
-            run(another().attach(List.of("a"), token, TEN.weight(4)))
+            run(otherLocker().attach(List.of("a"), token, TEN.weight(4)))
                 .error(LockStoreException.class))
         .hasMessageContaining("cannot raise its weight");
   }

@@ -78,10 +78,10 @@ class WhileHeldTest {
   void lockIsRefreshedOnlyWhileBodyRuns() {
     env.run(lock.whileHeld(Mono.delay(Duration.ofMinutes(5), env.time)));
 
-    env.pass(Duration.ofMinutes(5));
+    env.advanceTime(Duration.ofMinutes(5));
     assertThat(lock.isValid()).isTrue();
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
     assertThat(lock.isValid()).isFalse();
   }
 
@@ -90,7 +90,7 @@ class WhileHeldTest {
     SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
     env.get(env.locker.forceRelease("a"));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
     assertThat(cancelled).isTrue();
@@ -160,7 +160,8 @@ class WhileHeldTest {
             callbacks.env.locker.withLock("b", notRefreshed, lock -> lock.whileHeld(endless)));
     callbacks.runAll(() -> {});
 
-    callbacks.env.pass(TTL.minusMillis(50)); // past the deadline, before the store frees the key
+    callbacks.env.advanceTime(
+        TTL.minusMillis(50)); // past the deadline, before the store frees the key
 
     assertReleasedOnlyAfterBodyIsCancelled(callbacks);
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
@@ -232,7 +233,7 @@ class WhileHeldTest {
     SignalProbe<String> probe = callbacks.env.run(callbacks.lock.whileHeldMany(source.asFlux()));
     source.tryEmitNext("in time");
 
-    callbacks.env.pass(TTL);
+    callbacks.env.advanceTime(TTL);
     source.tryEmitNext("too late");
 
     assertThat(probe.values).containsExactly("in time");
@@ -260,7 +261,7 @@ class WhileHeldTest {
     SignalProbe<String> probe = env.run(lock.whileHeld(endless));
 
     probe.cancel();
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(cancelled).isTrue();
     assertThat(lock.isValid()).isFalse();
@@ -277,11 +278,11 @@ class WhileHeldTest {
                 Mono.delay(Duration.ofMinutes(1), env.time).doOnNext(any -> done.add("b"))));
 
     probe.cancel();
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(done).containsExactly("b");
     assertThat(lock.isValid()).isTrue();
-    env.pass(TTL);
+    env.advanceTime(TTL);
     assertThat(lock.isValid()).isFalse();
   }
 
@@ -291,7 +292,7 @@ class WhileHeldTest {
     SignalProbe<String> second = env.run(lock.whileHeld(endless));
     first.cancel();
 
-    env.pass(TTL.multipliedBy(3));
+    env.advanceTime(TTL.multipliedBy(3));
     assertThat(second.isPending()).isTrue();
 
     env.get(lock.release());

@@ -132,7 +132,7 @@ class WithLockManyTest {
     body.next(1);
     env.get(env.locker.forceRelease("a"));
 
-    env.pass(TTL.dividedBy(3));
+    env.advanceTime(TTL.dividedBy(3));
 
     body.assertCancelled();
     assertThat(probe.error).isInstanceOf(LockLostException.class);

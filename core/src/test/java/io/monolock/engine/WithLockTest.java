@@ -68,7 +68,7 @@ class WithLockTest {
   void tryWithLockRefreshesLockWhileBodyRuns() {
     SignalProbe<String> probe =
         env.run(env.locker.tryWithLock("a", TTL, Mono.delay(TTL, env.time).thenReturn("late")));
-    env.pass(TTL.multipliedBy(2));
+    env.advanceTime(TTL.multipliedBy(2));
 
     assertThat(probe.value()).isEqualTo("late");
     assertThat(env.store.count(StoreOperation.EXTEND)).isPositive();
@@ -77,7 +77,7 @@ class WithLockTest {
 
   @Test
   void tryWithLockIsEmptyAndSkipsBodyIfKeyIsHeld() {
-    env.get(env.another().tryAcquire("a", TTL));
+    env.get(env.otherLocker().tryAcquire("a", TTL));
     AtomicBoolean ran = new AtomicBoolean();
 
     SignalProbe<Object> probe =
@@ -92,7 +92,7 @@ class WithLockTest {
 
   @Test
   void tryWithLockPropagatesNotAcquiredErrorFromBody() {
-    env.get(env.another().tryAcquire("b", TTL));
+    env.get(env.otherLocker().tryAcquire("b", TTL));
     LockOptions once = LockOptions.of(TTL).waitAtMost(Duration.ZERO);
 
     SignalProbe<Object> probe =
@@ -126,9 +126,9 @@ class WithLockTest {
     SignalProbe<String> probe =
         runWithLock(Mono.delay(Duration.ofMinutes(5), env.time).map(any -> "done"));
 
-    env.pass(Duration.ofMinutes(4));
+    env.advanceTime(Duration.ofMinutes(4));
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(probe.value()).isEqualTo("done");
     assertThat(env.isFree("a")).isTrue();
@@ -140,7 +140,7 @@ class WithLockTest {
     env.store.always(StoreOperation.RELEASE, failure);
     SignalProbe<String> probe = runWithLock(Mono.just("done"));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isEqualTo("done");
   }
@@ -152,7 +152,7 @@ class WithLockTest {
     env.store.always(StoreOperation.RELEASE, failure);
     SignalProbe<Object> probe = runWithLock(Mono.error(bodyError));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.error).isSameAs(bodyError).hasNoCause();
   }
@@ -161,10 +161,10 @@ class WithLockTest {
   void failedReleaseIsRetriedInBackground() {
     env.store.always(StoreOperation.RELEASE, fails(StoreProblem.Reason.UNAVAILABLE, true));
     runWithLock(Mono.just("done"));
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     env.store.heal(StoreOperation.RELEASE);
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(env.isFree("a")).isTrue();
     assertThat(env.observed.events).contains("released [a] wasOurs=true");
@@ -177,9 +177,9 @@ class WithLockTest {
     env.store.always(StoreOperation.RELEASE, neverReplies());
     SignalProbe<Object> probe = runWithLock(Mono.never().doOnCancel(() -> cancelled.set(true)));
 
-    env.pass(Duration.ofMillis(9_000 - 90 - 2).minusNanos(1));
+    env.advanceTime(Duration.ofMillis(9_000 - 90 - 2).minusNanos(1));
     assertThat(probe.isPending()).isTrue();
-    env.pass(Duration.ofNanos(1));
+    env.advanceTime(Duration.ofNanos(1));
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.UNREACHABLE);
     assertThat(cancelled).isTrue();
@@ -190,7 +190,7 @@ class WithLockTest {
     runWithLock(Mono.never());
     env.get(env.locker.forceRelease("a"));
 
-    env.pass(Duration.ofMinutes(2));
+    env.advanceTime(Duration.ofMinutes(2));
 
     assertThat(env.store.count(StoreOperation.EXTEND)).isEqualTo(1);
     assertThat(env.store.count(StoreOperation.RELEASE)).isEqualTo(1);
@@ -359,7 +359,7 @@ class WithLockTest {
                     subscriber ->
                         env.time.schedule(
                             () -> sendThrowingSubscription(subscriber), 1, TimeUnit.SECONDS)));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.error).hasMessage("requested");
     assertThat(env.isFree("a")).isTrue();
@@ -419,7 +419,7 @@ class WithLockTest {
                         .then(Mono.delay(Duration.ofMinutes(1), env.time))
                         .thenReturn("done")));
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(probe.value()).isEqualTo("done");
   }
@@ -476,7 +476,7 @@ class WithLockTest {
     List<StoreOperation> calls = env.store.calls();
 
     subscription.get().cancel();
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(env.store.calls()).isEqualTo(calls);
   }
@@ -522,7 +522,7 @@ class WithLockTest {
             });
     env.get(env.locker.forceRelease("a"));
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
   }
@@ -544,7 +544,7 @@ class WithLockTest {
                     .doOnNext(seen::add)
                     .delayElement(TTL.dividedBy(3), env.time))
             .contextWrite(context -> context.put("user", "ada")));
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(seen).containsExactly("ada", "ada", "ada", "ada");
   }

@@ -76,7 +76,7 @@ class BatchingTest extends RedisStoreTestBase {
 
     return result(
         Flux.range(0, CALLS)
-            .doFirst(() -> SharedTimer.now(allCallsMade::join))
+            .doFirst(() -> SharedTimer.execute(allCallsMade::join))
             .doFinally(signal -> allCallsMade.complete(null))
             .flatMapSequential(
                 i ->
@@ -84,7 +84,7 @@ class BatchingTest extends RedisStoreTestBase {
                         .cast(Object.class)
                         .onErrorResume(StoreFailure.class, e -> Mono.just(e.reason())))
             .collectList()
-            .subscribeOn(Schedulers.fromExecutor(connection::inLoop)));
+            .subscribeOn(Schedulers.fromExecutor(connection::runOnEventLoop)));
   }
 
   @Test

@@ -173,7 +173,7 @@ class CommandFlushingTest extends RedisStoreTestBase {
     for (int i = 0; i < rounds; i++) {
       Flux.fromArray(keys)
           .flatMap(key -> store.acquire(key, ALICE, "", LONG, false), keys.length)
-          .subscribeOn(Schedulers.fromExecutor(connection::inLoop))
+          .subscribeOn(Schedulers.fromExecutor(connection::runOnEventLoop))
           .blockLast(TIMEOUT);
     }
     assertThat(reads() - before).isLessThan(rounds * keys.length / 4);

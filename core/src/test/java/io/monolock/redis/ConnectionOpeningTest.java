@@ -296,7 +296,7 @@ class ConnectionOpeningTest {
             task -> new Thread(task).start());
 
     assertThat(calls).succeedsWithin(LIMIT);
-    get(SharedTimer.over(Duration.ofMillis(1)));
+    get(SharedTimer.delay(Duration.ofMillis(1)));
     credentials.tryEmitValue(RedisCredentials.just("default", "any")).orThrow();
     assertThat(calls.join())
         .allSatisfy(call -> assertThat(call).succeedsWithin(LIMIT).isEqualTo(Duration.ZERO));

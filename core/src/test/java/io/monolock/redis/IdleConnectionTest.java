@@ -47,7 +47,7 @@ class IdleConnectionTest {
       lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(firewall.uri())));
 
   private PipelinedConnection connection() {
-    return get(store.topology.primaries().next().flatMap(Commands::opened));
+    return get(store.topology.primaries().next().flatMap(Commands::whenReady));
   }
 
   @Test
@@ -127,7 +127,7 @@ class IdleConnectionTest {
       keepAlive.tick();
       // Replies arrive in order; this one bypasses the connection's record of activity.
       RedisFuture<Long> barrier = connection.lettuce.async().dbsize();
-      connection.inLoop(connection.lettuce::flushCommands);
+      connection.runOnEventLoop(connection.lettuce::flushCommands);
       assertThat(barrier.toCompletableFuture()).succeedsWithin(LIMIT);
     }
 

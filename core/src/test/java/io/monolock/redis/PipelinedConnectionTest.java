@@ -10,8 +10,8 @@ import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.ScriptCall;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.Race;
@@ -90,11 +90,11 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
   }
 
   private void send() {
-    link.ask(Mono.never(), new BaseSubscriber<>() {});
+    link.sendReactive(Mono.never(), new BaseSubscriber<>() {});
   }
 
   private void receiveReply() throws InterruptedException {
-    loop.submit(link::answered).await();
+    loop.submit(link::onCallCompleted).await();
   }
 
   /** Sends calls from the event loop, as reply handlers do, and waits for the flush. */
@@ -111,7 +111,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
 
   @BeforeEach
   void makeReady() throws InterruptedException {
-    loop.submit(link::ready).await();
+    loop.submit(link::markReady).await();
   }
 
   @Test
@@ -184,15 +184,15 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
         () -> {
           CompletableFuture<PipelinedConnection> opening = new CompletableFuture<>();
           ReconnectingConnection shared = new ReconnectingConnection(attempt -> opening);
-          Awaited<PipelinedConnection> awaited = shared.awaited();
+          OrderedFuture<PipelinedConnection> awaited = shared.connect();
           return Race.between(
                   () -> opening.complete(pipelined()),
                   () -> {
                     while (!awaited.isDone()) {
-                      shared.awaited();
+                      shared.connect();
                     }
                   })
-              .thenCheck(() -> assertThat(shared.awaited()).isSameAs(awaited));
+              .thenCheck(() -> assertThat(shared.connect()).isSameAs(awaited));
         });
   }
 

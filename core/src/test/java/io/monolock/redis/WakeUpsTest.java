@@ -467,8 +467,8 @@ class WakeUpsTest extends RedisStoreTestBase {
 
     for (int i = 0; i < 200; i++) {
       int before = notified.get();
-      tracking.usable();
-      tracking.lost();
+      tracking.onReady();
+      tracking.onLost();
       assertThat(notified).hasValueGreaterThan(before);
     }
     waiter.dispose();
@@ -543,7 +543,7 @@ class WakeUpsTest extends RedisStoreTestBase {
         };
     WakeUps wakeUps = new WakeUps();
     RedisNode node = new RedisNode(down, wakeUps, key -> false);
-    Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::openWait).subscribe();
+    Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::ensureTracking).subscribe();
 
     await().during(Duration.ofSeconds(2)).until(() -> opened.get() == 1);
     waiter.dispose();

@@ -28,7 +28,7 @@ public abstract class InVirtualTime {
   }
 
   /** Creates another locker on the same store, which acts like a separate process. */
-  public final ReactiveLocker another() {
+  public final ReactiveLocker otherLocker() {
     return builder(memory).build();
   }
 
@@ -52,7 +52,7 @@ public abstract class InVirtualTime {
   }
 
   /** Advances virtual time and runs the tasks that become due. */
-  public final void pass(Duration duration) {
+  public final void advanceTime(Duration duration) {
     time.advanceTimeBy(duration);
   }
 

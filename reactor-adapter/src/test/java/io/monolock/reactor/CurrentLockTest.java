@@ -87,7 +87,7 @@ class CurrentLockTest {
             });
     env.run(detached.transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
 
-    env.pass(Duration.ofSeconds(9));
+    env.advanceTime(Duration.ofSeconds(9));
 
     assertThat(this.detached.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
   }
@@ -102,7 +102,7 @@ class CurrentLockTest {
             .flatMap(Lock::release)
             .then(CurrentLock.require("a"))
             .map(Lock::isValid)
-            .transformDeferred(locked(env.another(), "a", shared));
+            .transformDeferred(locked(env.otherLocker(), "a", shared));
 
     SignalProbe<Boolean> probe = env.run(nested.transformDeferred(locked(env.locker, "a", shared)));
 

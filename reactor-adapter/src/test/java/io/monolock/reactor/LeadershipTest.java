@@ -66,11 +66,11 @@ class LeadershipTest {
     ReactiveLocker wrapped = ReentrantLocker.wrap(env.locker);
     Leadership resigning = newLeadership(wrapped);
     SignalProbe<Long> leader = env.run(resigning.whileLeader(ticks()));
-    Leadership other = newLeadership(env.another());
+    Leadership other = newLeadership(env.otherLocker());
     env.run(other.whileLeader(ticks()));
 
     wrapped.announceShutdown();
-    env.pass(Duration.ofMillis(10));
+    env.advanceTime(Duration.ofMillis(10));
 
     assertThat(leader.error).isInstanceOf(LockerClosedException.class);
     assertThat(other.isLeader()).isTrue();
@@ -82,10 +82,10 @@ class LeadershipTest {
   @Test
   void workRunsOnlyOnLeader() {
     SignalProbe<Long> first = env.run(leadership.whileLeader(ticks()));
-    Leadership other = newLeadership(env.another());
+    Leadership other = newLeadership(env.otherLocker());
     SignalProbe<Long> second = env.run(other.whileLeader(ticks()));
 
-    env.pass(Duration.ofMinutes(5));
+    env.advanceTime(Duration.ofMinutes(5));
 
     assertThat(first.values).hasSize(300);
     assertThat(second.values).isEmpty();
@@ -96,10 +96,10 @@ class LeadershipTest {
   @Test
   void anotherInstanceTakesOverWhenLeaderCancels() {
     SignalProbe<Long> first = env.run(leadership.whileLeader(ticks()));
-    SignalProbe<Long> second = env.run(newLeadership(env.another()).whileLeader(ticks()));
+    SignalProbe<Long> second = env.run(newLeadership(env.otherLocker()).whileLeader(ticks()));
 
     env.cancel(first);
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(second.values).isNotEmpty();
     assertThat(workEvents).containsExactly("begun", "cancelled", "begun");
@@ -107,25 +107,25 @@ class LeadershipTest {
 
   @Test
   void anotherInstanceTakesOverWhenDeadLeaderLockExpires() {
-    env.run(env.another().acquire("leader", OPTIONS)); // never refreshed
+    env.run(env.otherLocker().acquire("leader", OPTIONS)); // never refreshed
     SignalProbe<Long> second = env.run(leadership.whileLeader(ticks()));
 
-    env.pass(Duration.ofSeconds(11));
+    env.advanceTime(Duration.ofSeconds(11));
 
     assertThat(second.values).isNotEmpty();
   }
 
   @Test
   void candidateWaitsBeyondWaitAtMost() {
-    Lock otherHolder = env.run(env.another().acquire("leader", OPTIONS)).value();
+    Lock otherHolder = env.run(env.otherLocker().acquire("leader", OPTIONS)).value();
     env.run(otherHolder.keepAlive());
     SignalProbe<Long> probe =
         env.run(newLeadership(env.locker, OPTIONS.waitAtMost(Duration.ZERO)).whileLeader(ticks()));
 
-    env.pass(Duration.ofHours(2));
+    env.advanceTime(Duration.ofHours(2));
     assertThat(probe.end).isNull();
     env.run(otherHolder.release());
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(probe.values).isNotEmpty();
   }
@@ -150,12 +150,12 @@ class LeadershipTest {
 
   @Test
   void failureToAcquireAnotherLockInWorkIsPropagated() {
-    env.run(env.another().acquire("other", OPTIONS));
+    env.run(env.otherLocker().acquire("other", OPTIONS));
     Mono<String> inner =
         env.locker.withLock("other", OPTIONS.waitAtMost(SECOND), lock -> Mono.just("inner"));
 
     SignalProbe<String> probe = env.run(leadership.whileLeader(inner.flux()));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.error(LockNotAcquiredException.class).keys()).containsExactly("other");
   }
@@ -167,7 +167,7 @@ class LeadershipTest {
     Flux<Long> failing = ticks().take(elements).concatWith(Mono.error(fatal));
 
     SignalProbe<Long> probe = env.run(leadership.whileLeader(failing));
-    env.pass(SECOND.multipliedBy(elements));
+    env.advanceTime(SECOND.multipliedBy(elements));
 
     assertThat(probe.values).hasSize(elements);
     assertThat(probe.error).isSameAs(fatal);
@@ -185,15 +185,15 @@ class LeadershipTest {
   @Test
   void lossCancelsWorkAndReacquisitionRestartsIt() {
     SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     env.memory.forceRelease("leader").block();
-    Lock other = env.run(env.another().acquire("leader", OPTIONS)).value();
-    env.pass(Duration.ofSeconds(4));
+    Lock other = env.run(env.otherLocker().acquire("leader", OPTIONS)).value();
+    env.advanceTime(Duration.ofSeconds(4));
     assertThat(workEvents).containsExactly("begun", "cancelled");
     assertThat(leadership.isLeader()).isFalse();
     env.run(other.release());
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(workEvents).containsExactly("begun", "cancelled", "begun");
     assertThat(leadership.isLeader()).isTrue();
@@ -215,7 +215,7 @@ class LeadershipTest {
                   lock.release().subscribe(any -> {}, Throwable::printStackTrace);
                   return Flux.error(loss);
                 }));
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(probe.end).isNull();
     assertThat(workEvents.size()).isGreaterThan(1);
@@ -233,16 +233,16 @@ class LeadershipTest {
 
   @Test
   void candidateKeepsPositionInWaitQueue() {
-    Lock otherHolder = env.run(env.another().acquire("leader", OPTIONS)).value();
+    Lock otherHolder = env.run(env.otherLocker().acquire("leader", OPTIONS)).value();
     env.run(otherHolder.keepAlive());
     Leadership first = newLeadership(env.locker, OPTIONS.waitAtMost(Duration.ZERO));
     env.run(first.whileLeader(ticks()));
     SignalProbe<Lock> second =
         env.run(env.locker.acquire("leader", OPTIONS.waitAtMost(Duration.ofMinutes(10))));
 
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
     env.run(otherHolder.release());
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(first.isLeader()).isTrue();
     assertThat(second.values).isEmpty();
@@ -253,10 +253,10 @@ class LeadershipTest {
     Flux<Long> resigning =
         ticks().concatMap(tick -> CurrentLock.get().flatMap(Lock::release).thenReturn(tick));
     SignalProbe<Long> probe = env.run(leadership.whileLeader(resigning));
-    Leadership other = newLeadership(env.another());
+    Leadership other = newLeadership(env.otherLocker());
     env.run(other.whileLeader(Flux.never()));
 
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(other.isLeader()).isTrue();
     assertThat(leadership.isLeader()).isFalse();
@@ -277,7 +277,7 @@ class LeadershipTest {
     List<Status> statuses = recordStatuses(leadership);
     SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
     env.memory.forceRelease("leader").block();
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
     env.cancel(probe);
 
     assertThat(statuses)
@@ -297,7 +297,7 @@ class LeadershipTest {
     env.run(leadership.whileLeader(ticks()));
     env.memory.forceRelease("leader").block();
 
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(changes.get(3).status()).isEqualTo(Status.WAITING);
     assertThat(changes.get(3).reason()).get().isInstanceOf(LockLostException.class);
@@ -305,11 +305,11 @@ class LeadershipTest {
 
   @Test
   void cancelledCandidateReturnsToIdleWithoutRunningWork() {
-    env.run(env.another().acquire("leader", OPTIONS));
+    env.run(env.otherLocker().acquire("leader", OPTIONS));
     List<Status> statuses = recordStatuses(leadership);
 
     env.cancel(env.run(leadership.whileLeader(ticks())));
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(statuses).containsExactly(Status.IDLE, Status.WAITING, Status.IDLE);
     assertThat(workEvents).isEmpty();
@@ -323,13 +323,13 @@ class LeadershipTest {
     leadership.changes().subscribe(changes::add, Throwable::printStackTrace);
     SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 
-    env.pass(Duration.ofMinutes(10));
+    env.advanceTime(Duration.ofMinutes(10));
     assertThat(probe.end).isNull();
     assertThat(changes.stream().map(Change::status))
         .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED);
     assertThat(changes.get(2).reason()).get().isInstanceOf(LockStoreException.class);
     env.store.failure = null;
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(probe.values).isNotEmpty();
     assertThat(changes).hasSize(4);
@@ -341,9 +341,9 @@ class LeadershipTest {
       env.run(leadership.whileLeader(ticks()));
       for (int outage = 0; outage < 2; outage++) {
         env.store.failure = UNAVAILABLE;
-        env.pass(Duration.ofMinutes(10));
+        env.advanceTime(Duration.ofMinutes(10));
         env.store.failure = null;
-        env.pass(Duration.ofMinutes(1));
+        env.advanceTime(Duration.ofMinutes(1));
       }
 
       assertThat(log.lines("WARN").stream().filter(line -> line.contains("Leadership"))).hasSize(2);
@@ -355,11 +355,11 @@ class LeadershipTest {
     env.store.failure = UNAVAILABLE;
     List<Status> statuses = recordStatuses(leadership);
     env.run(leadership.whileLeader(ticks()));
-    env.pass(Duration.ofSeconds(5));
-    env.run(env.run(env.another().acquire("leader", OPTIONS)).value().keepAlive());
+    env.advanceTime(Duration.ofSeconds(5));
+    env.run(env.run(env.otherLocker().acquire("leader", OPTIONS)).value().keepAlive());
 
     env.store.failure = null;
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(statuses)
         .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED, Status.WAITING);
@@ -373,7 +373,7 @@ class LeadershipTest {
     LockOptions options = givesUp ? OPTIONS.retry(Retry.max(0)) : OPTIONS;
 
     SignalProbe<Long> probe = env.run(newLeadership(env.locker, options).whileLeader(ticks()));
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     assertThat(env.store.calls("acquire")).hasSizeBetween(10, 150);
     assertThat(probe.end).isNull();
@@ -385,10 +385,10 @@ class LeadershipTest {
     List<Status> statuses = recordStatuses(leadership);
 
     env.store.failure = UNAVAILABLE;
-    env.pass(Duration.ofSeconds(20));
+    env.advanceTime(Duration.ofSeconds(20));
     assertThat(workEvents).containsExactly("begun", "cancelled");
     env.store.failure = null;
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertThat(statuses)
         .containsExactly(Status.LEADING, Status.WAITING, Status.TROUBLED, Status.LEADING);
@@ -409,7 +409,7 @@ class LeadershipTest {
     SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 
     env.run(env.locker.close());
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     probe.error(LockerClosedException.class);
     assertThat(workEvents).containsExactly("begun", "cancelled");
@@ -431,7 +431,7 @@ class LeadershipTest {
     Flux<Integer> once = Flux.just(1).delayElements(SECOND, env.time);
     SignalProbe<Integer> probe = env.run(leadership.whileLeader(once).repeat(2));
 
-    env.pass(Duration.ofSeconds(3));
+    env.advanceTime(Duration.ofSeconds(3));
 
     assertThat(probe.values).containsExactly(1, 1, 1);
     assertThat(probe.error).isNull();

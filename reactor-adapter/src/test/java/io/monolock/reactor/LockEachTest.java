@@ -76,7 +76,7 @@ class LockEachTest {
 
     assertThat(started).containsExactly("a1", "b1", "c1");
     assertThat(env.isFree("c")).isFalse();
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.values).containsExactlyInAnyOrder("a1", "b1", "c1");
     assertThat(probe.end).isNotNull();
@@ -88,9 +88,9 @@ class LockEachTest {
     SignalProbe<String> probe = env.run(lockEachWord(Flux.just("a1", "a2", "b1", "a3"), 8));
 
     assertThat(started).containsExactly("a1", "b1");
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
     assertThat(started).containsExactly("a1", "b1", "a2");
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(started).containsExactly("a1", "b1", "a2", "a3");
     assertThat(probe.values).containsExactlyInAnyOrder("a1", "b1", "a2", "a3");
@@ -101,7 +101,7 @@ class LockEachTest {
     env.run(lockEachWord(Flux.just("a1", "a2", "a3"), 8));
 
     assertThat(env.store.calls).containsExactly("acquire [a]");
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(env.store.calls).containsExactly("acquire [a]", "release [a]", "acquire [a]");
   }
@@ -111,9 +111,9 @@ class LockEachTest {
     env.run(lockEachWord(Flux.just("a1", "b1", "c1", "d1", "e1"), 2));
 
     assertThat(started).containsExactly("a1", "b1");
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
     assertThat(started).containsExactly("a1", "b1", "c1", "d1");
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(started).hasSize(5);
   }
@@ -153,7 +153,7 @@ class LockEachTest {
   void completionNeedsNoExtraDemand() {
     SignalProbe<String> probe = env.run(lockEachWord(Flux.just("a1", "a2"), 8), 2);
 
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(probe.values).containsExactly("a1", "a2");
     assertThat(probe.end).isNotNull();
@@ -166,7 +166,7 @@ class LockEachTest {
 
     env.run(lockEachWord(many, 3), 0);
     assertThat(requested).hasValue(3 + 32);
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(requested).hasValue(3 + 32); // the first result has not been emitted yet
   }
@@ -178,7 +178,7 @@ class LockEachTest {
 
     env.run(lockEachWord(many, 100));
     assertThat(requested).hasValue(100 + 100);
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(requested).hasValue(100 + 100 + 2);
   }
@@ -213,7 +213,7 @@ class LockEachTest {
                     env.locker, LockEachTest::key, OPTIONS, word -> slow(word).then(none()), 8));
     SignalProbe<String> probe = env.run(results);
 
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(started).containsExactly("a1", "a2");
     assertThat(probe.end).isNotNull();
@@ -241,7 +241,7 @@ class LockEachTest {
     words.next("a1", "a2", "b1");
     env.time.advanceTime();
 
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.error).isSameAs(failure);
     words.assertCancelled();
@@ -267,7 +267,7 @@ class LockEachTest {
 
   @Test
   void acquisitionFailureTerminatesAndReleasesAllLocks() {
-    env.run(env.another().acquire("b", OPTIONS));
+    env.run(env.otherLocker().acquire("b", OPTIONS));
     Flux<String> results =
         Flux.just("a1", "b1")
             .transform(
@@ -297,7 +297,7 @@ class LockEachTest {
                     8));
     SignalProbe<String> probe = env.run(results);
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     probe.error(LockLostException.class);
   }
@@ -316,7 +316,7 @@ class LockEachTest {
     words.assertCancelled();
     assertThat(env.isFree("a")).isTrue();
     assertThat(env.isFree("b")).isTrue();
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
     assertThat(started).containsExactly("a1", "b1");
     assertThat(discarded).containsExactly("a2");
   }
@@ -326,7 +326,7 @@ class LockEachTest {
     List<Object> discarded = new ArrayList<>();
     SignalProbe<String> probe =
         env.run(lockEachWord(Flux.just("a1"), 8).doOnDiscard(String.class, discarded::add), 0);
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     env.cancel(probe);
 
@@ -424,7 +424,7 @@ class LockEachTest {
     SignalProbe<String> first = env.run(results);
     env.cancel(first);
     SignalProbe<String> second = env.run(results);
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(first.values).isEmpty();
     assertThat(second.value()).isEqualTo("a1");

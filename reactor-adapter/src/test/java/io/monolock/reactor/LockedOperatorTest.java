@@ -39,7 +39,7 @@ class LockedOperatorTest {
                 .map(value -> env.isFree("a")));
 
     assertThat(env.isFree("a")).isFalse();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isTrue();
   }
@@ -52,10 +52,10 @@ class LockedOperatorTest {
                 .take(2)
                 .transformDeferred(locked(env.locker, List.of("a", "b"), OPTIONS)));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(probe.values).containsExactly(0L);
     assertThat(env.isFree("b")).isFalse();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.values).containsExactly(0L, 1L);
     assertThat(probe.end).isNotNull();
@@ -76,7 +76,7 @@ class LockedOperatorTest {
   void noCommandIsSentBeforeSubscription() {
     Mono<String> unused = slow("done").transformDeferred(locked(env.locker, List.of("a"), TTL));
 
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(env.store.calls).isEmpty();
   }
@@ -87,23 +87,23 @@ class LockedOperatorTest {
 
     SignalProbe<String> first = env.run(work);
     SignalProbe<String> second = env.run(work);
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(second.values).isEmpty();
-    env.pass(Duration.ofSeconds(2));
+    env.advanceTime(Duration.ofSeconds(2));
 
     assertThat(first.value()).isEqualTo(second.value());
   }
 
   @Test
   void sourceIsNotSubscribedWhenLockIsBusy() {
-    env.run(env.another().acquire("a", OPTIONS));
+    env.run(env.otherLocker().acquire("a", OPTIONS));
 
     SignalProbe<Object> probe =
         env.run(
             Mono.error(new AssertionError("subscribed"))
                 .transformDeferred(
                     locked(env.locker, "a", OPTIONS.waitAtMost(Duration.ofSeconds(1)))));
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     probe.error(LockNotAcquiredException.class);
   }
@@ -114,7 +114,7 @@ class LockedOperatorTest {
         env.run(
             Flux.never().transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).keys()).containsExactly("a");
   }

@@ -27,7 +27,7 @@ class ManualScopeTest {
 
   @Test
   void scopeAbortsIfLockExpiredBeforeOpening() {
-    env.pass(Duration.ofMinutes(1));
+    env.advanceTime(Duration.ofMinutes(1));
 
     ManualScope scope = open(lock);
 
@@ -69,7 +69,7 @@ class ManualScopeTest {
                 Proxy.newProxyInstance(
                     Lock.class.getClassLoader(), new Class<?>[] {Lock.class}, forward));
 
-    env.pass(Duration.ofMinutes(5));
+    env.advanceTime(Duration.ofMinutes(5));
     assertThat(scope.isHeld()).isTrue();
 
     assertThat(env.run(scope.close()).error).isNull();

@@ -106,7 +106,7 @@ class NestedLockTest {
     assertThat(lock.remaining()).isEqualTo(outer.remaining()).isPositive();
     assertThat(lock.isValid()).isTrue();
     assertThat(env.run(lock.ttl()).value()).isEqualTo(Duration.ofSeconds(5));
-    env.pass(Duration.ofSeconds(5));
+    env.advanceTime(Duration.ofSeconds(5));
 
     assertThat(lock.isValid()).isFalse();
     assertThat(lock.remaining()).isZero();
@@ -200,7 +200,7 @@ class NestedLockTest {
                     .thenReturn("to its end"));
     SignalProbe<String> probe = env.run(locker.withLock("a", OPTIONS, lock -> inner));
 
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(probe.value()).isEqualTo("to its end");
   }

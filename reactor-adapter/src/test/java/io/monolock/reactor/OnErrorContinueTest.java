@@ -30,7 +30,7 @@ class OnErrorContinueTest {
         created,
         call -> {
           var probe = env.run(call);
-          env.pass(Duration.ofMinutes(1));
+          env.advanceTime(Duration.ofMinutes(1));
           return probe;
         });
   }

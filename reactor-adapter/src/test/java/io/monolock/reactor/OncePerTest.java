@@ -48,7 +48,7 @@ class OncePerTest {
             .doOnNext(runs::add)
             .delayElement(Duration.ofSeconds(2), env.time);
     for (int instance = 0; instance < 3; instance++) {
-      Leadership leadership = newLeadership(env.another());
+      Leadership leadership = newLeadership(env.otherLocker());
       int skew = random.nextInt(skewMillis + 1);
       for (int period = 0; period < periods; period++) {
         long at = period * PERIOD.toMillis() + skew + random.nextInt(skewMillis / 4 + 1);
@@ -58,7 +58,7 @@ class OncePerTest {
       }
     }
 
-    env.pass(PERIOD.multipliedBy(periods));
+    env.advanceTime(PERIOD.multipliedBy(periods));
 
     assertThat(runs).hasSize(periods);
     assertThat(runs.stream().map(at -> at / PERIOD.toMillis())).doesNotHaveDuplicates();
@@ -69,7 +69,8 @@ class OncePerTest {
     SignalProbe<String> first = env.run(nightly.oncePer(PERIOD, Mono.just("done")));
     SignalProbe<String> second =
         env.run(
-            newLeadership(env.another()).oncePer(PERIOD, Mono.error(new AssertionError("ran"))));
+            newLeadership(env.otherLocker())
+                .oncePer(PERIOD, Mono.error(new AssertionError("ran"))));
 
     assertThat(first.value()).isEqualTo("done");
     assertThat(second.values).isEmpty();
@@ -80,9 +81,9 @@ class OncePerTest {
   void keyStaysLockedForHalfOfPeriod() {
     env.run(nightly.oncePer(PERIOD, Mono.just("done")));
 
-    env.pass(Duration.ofMillis(29_999));
+    env.advanceTime(Duration.ofMillis(29_999));
     assertThat(env.isFree("nightly")).isFalse();
-    env.pass(Duration.ofMillis(1));
+    env.advanceTime(Duration.ofMillis(1));
 
     assertThat(env.isFree("nightly")).isTrue();
   }
@@ -93,9 +94,9 @@ class OncePerTest {
         Leadership.of(env.locker, "nightly", OPTIONS.holdAtLeast(Duration.ofSeconds(50)));
     env.run(leadership.oncePer(PERIOD, Mono.just("done")));
 
-    env.pass(Duration.ofSeconds(49));
+    env.advanceTime(Duration.ofSeconds(49));
     assertThat(env.isFree("nightly")).isFalse();
-    env.pass(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(env.isFree("nightly")).isTrue();
   }
@@ -104,9 +105,9 @@ class OncePerTest {
   void longRunningJobKeepsLock() {
     env.run(nightly.oncePer(PERIOD, Mono.delay(PERIOD.multipliedBy(3), env.time)));
 
-    env.pass(PERIOD.multipliedBy(2));
+    env.advanceTime(PERIOD.multipliedBy(2));
     assertThat(env.isFree("nightly")).isFalse();
-    env.pass(PERIOD);
+    env.advanceTime(PERIOD);
 
     assertThat(env.isFree("nightly")).isTrue();
   }
@@ -121,7 +122,7 @@ class OncePerTest {
 
   @Test
   void innerLockFailureIsPropagated() {
-    env.run(env.another().acquire("other", OPTIONS));
+    env.run(env.otherLocker().acquire("other", OPTIONS));
     Mono<String> job =
         env.locker.withLock(
             "other", OPTIONS.waitAtMost(Duration.ZERO), lock -> Mono.just("unreachable"));

@@ -131,7 +131,7 @@ class ReentrantLockerTest {
 
   @Test
   void tryWithLockReentersHeldKeyAndIsEmptyIfMissingKeyIsBusy() {
-    Lock foreign = env.run(env.another().tryAcquire("b", TTL)).value();
+    Lock foreign = env.run(env.otherLocker().tryAcquire("b", TTL)).value();
     Mono<String> entered = locker.tryWithLock("a", TTL, Mono.just("entered"));
     Mono<String> busy = locker.tryWithLock(List.of("a", "b"), OPTIONS, lock -> Mono.just("both"));
 
@@ -140,7 +140,7 @@ class ReentrantLockerTest {
 
     env.run(foreign.release());
     assertThat(runInScope("a", busy.defaultIfEmpty("busy")).value()).isEqualTo("both");
-    assertThat(env.run(env.another().tryAcquire(List.of("a", "b"), OPTIONS)).value().isValid())
+    assertThat(env.run(env.otherLocker().tryAcquire(List.of("a", "b"), OPTIONS)).value().isValid())
         .isTrue();
   }
 
@@ -229,7 +229,7 @@ class ReentrantLockerTest {
     Mono<String> branch = locker.withLock("a", TTL, slow("done"));
 
     SignalProbe<List<String>> probe = runInScope("a", Flux.merge(branch, branch).collectList());
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.value()).containsExactly("done", "done");
   }
@@ -281,7 +281,7 @@ class ReentrantLockerTest {
                 OPTIONS.autoRefresh(false),
                 lock -> locker.withLock(List.of("a", "b"), TTL, Mono.never())));
 
-    env.pass(TTL);
+    env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.EXPIRED);
     assertThat(env.isFree("b")).isTrue();
@@ -289,7 +289,7 @@ class ReentrantLockerTest {
 
   @Test
   void innerBodyDoesNotRunIfOuterLockIsReleasedWhileWaiting() {
-    Lock elsewhere = env.run(env.another().acquire("b", OPTIONS)).value();
+    Lock elsewhere = env.run(env.otherLocker().acquire("b", OPTIONS)).value();
     List<String> ran = new ArrayList<>();
     Mono<String> inner =
         locker.withLock(List.of("a", "b"), TTL, Mono.fromSupplier(() -> "ran").doOnNext(ran::add));
@@ -299,7 +299,7 @@ class ReentrantLockerTest {
                 "a", OPTIONS, lock -> Mono.zip(inner, lock.release(), (one, two) -> one)));
 
     env.run(elsewhere.release());
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.RELEASED);
     assertThat(ran).isEmpty();
@@ -313,7 +313,7 @@ class ReentrantLockerTest {
 
     env.run(locker.withLock("a", OPTIONS, lock -> inner.onErrorComplete().then(Mono.never())));
     assertThat(env.isFree("b")).isFalse();
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(env.isFree("b")).isTrue();
     assertThat(env.isFree("a")).isFalse();
@@ -327,7 +327,7 @@ class ReentrantLockerTest {
         locker.withLock(List.of("a", "b"), TTL, body).timeout(SECOND, env.time).onErrorComplete();
 
     env.run(locker.withLock("a", OPTIONS.finishOnCancel(true), lock -> inner.then(Mono.never())));
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(freeWhenCancelled).isFalse();
     assertThat(env.isFree("b")).isTrue();
@@ -366,7 +366,7 @@ class ReentrantLockerTest {
         Mono<Object> innermost = locker.withLock(keys, TTL, Mono.never());
         Mono<Object> inner = locker.withLock(List.of("a", "b"), TTL, innermost);
         env.cancel(runInScope("a", inner));
-        env.pass(SECOND);
+        env.advanceTime(SECOND);
       }
       assertThat(log.lines("WARN")).isEmpty();
     }
@@ -382,7 +382,7 @@ class ReentrantLockerTest {
     SignalProbe<Object> probe = runInScope("a", inner);
 
     env.cancel(probe);
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(env.isFree("a")).isTrue();
     assertThat(env.isFree("b")).isTrue();
@@ -398,7 +398,7 @@ class ReentrantLockerTest {
 
     env.cancel(probe);
     assertThat(env.isFree("a")).isFalse();
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(ran).containsExactly("inner");
     assertThat(env.isFree("a")).isTrue();
@@ -411,7 +411,7 @@ class ReentrantLockerTest {
     SignalProbe<String> one = lockInOrder("a", "b", limited);
     SignalProbe<String> other = lockInOrder("b", "a", limited);
 
-    env.pass(Duration.ofSeconds(10));
+    env.advanceTime(Duration.ofSeconds(10));
 
     assertThat(one.end).isNotNull();
     assertThat(other.end).isNotNull();
@@ -546,17 +546,17 @@ class ReentrantLockerTest {
     SignalProbe<Boolean> probe = runInScope("a", partly.flatMap(any -> slow(any)));
 
     assertThat(env.isFree("b")).isFalse();
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
     assertThat(env.isFree("b")).isTrue();
     assertThat(env.isFree("a")).isFalse();
-    env.pass(SECOND);
+    env.advanceTime(SECOND);
 
     assertThat(probe.value()).isTrue();
   }
 
   @Test
   void tryAcquireIsEmptyIfMissingKeyIsBusy() {
-    env.run(env.another().acquire("b", OPTIONS));
+    env.run(env.otherLocker().acquire("b", OPTIONS));
 
     SignalProbe<Lock> probe = runInScope("a", locker.tryAcquire(List.of("a", "b"), OPTIONS));
 
@@ -593,7 +593,7 @@ class ReentrantLockerTest {
 
   @Test
   void tryWithLockManyReentersHeldKeyAndIsEmptyIfMissingKeyIsBusy() {
-    env.run(env.another().tryAcquire("b", TTL));
+    env.run(env.otherLocker().tryAcquire("b", TTL));
     Flux<Integer> entered = locker.tryWithLockMany("a", Flux.just(1, 2));
     Flux<Integer> busy = locker.tryWithLockMany(List.of("a", "b"), OPTIONS, lock -> Flux.just(3));
 

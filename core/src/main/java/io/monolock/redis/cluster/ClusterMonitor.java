@@ -5,8 +5,8 @@ import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.support.Address;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.RedactedError;
 import io.monolock.redis.support.SharedTimer;
 import java.time.Duration;
@@ -35,27 +35,28 @@ import reactor.core.publisher.Mono;
 final class ClusterMonitor {
 
   /** A primary and the connections to it. */
-  record Master(Address address, RedisNode node) {}
+  record Primary(Address address, RedisNode node) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
   private static final Duration PAUSE = Duration.ofMillis(500);
-  private static final Duration LONGEST_CALL = Duration.ofSeconds(10);
+  private static final Duration MAX_DRAIN_TIME = Duration.ofSeconds(10);
 
   private final Function<SlotMap, Flux<SlotMap>> views;
   private final Function<Address, RedisNode> nodes;
   private final Runnable wakeAll;
   private final PrimaryChanges changes = new PrimaryChanges();
-  private final Map<Address, Master> masters = new ConcurrentHashMap<>();
+  private final Map<Address, Primary> primaries = new ConcurrentHashMap<>();
   private final AtomicReference<SlotMap> slots = new AtomicReference<>(SlotMap.EMPTY);
 
   /** The latest refresh. An earlier one ends when it starts. */
-  private final Disposable.Swap refresh = Disposables.swap();
+  private final Disposable.Swap subscription = Disposables.swap();
 
   /** The nodes that have been announced as owners; none before the first view. */
   private volatile List<Address> announced = List.of();
 
-  private Awaited<Boolean> renewal = Awaited.failed(ErrorMapping.closed()); // guarded by this
-  private long renewedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
+  private OrderedFuture<Boolean> lastRefresh =
+      OrderedFuture.failed(ErrorMapping.closed()); // guarded by this
+  private long refreshedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private volatile boolean closed; // written under this
 
   /**
@@ -81,69 +82,69 @@ final class ClusterMonitor {
     return Objects.requireNonNull(slots.get());
   }
 
-  @Nullable Master owner(int slot) {
+  @Nullable Primary owner(int slot) {
     Address owner = currentSlots().owner(slot);
-    return owner == null ? null : master(owner);
+    return owner == null ? null : primary(owner);
   }
 
   /** Records a {@code MOVED} reply, and starts a refresh. */
-  void moved(int slot, Master to) {
+  void onMoved(int slot, Primary to) {
     slots.updateAndGet(map -> map.moved(slot, to.address));
-    renew();
+    refresh();
   }
 
   /** Returns the primaries that own slots. */
-  Stream<Master> owners() {
-    return currentSlots().owners().stream().map(this::master);
+  Stream<Primary> owners() {
+    return currentSlots().owners().stream().map(this::primary);
   }
 
   /** Returns the primaries in use, including those that may be importing slots. */
-  Stream<Master> masters() {
-    return masters.values().stream();
+  Stream<Primary> primaries() {
+    return primaries.values().stream();
   }
 
-  Master master(Address address) {
-    Master known = masters.get(address);
+  Primary primary(Address address) {
+    Primary known = primaries.get(address);
     if (known != null) {
       return known;
     }
-    Master master =
-        masters.computeIfAbsent(address, any -> new Master(address, nodes.apply(address)));
+    Primary primary =
+        primaries.computeIfAbsent(address, any -> new Primary(address, nodes.apply(address)));
     if (closed) {
       // A node that is created after close must not open connections.
-      close(master);
+      close(primary);
     }
-    return master;
+    return primary;
   }
 
-  synchronized boolean isWaitedFor() {
-    return renewal.isWaitedFor();
+  synchronized boolean hasWaitingCalls() {
+    return lastRefresh.hasListeners();
   }
 
   /** Returns the refresh that is in progress, or starts one after a pause. */
-  Awaited<Boolean> renew() {
-    Awaited<Boolean> begun;
+  OrderedFuture<Boolean> refresh() {
+    OrderedFuture<Boolean> started;
     long pause;
     synchronized (this) {
       if (closed) {
-        return Awaited.failed(ErrorMapping.closed());
+        return OrderedFuture.failed(ErrorMapping.closed());
       }
       long now = System.nanoTime();
       // Calls that arrive during delivery queue behind the earlier calls.
-      if (!renewal.isDone() || renewal.isWaitedFor()) {
-        return renewal;
+      if (!lastRefresh.isDone() || lastRefresh.hasListeners()) {
+        return lastRefresh;
       }
-      begun = new Awaited<>();
-      renewal = begun;
-      pause = Math.max(0, renewedAt + PAUSE.toNanos() - now);
-      renewedAt = now + pause;
+      started = new OrderedFuture<>();
+      lastRefresh = started;
+      pause = Math.max(0, refreshedAt + PAUSE.toNanos() - now);
+      refreshedAt = now + pause;
     }
-    Future<?> unused = SharedTimer.after(Duration.ofNanos(pause), () -> load(begun));
-    return begun;
+    Future<?> unused = SharedTimer.schedule(Duration.ofNanos(pause), () -> load(started));
+    return started;
   }
 
-  private void load(Awaited<Boolean> result) {
-    refresh.update(
+  private void load(OrderedFuture<Boolean> result) {
+    subscription.update(
         Flux.defer(() -> views.apply(currentSlots()))
             .subscribe(
                 view -> {
@@ -162,8 +163,8 @@ final class ClusterMonitor {
 
   private void accept(SlotMap map) {
     List<Address> owners = map.owners();
-    owners.forEach(this::master);
-    masters().filter(master -> !map.mayHaveSlots(master.address)).forEach(this::dismiss);
+    owners.forEach(this::primary);
+    primaries().filter(primary -> !map.mayHaveSlots(primary.address)).forEach(this::remove);
     List<Address> before = announced;
     announced = owners;
     if (!owners.containsAll(before)) {
@@ -175,49 +176,49 @@ final class ClusterMonitor {
   }
 
   /** Removes a server that is no longer a primary, and closes it after its last calls. */
-  private void dismiss(Master master) {
-    masters.remove(master.address, master);
-    master.node.replaced();
+  private void remove(Primary primary) {
+    primaries.remove(primary.address, primary);
+    primary.node.onReplaced();
 
-    Future<?> unused = SharedTimer.after(LONGEST_CALL, () -> close(master));
+    Future<?> unused = SharedTimer.schedule(MAX_DRAIN_TIME, () -> close(primary));
   }
 
-  private static void close(Master master) {
-    master
+  private static void close(Primary primary) {
+    primary
         .node
         .close()
         .subscribe(
             nothing -> {},
-            e -> LOG.warn("Could not close the connections to {}", master.address, e));
+            e -> LOG.warn("Could not close the connections to {}", primary.address, e));
   }
 
   /** See {@code Topology.onTimeout}. */
-  Duration overdue(Duration timeout) {
-    Awaited<Boolean> renewal;
+  Duration onTimeout(Duration timeout) {
+    OrderedFuture<Boolean> last;
     synchronized (this) {
-      renewal = this.renewal;
+      last = this.lastRefresh;
     }
-    renewal.expire(ReconnectingConnection.latest(timeout), ErrorMapping.notReadyYet());
-    Duration missed =
-        masters()
-            .map(master -> master.node.overdue(timeout))
-            .reduce(Duration.ZERO, RedisNode::longer);
+    last.expire(ReconnectingConnection.timeoutCutoff(timeout), ErrorMapping.connectionNotReady());
+    Duration connectingTime =
+        primaries()
+            .map(primary -> primary.node.onTimeout(timeout))
+            .reduce(Duration.ZERO, RedisNode::max);
     // A node that does not reply may have been replaced.
-    renew();
-    return missed;
+    refresh();
+    return connectingTime;
   }
 
   Mono<Void> close() {
-    Awaited<Boolean> last;
+    OrderedFuture<Boolean> last;
     synchronized (this) {
       closed = true;
-      last = renewal;
+      last = lastRefresh;
     }
     last.fail(ErrorMapping.closed());
-    refresh.dispose();
+    subscription.dispose();
     // Connections to removed nodes close with the client.
-    return Flux.fromStream(this::masters)
-        .flatMapDelayError(master -> master.node.close(), Integer.MAX_VALUE, 1)
+    return Flux.fromStream(this::primaries)
+        .flatMapDelayError(primary -> primary.node.close(), Integer.MAX_VALUE, 1)
         .then();
   }
 }

@@ -72,7 +72,7 @@ final class ClusterNodes {
   /** Opens a data connection. */
   CompletionStage<PipelinedConnection> connect(Address node, Attempt attempt) {
     return connect(dataUri(node), attempt)
-        .thenCompose(connection -> Handshake.of(connection).thenApply(runId -> connection));
+        .thenCompose(connection -> Handshake.run(connection).thenApply(runId -> connection));
   }
 
   Duration timeout(Address node) {
@@ -117,19 +117,19 @@ final class ClusterNodes {
   /** Starts a refresh; see {@link ClusterRefresh#of}. */
   Flux<SlotMap> views(SlotMap current) {
     if (!hasReadableSeeds) {
-      return Commands.of(connector.apart(cluster::refreshPartitionsAsync))
-          .then(Mono.fromSupplier(this::viewOfLettuce))
+      return Commands.fromFuture(connector.runOnNewThread(cluster::refreshPartitionsAsync))
+          .then(Mono.fromSupplier(this::lettuceView))
           .flux();
     }
-    boolean asksKnownNodes = options().getTopologyRefreshOptions().useDynamicRefreshSources();
+    boolean queriesKnownNodes = options().getTopologyRefreshOptions().useDynamicRefreshSources();
     return ClusterRefresh.of(
         current,
-        shuffled(asksKnownNodes ? current.nodes() : Set.of()),
+        shuffled(queriesKnownNodes ? current.nodes() : Set.of()),
         shuffled(seeds.stream().map(RedisUris::addressOf).toList()),
         this::viewOf);
   }
 
-  private SlotMap viewOfLettuce() {
+  private SlotMap lettuceView() {
     List<RedisClusterNode> view = List.copyOf(cluster.getPartitions());
     seeds = view.stream().map(RedisClusterNode::getUri).filter(uri -> uri != null).toList();
     return SlotMap.of(view);
@@ -145,7 +145,7 @@ final class ClusterNodes {
     Duration timeout = RedisUris.timeout(uri);
     // Unlike timeout(), this reports no dropped value if the reply races with a cancellation.
     return reply
-        .or(SharedTimer.over(timeout).then(Mono.error(() -> ErrorMapping.noAnswer(timeout))))
+        .or(SharedTimer.delay(timeout).then(Mono.error(() -> ErrorMapping.timeout(timeout))))
         .map(text -> parse(text, node));
   }
 
@@ -163,12 +163,12 @@ final class ClusterNodes {
     };
   }
 
-  private SlotMap parse(String reply, Address asked) {
+  private SlotMap parse(String reply, Address source) {
     Partitions view = ClusterPartitionParser.parse(reply);
     for (RedisClusterNode node : view) {
       // A node learns its own address only from other nodes.
       if (node.is(NodeFlag.MYSELF) && node.getUri() == null) {
-        node.setUri(RedisURI.create(asked.host(), asked.port()));
+        node.setUri(RedisURI.create(source.host(), source.port()));
       }
     }
     return SlotMap.of(

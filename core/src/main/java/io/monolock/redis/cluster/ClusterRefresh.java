@@ -37,7 +37,7 @@ final class ClusterRefresh {
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
   /** How long a node may take before it is queried again, or its late reply is dropped. */
-  private static final Duration PATIENCE = Duration.ofSeconds(3);
+  private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
 
   /** How long the known cluster may take to reply after a seed has reported another cluster. */
   private static final Duration REPLACEMENT_DELAY = Duration.ofSeconds(2);
@@ -89,7 +89,7 @@ final class ClusterRefresh {
         sink -> {
           ClusterRefresh refresh = new ClusterRefresh(current, known, seeds, query, sink);
           sink.onDispose(refresh.queries);
-          SharedTimer.now(refresh::askRegularly);
+          SharedTimer.execute(refresh::queryNextNodes);
         });
   }
 
@@ -108,7 +108,7 @@ final class ClusterRefresh {
     return order.stream().distinct().toList();
   }
 
-  private void askRegularly() {
+  private void queryNextNodes() {
     if (hasView || queries.isDisposed()) {
       return;
     }
@@ -117,23 +117,24 @@ final class ClusterRefresh {
         .filter(node -> !pendingSince.containsKey(node) || isOverdue(node, now))
         .limit(NODES_AT_A_TIME)
         .toList()
-        .forEach(node -> ask(node, now));
-    Future<?> unused = SharedTimer.after(INTERVAL, this::askRegularly);
+        .forEach(node -> startQuery(node, now));
+    Future<?> unused = SharedTimer.schedule(INTERVAL, this::queryNextNodes);
   }
 
   private boolean isOverdue(Address node, long now) {
-    return now - pendingSince.getOrDefault(node, now) > PATIENCE.toNanos();
+    return now - pendingSince.getOrDefault(node, now) > QUERY_TIMEOUT.toNanos();
   }
 
-  private void ask(Address node, long now) {
+  private void startQuery(Address node, long now) {
     rotation.remove(node);
     rotation.add(node);
     pendingSince.put(node, now);
     // A subscriber that was just disposed would report a value as dropped.
     Disposable running =
         Mono.defer(() -> query.apply(node))
-            .doOnNext(view -> SharedTimer.now(() -> answered(node, view)))
-            .doOnError(e -> SharedTimer.now(() -> failed(node, ErrorMapping.ofConnecting(e))))
+            .doOnNext(view -> SharedTimer.execute(() -> onView(node, view)))
+            .doOnError(
+                e -> SharedTimer.execute(() -> onFailure(node, ErrorMapping.ofConnecting(e))))
             .onErrorComplete()
             .then()
             .subscribe(nothing -> {}, e -> {});
@@ -142,7 +143,7 @@ final class ClusterRefresh {
     }
   }
 
-  private void answered(Address node, SlotMap view) {
+  private void onView(Address node, SlotMap view) {
     if (queries.isDisposed()) {
       return;
     }
@@ -153,19 +154,19 @@ final class ClusterRefresh {
       withoutSlots.add(node);
       if (replacement == null && seeds.contains(node)) {
         replacement = view;
-        Future<?> unused = SharedTimer.after(REPLACEMENT_DELAY, this::endWithoutView);
+        Future<?> unused = SharedTimer.schedule(REPLACEMENT_DELAY, this::endWithoutView);
       }
     } else {
       if (!hasView) {
         hasView = true;
-        Future<?> unused = SharedTimer.after(PATIENCE, sink::complete);
+        Future<?> unused = SharedTimer.schedule(QUERY_TIMEOUT, sink::complete);
       }
       sink.next(view);
     }
     endIfComplete();
   }
 
-  private void failed(Address node, StoreFailure failure) {
+  private void onFailure(Address node, StoreFailure failure) {
     pendingSince.remove(node);
     failures.put(node, failure);
     endIfComplete();
@@ -179,7 +180,7 @@ final class ClusterRefresh {
     } else if (allResponded && !withoutSlots.isEmpty()) {
       endWithoutView();
     } else if (!hasView && allResponded && !queries.isDisposed()) {
-      sink.error(mostTelling());
+      sink.error(mostUsefulFailure());
     }
   }
 
@@ -194,7 +195,7 @@ final class ClusterRefresh {
   }
 
   /** Prefers a permanent error, which is more useful than a refused connection to another node. */
-  private StoreFailure mostTelling() {
+  private StoreFailure mostUsefulFailure() {
     return failures.values().stream()
         .min(Comparator.comparing(StoreFailure::isTransient))
         .orElseThrow();

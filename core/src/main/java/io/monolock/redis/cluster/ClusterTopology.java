@@ -36,7 +36,7 @@ public final class ClusterTopology implements Topology {
 
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
-  private final ClusterMonitor view;
+  private final ClusterMonitor monitor;
 
   /**
    * @param settings how to connect to each server; null to use the settings of the seeds
@@ -45,7 +45,7 @@ public final class ClusterTopology implements Topology {
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.nodes = new ClusterNodes(cluster, settings);
     this.listener = listener;
-    this.view = new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated);
+    this.monitor = new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated);
   }
 
   private RedisNode node(Address address) {
@@ -53,25 +53,25 @@ public final class ClusterTopology implements Topology {
   }
 
   private boolean isOwner(Address address, String key) {
-    ClusterMonitor.Master owner = view.owner(HashSlots.of(key));
+    ClusterMonitor.Primary owner = monitor.owner(HashSlots.of(key));
     return owner != null && owner.address().equals(address);
   }
 
   @Override
   public Route route(String key, Purpose purpose) {
-    return new SlotRoute(view, HashSlots.of(key), purpose);
+    return new SlotRoute(monitor, HashSlots.of(key), purpose);
   }
 
   @Override
-  public boolean openWait(String key) {
-    ClusterMonitor.Master master = view.owner(HashSlots.of(key));
-    return master != null && master.node().openWait();
+  public boolean ensureTracking(String key) {
+    ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
+    return primary != null && primary.node().ensureTracking();
   }
 
   @Override
   public @Nullable ParkingConnections parking(String key) {
-    ClusterMonitor.Master master = view.owner(HashSlots.of(key));
-    return master == null ? null : master.node().parking(key);
+    ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
+    return primary == null ? null : primary.node().parking(key);
   }
 
   /**
@@ -80,9 +80,9 @@ public final class ClusterTopology implements Topology {
    */
   @Override
   public Flux<ReconnectingConnection> primaries() {
-    return Commands.result(view::renew)
+    return Commands.toMono(monitor::refresh)
         .then()
-        .or(SharedTimer.over(REFRESH_TIMEOUT))
+        .or(SharedTimer.delay(REFRESH_TIMEOUT))
         .onErrorComplete()
         .thenMany(owners())
         .concatMap(RedisNode::primaries);
@@ -95,15 +95,15 @@ public final class ClusterTopology implements Topology {
 
   @Override
   public Flux<String> primaryChanges() {
-    return view.primaryChanges();
+    return monitor.primaryChanges();
   }
 
   @Override
   public Mono<StoreHealth> health() {
-    return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::both);
+    return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::combine);
   }
 
-  private static StoreHealth both(StoreHealth one, StoreHealth other) {
+  private static StoreHealth combine(StoreHealth one, StoreHealth other) {
     return one.wakeUps().orElse(true) && other.wakeUps().isPresent() ? other : one;
   }
 
@@ -114,18 +114,19 @@ public final class ClusterTopology implements Topology {
 
   /** Returns the nodes that have slots, after a refresh if none is known. */
   private Flux<RedisNode> owners() {
-    Flux<RedisNode> known = Flux.fromStream(() -> view.owners().map(ClusterMonitor.Master::node));
-    return known.switchIfEmpty(Commands.result(view::renew).thenMany(known));
+    Flux<RedisNode> known =
+        Flux.fromStream(() -> monitor.owners().map(ClusterMonitor.Primary::node));
+    return known.switchIfEmpty(Commands.toMono(monitor::refresh).thenMany(known));
   }
 
   @Override
-  public Duration overdue(Duration timeout) {
-    return view.overdue(timeout);
+  public Duration onTimeout(Duration timeout) {
+    return monitor.onTimeout(timeout);
   }
 
   @Override
   public Mono<Void> close() {
-    return Mono.defer(view::close).then(nodes.close());
+    return Mono.defer(monitor::close).then(nodes.close());
   }
 
   /** Opens connections to one of the servers. */
@@ -145,7 +146,7 @@ public final class ClusterTopology implements Topology {
               (connection, e) -> {
                 if (e != null) {
                   // Another node may have taken over, which waiters learn only from a refresh.
-                  view.renew();
+                  monitor.refresh();
                 }
               });
     }

@@ -10,28 +10,28 @@ import org.jspecify.annotations.Nullable;
 /**
  * A {@code MOVED} or {@code ASK} reply.
  *
- * @param asking whether the target has the keys but not yet the slot, so that {@code ASKING} must
+ * @param isAsk whether the target has the keys but not yet the slot, so that {@code ASKING} must
  *     precede the call
  * @param host the target's host, or null if it is the host of the replying node
  */
-record Redirection(boolean asking, @Nullable String host, int port) {
+record Redirection(boolean isAsk, @Nullable String host, int port) {
 
-  private static final Pattern ANSWER = Pattern.compile("(MOVED|ASK) \\d+ (.*):(\\d{1,5})");
+  private static final Pattern REPLY = Pattern.compile("(MOVED|ASK) \\d+ (.*):(\\d{1,5})");
 
   /** Returns the redirection in an error, or null if it is another error. */
   static @Nullable Redirection in(Throwable error) {
     if (!(error instanceof RedisCommandExecutionException) || error.getMessage() == null) {
       return null;
     }
-    Matcher answer = ANSWER.matcher(error.getMessage());
-    if (!answer.matches()) {
+    Matcher reply = REPLY.matcher(error.getMessage());
+    if (!reply.matches()) {
       return null;
     }
-    String host = answer.group(2);
+    String host = reply.group(2);
     return new Redirection(
-        answer.group(1).equals("ASK"),
+        reply.group(1).equals("ASK"),
         host.isEmpty() ? null : host,
-        Integer.parseInt(answer.group(3)));
+        Integer.parseInt(reply.group(3)));
   }
 
   /** Whether the replying node knows the target's address. */
@@ -40,7 +40,7 @@ record Redirection(boolean asking, @Nullable String host, int port) {
   }
 
   /** Returns the target's address, given the address of the replying node. */
-  Address from(Address answering) {
-    return new Address(host == null ? answering.host() : host, port);
+  Address target(Address source) {
+    return new Address(host == null ? source.host() : host, port);
   }
 }

@@ -3,13 +3,13 @@ package io.monolock.redis.cluster;
 
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
-import io.monolock.redis.cluster.ClusterMonitor.Master;
+import io.monolock.redis.cluster.ClusterMonitor.Primary;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology.Purpose;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.ErrorReply;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.util.Comparator;
@@ -24,20 +24,20 @@ import org.jspecify.annotations.Nullable;
  */
 final class SlotRoute implements Route {
 
-  private static final int MOST_REDIRECTIONS = 5;
+  private static final int MAX_REDIRECTIONS = 5;
 
-  private final ClusterMonitor view;
+  private final ClusterMonitor monitor;
   private final int slot;
   private final Purpose purpose;
   private final int redirections;
-  private volatile @Nullable Master asked;
+  private volatile @Nullable Primary target;
 
-  SlotRoute(ClusterMonitor view, int slot, Purpose purpose) {
-    this(view, slot, purpose, 0);
+  SlotRoute(ClusterMonitor monitor, int slot, Purpose purpose) {
+    this(monitor, slot, purpose, 0);
   }
 
-  private SlotRoute(ClusterMonitor view, int slot, Purpose purpose, int redirections) {
-    this.view = view;
+  private SlotRoute(ClusterMonitor monitor, int slot, Purpose purpose, int redirections) {
+    this.monitor = monitor;
     this.slot = slot;
     this.purpose = purpose;
     this.redirections = redirections;
@@ -45,24 +45,25 @@ final class SlotRoute implements Route {
 
   @Override
   public @Nullable PipelinedConnection usable() {
-    Master master = redirections > MOST_REDIRECTIONS ? null : view.owner(slot);
-    asked = master;
-    return master == null ? null : master.node().to(purpose).usable();
+    Primary primary = redirections > MAX_REDIRECTIONS ? null : monitor.owner(slot);
+    target = primary;
+    return primary == null ? null : primary.node().connectionFor(purpose).usable();
   }
 
   @Override
-  public void open(long since, Awaited.Listener<PipelinedConnection> call) {
-    if (redirections > MOST_REDIRECTIONS) {
-      call.answered(null, unsettled("slot " + slot + " was redirected too many times"));
-    } else if (view.owner(slot) != null && !view.isWaitedFor()) {
+  public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
+    if (redirections > MAX_REDIRECTIONS) {
+      call.onResult(null, clusterUnstable("slot " + slot + " was redirected too many times"));
+    } else if (monitor.owner(slot) != null && !monitor.hasWaitingCalls()) {
       openNow(since, call);
     } else {
-      view.renew()
-          .then(
+      monitor
+          .refresh()
+          .addListener(
               since,
               (done, e) -> {
                 if (e != null) {
-                  call.answered(null, e);
+                  call.onResult(null, e);
                 } else {
                   openNow(since, call);
                 }
@@ -70,71 +71,75 @@ final class SlotRoute implements Route {
     }
   }
 
-  private void openNow(long since, Awaited.Listener<PipelinedConnection> call) {
-    Master master = view.owner(slot);
-    asked = master;
-    if (master == null) {
-      call.answered(null, unsettled("no node serves slot " + slot));
+  private void openNow(long since, OrderedFuture.Listener<PipelinedConnection> call) {
+    Primary primary = monitor.owner(slot);
+    target = primary;
+    if (primary == null) {
+      call.onResult(null, clusterUnstable("no node serves slot " + slot));
       return;
     }
-    ReconnectingConnection own = master.node().to(purpose);
-    Awaited<?> unused = own.awaited();
-    if (own.isOverdue()) {
-      call.answered(null, new RedisException("Connection not open yet"));
+    ReconnectingConnection connection = primary.node().connectionFor(purpose);
+    OrderedFuture<?> unused = connection.connect();
+    if (connection.isOverdue()) {
+      call.onResult(null, new RedisException("Connection not open yet"));
     } else {
-      own.open(since, call);
+      connection.open(since, call);
     }
   }
 
   @Override
-  public @Nullable Route afterOpening(Throwable failure) {
-    Master asked = this.asked;
-    if (redirections > MOST_REDIRECTIONS || asked == null) {
+  public @Nullable Route afterConnectFailure(Throwable failure) {
+    Primary target = this.target;
+    if (redirections > MAX_REDIRECTIONS || target == null) {
       return null;
     }
-    view.renew();
-    Master other =
-        view.masters()
-            .filter(master -> !master.equals(asked))
-            .min(Comparator.comparing(master -> master.node().to(purpose).usable() == null))
+    monitor.refresh();
+    Primary other =
+        monitor
+            .primaries()
+            .filter(primary -> !primary.equals(target))
+            .min(
+                Comparator.comparing(
+                    primary -> primary.node().connectionFor(purpose).usable() == null))
             .orElse(null);
-    return new Detour(asked, other, failure);
+    return new FallbackRoute(target, other, failure);
   }
 
   @Override
-  public @Nullable Route after(PipelinedConnection connection, Throwable failure) {
-    Master asked = this.asked;
-    return asked == null ? null : after(asked, connection, failure);
+  public @Nullable Route afterCallFailure(PipelinedConnection connection, Throwable failure) {
+    Primary target = this.target;
+    return target == null ? null : afterCallFailure(target, connection, failure);
   }
 
-  private @Nullable Route after(Master asked, PipelinedConnection connection, Throwable failure) {
+  private @Nullable Route afterCallFailure(
+      Primary target, PipelinedConnection connection, Throwable failure) {
     Redirection redirection = Redirection.in(failure);
     if (redirection == null) {
       if (!(failure instanceof RedisCommandExecutionException)
           || ErrorReply.isSlotUnavailable(failure)
           || String.valueOf(failure.getMessage()).contains("CLUSTERDOWN")) {
-        view.renew();
+        monitor.refresh();
       }
       return null;
     }
     if (!redirection.hasAddress()) {
-      return new Detour(
-          asked, null, unsettled("the owner of slot " + slot + " has no known address"));
+      return new FallbackRoute(
+          target, null, clusterUnstable("the owner of slot " + slot + " has no known address"));
     }
-    Master other = view.master(redirection.from(asked.address()));
-    if (other.equals(asked)) {
+    Primary other = monitor.primary(redirection.target(target.address()));
+    if (other.equals(target)) {
       // A redirection to the node's own address means that the address now leads to another server.
-      asked.node().leave(connection);
+      target.node().retireConnections(connection);
     }
-    SlotRoute again = new SlotRoute(view, slot, purpose, redirections + 1);
-    if (redirection.asking()) {
-      return new AskingRoute(other.node().asking(purpose), again);
+    SlotRoute next = new SlotRoute(monitor, slot, purpose, redirections + 1);
+    if (redirection.isAsk()) {
+      return new AskingRoute(other.node().asking(purpose), next);
     }
-    view.moved(slot, other);
-    return again;
+    monitor.onMoved(slot, other);
+    return next;
   }
 
-  private static StoreFailure unsettled(String what) {
+  private static StoreFailure clusterUnstable(String what) {
     return new StoreFailure(
         StoreProblem.Reason.SERVER_STATE,
         true,
@@ -143,38 +148,39 @@ final class SlotRoute implements Route {
   }
 
   /** The fallback route: through another primary or, if there is none, after a topology refresh. */
-  private final class Detour implements Route {
+  private final class FallbackRoute implements Route {
 
-    private final Master asked;
-    private final @Nullable Master other;
+    private final Primary target;
+    private final @Nullable Primary other;
     private final Throwable failure;
 
-    Detour(Master asked, @Nullable Master other, Throwable failure) {
-      this.asked = asked;
+    FallbackRoute(Primary target, @Nullable Primary other, Throwable failure) {
+      this.target = target;
       this.other = other;
       this.failure = failure;
     }
 
     @Override
     public @Nullable PipelinedConnection usable() {
-      return other == null ? null : other.node().to(purpose).usable();
+      return other == null ? null : other.node().connectionFor(purpose).usable();
     }
 
     @Override
-    public void open(long since, Awaited.Listener<PipelinedConnection> call) {
+    public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
       if (other != null) {
         other
             .node()
-            .to(purpose)
-            .open(since, (open, e) -> call.answered(open, e == null ? null : failure));
+            .connectionFor(purpose)
+            .open(since, (open, e) -> call.onResult(open, e == null ? null : failure));
         return;
       }
-      view.renew()
-          .then(
+      monitor
+          .refresh()
+          .addListener(
               since,
               (done, e) -> {
-                if (e != null || Objects.equals(view.owner(slot), asked)) {
-                  call.answered(null, e instanceof StoreFailure ? e : failure);
+                if (e != null || Objects.equals(monitor.owner(slot), target)) {
+                  call.onResult(null, e instanceof StoreFailure ? e : failure);
                 } else {
                   openNow(since, call);
                 }
@@ -182,14 +188,14 @@ final class SlotRoute implements Route {
     }
 
     @Override
-    public @Nullable Route after(PipelinedConnection connection, Throwable failure) {
+    public @Nullable Route afterCallFailure(PipelinedConnection connection, Throwable failure) {
       if (other == null) {
-        return SlotRoute.this.after(connection, failure);
+        return SlotRoute.this.afterCallFailure(connection, failure);
       }
       Redirection redirection = Redirection.in(failure);
-      return redirection != null && redirection.from(other.address()).equals(asked.address())
-          ? new Detour(asked, null, this.failure)
-          : SlotRoute.this.after(other, connection, failure);
+      return redirection != null && redirection.target(other.address()).equals(target.address())
+          ? new FallbackRoute(target, null, this.failure)
+          : SlotRoute.this.afterCallFailure(other, connection, failure);
     }
   }
 
@@ -205,19 +211,21 @@ final class SlotRoute implements Route {
     }
 
     @Override
-    public void open(long since, Awaited.Listener<PipelinedConnection> call) {
+    public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
       asking.open(since, call);
     }
 
     @Override
-    public void precede(PipelinedConnection connection) {
+    public void sendPrecedingCommands(PipelinedConnection connection) {
       // Its reply is ignored, because any error also fails the following call.
       CompletableFuture<?> unused = connection.send(redis -> redis.asking());
     }
 
     @Override
-    public @Nullable Route after(PipelinedConnection connection, Throwable failure) {
-      return Redirection.in(failure) != null ? origin : origin.after(connection, failure);
+    public @Nullable Route afterCallFailure(PipelinedConnection connection, Throwable failure) {
+      return Redirection.in(failure) != null
+          ? origin
+          : origin.afterCallFailure(connection, failure);
     }
   }
 }

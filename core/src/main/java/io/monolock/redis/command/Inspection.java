@@ -56,7 +56,7 @@ public final class Inspection {
   public Flux<Holder> holders(String key, int most) {
     return read(key)
         .flatMapMany(state -> holders(key, state, most))
-        .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
+        .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofUnexpectedReply);
   }
 
   private Flux<Holder> holders(String key, List<?> state, int most) {
@@ -85,7 +85,7 @@ public final class Inspection {
   public Mono<LockInfo> describe(String key) {
     return read(key)
         .flatMap(state -> describe(key, state))
-        .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofStrangeAnswer);
+        .onErrorMap(e -> !(e instanceof StoreFailure), ErrorMapping::ofUnexpectedReply);
   }
 
   private Mono<LockInfo> describe(String key, List<?> state) {

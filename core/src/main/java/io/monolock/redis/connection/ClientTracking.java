@@ -27,14 +27,14 @@ import org.jspecify.annotations.Nullable;
  * command, but pushes nothing. If tracking is unavailable, the connection is used without it and
  * waiters poll.
  */
-public final class ClientTracking implements ReconnectingConnection.SetUp {
+public final class ClientTracking implements ReconnectingConnection.Initializer {
 
   private static final Long RESP3 = 3L;
 
   private final InvalidationListener listener;
   private final Runnable reopen;
   private volatile boolean tracked;
-  private volatile @Nullable Boolean works;
+  private volatile @Nullable Boolean isActive;
 
   /**
    * @param listener the waiters to wake
@@ -47,7 +47,7 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
 
   @Override
   public CompletionStage<?> prepare(PipelinedConnection connection) {
-    connection.lettuce.addListener(this::pushed);
+    connection.lettuce.addListener(this::onPush);
     RedisAsyncCommands<String, String> redis = connection.lettuce.async();
     return redis
         .<Map<String, Object>>dispatch(CommandType.HELLO, new GenericMapOutput<>(StringCodec.UTF8))
@@ -55,17 +55,17 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
             hello ->
                 RESP3.equals(hello.get("proto"))
                     ? redis.clientTracking(TrackingArgs.Builder.enabled())
-                    : CompletableFuture.failedFuture(oldProtocol()))
+                    : CompletableFuture.failedFuture(resp2Failure()))
         .thenAccept(ok -> tracked = true)
-        .exceptionally(this::missing);
+        .exceptionally(this::onEnableFailed);
   }
 
-  private static StoreFailure oldProtocol() {
+  private static StoreFailure resp2Failure() {
     return new StoreFailure(Reason.MISUSE, false, "The connection uses RESP2", null);
   }
 
   /** Rethrows a transient failure, so that the next connection tries to enable tracking again. */
-  private @Nullable Void missing(Throwable e) {
+  private @Nullable Void onEnableFailed(Throwable e) {
     StoreFailure failure = ErrorMapping.ofCall(e);
     if (failure.isTransient()) {
       throw failure;
@@ -76,11 +76,11 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
   }
 
   /** Returns whether tracking is active, or null if there is no tracked connection. */
-  @Nullable Boolean works() {
-    return works;
+  @Nullable Boolean isActive() {
+    return isActive;
   }
 
-  private void pushed(PushMessage message) {
+  private void onPush(PushMessage message) {
     if (!message.getType().equals("invalidate")) {
       return;
     }
@@ -93,14 +93,14 @@ public final class ClientTracking implements ReconnectingConnection.SetUp {
   }
 
   @Override
-  public void usable() {
-    works = tracked;
+  public void onReady() {
+    isActive = tracked;
     listener.onAllInvalidated();
   }
 
   @Override
-  public void lost() {
-    works = null;
+  public void onLost() {
+    isActive = null;
     reopen.run();
   }
 }

@@ -3,8 +3,8 @@ package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.api.async.RedisAsyncCommands;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +26,7 @@ public final class Commands {
         connection ->
             connection
                 .send(redis -> redis.ping())
-                .whenComplete((pong, e) -> connection.requiredCommandFailed(e)));
+                .whenComplete((pong, e) -> connection.onRequiredCommandFailed(e)));
   }
 
   /** Sends a command other than a script, opening the connection if necessary. Has no timeout. */
@@ -39,26 +39,27 @@ public final class Commands {
   private static <A> Mono<A> exchange(
       ReconnectingConnection reconnecting,
       Function<PipelinedConnection, CompletableFuture<A>> command) {
-    Mono<A> resend = opened(reconnecting).flatMap(connection -> of(command.apply(connection)));
-    return opened(reconnecting)
+    Mono<A> resend =
+        whenReady(reconnecting).flatMap(connection -> fromFuture(command.apply(connection)));
+    return whenReady(reconnecting)
         .flatMap(
             connection ->
-                of(command.apply(connection))
+                fromFuture(command.apply(connection))
                     .onErrorResume(connection::mayResendAfter, e -> resend))
         .onErrorMap(ErrorMapping::ofCall);
   }
 
   /** Emits the connection as soon as it is ready for calls. */
-  public static Mono<PipelinedConnection> opened(ReconnectingConnection reconnecting) {
-    return result(reconnecting::awaited);
+  public static Mono<PipelinedConnection> whenReady(ReconnectingConnection reconnecting) {
+    return toMono(reconnecting::connect);
   }
 
   /** Adapts the result of a connection attempt to a {@code Mono}, without a timeout. */
-  public static <T> Mono<T> result(Supplier<Awaited<T>> awaited) {
+  public static <T> Mono<T> toMono(Supplier<OrderedFuture<T>> future) {
     return Mono.defer(
             () -> {
               CompletableFuture<T> result = new CompletableFuture<>();
-              awaited
+              future
                   .get()
                   .whenDone(
                       (value, e) -> {
@@ -68,7 +69,7 @@ public final class Commands {
                           result.completeExceptionally(e);
                         }
                       });
-              return of(result);
+              return fromFuture(result);
             })
         .onErrorMap(ErrorMapping::ofConnecting);
   }
@@ -77,19 +78,21 @@ public final class Commands {
    * Applies a timeout to a read-only call. On timeout, connections that may be dead are closed
    * first, even if the call was cancelled meanwhile.
    *
-   * @param overdue closes connections that have been silent for the given time
+   * @param onTimeout closes connections that have been silent for the given time
    */
-  public static <T> Mono<T> within(Duration limit, Mono<T> call, Consumer<Duration> overdue) {
-    Mono<T> noAnswer =
-        Mono.fromRunnable(() -> overdue.accept(limit))
-            .then(Mono.error(() -> ErrorMapping.noAnswer(limit)));
-    return Mono.defer(() -> of(call.timeout(SharedTimer.over(limit), noAnswer).toFuture()));
+  public static <T> Mono<T> withTimeout(
+      Duration limit, Mono<T> call, Consumer<Duration> onTimeout) {
+    Mono<T> timedOut =
+        Mono.fromRunnable(() -> onTimeout.accept(limit))
+            .then(Mono.error(() -> ErrorMapping.timeout(limit)));
+    return Mono.defer(
+        () -> fromFuture(call.timeout(SharedTimer.delay(limit), timedOut).toFuture()));
   }
 
   /**
    * Adapts a future. Ignores a failure after cancellation, which Reactor would report as dropped.
    */
-  public static <T> Mono<T> of(CompletableFuture<? extends @Nullable T> future) {
+  public static <T> Mono<T> fromFuture(CompletableFuture<? extends @Nullable T> future) {
     return Mono.fromFuture(
             () ->
                 future.handle(

@@ -68,13 +68,14 @@ public final class Connector {
       // The errors of Lettuce and of the resolver would quote the host.
       return CompletableFuture.failedFuture(ErrorMapping.malformedHost());
     }
-    return apart(
+    return runOnNewThread(
             () ->
                 uri.getCredentialsProvider()
                     .resolveCredentials()
                     .contextWrite(BEFORE_CONNECT)
                     .toFuture())
-        .thenCompose(login -> apart(() -> connectNow(client, start, () -> isOutdated(login, uri))))
+        .thenCompose(
+            login -> runOnNewThread(() -> connectNow(client, start, () -> isOutdated(login, uri))))
         .thenApply(
             connection -> {
               attempt.own(connection);
@@ -111,7 +112,7 @@ public final class Connector {
   }
 
   /** Runs a task that may block on a dedicated thread, because slow tasks would exhaust a pool. */
-  public <T> CompletableFuture<T> apart(Supplier<? extends CompletionStage<T>> task) {
+  public <T> CompletableFuture<T> runOnNewThread(Supplier<? extends CompletionStage<T>> task) {
     return CompletableFuture.supplyAsync(task, this::start).thenCompose(Function.identity());
   }
 
@@ -147,7 +148,7 @@ public final class Connector {
           .filter(EventExecutor::inEventLoop)
           .<Executor>map(loop -> loop)
           .findFirst()
-          .orElse(SharedTimer::now);
+          .orElse(SharedTimer::execute);
     }
   }
 }

@@ -23,7 +23,7 @@ final class EvictionCheck {
   static Mono<String> warning(ReconnectingConnection server) {
     return Commands.send(server, redis -> redis.info("memory"))
         .onErrorComplete()
-        .timeout(SharedTimer.over(TIMEOUT), Mono.empty())
+        .timeout(SharedTimer.delay(TIMEOUT), Mono.empty())
         .map(POLICY::matcher)
         .filter(Matcher::find)
         .map(

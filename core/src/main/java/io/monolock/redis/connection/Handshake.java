@@ -32,20 +32,20 @@ public final class Handshake {
   public static void load() {}
 
   /** Returns the server's {@code run_id}, if it reveals it. Fails if the server is unsupported. */
-  public static CompletableFuture<Optional<String>> of(PipelinedConnection connection) {
+  public static CompletableFuture<Optional<String>> run(PipelinedConnection connection) {
     return connection
         .<String>send(
             redis -> redis.eval(SCRIPT.text(), ScriptOutputType.STATUS, new String[0], ARGUMENT))
         .handle(
             (runId, e) -> {
               if (e != null) {
-                failIfRefused(e);
+                failIfUnsupported(e);
               }
               return Optional.ofNullable(runId).filter(id -> !id.equals("OK"));
             });
   }
 
-  private static void failIfRefused(Throwable error) {
+  private static void failIfUnsupported(Throwable error) {
     StoreFailure failure = ErrorMapping.ofCall(error);
     boolean notReady =
         failure.isTransient()

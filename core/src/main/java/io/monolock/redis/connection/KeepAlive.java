@@ -32,14 +32,14 @@ public final class KeepAlive {
 
   /** Runs until the connection ends. */
   void start() {
-    SharedTimer.now(this::schedule);
-    connection.whenEnded(() -> SharedTimer.now(() -> timer.cancel(false)));
+    SharedTimer.execute(this::schedule);
+    connection.whenEnded(() -> SharedTimer.execute(() -> timer.cancel(false)));
   }
 
   private void schedule() {
     if (connection.isOpen()) {
       timer =
-          SharedTimer.after(
+          SharedTimer.schedule(
               INTERVAL,
               () -> {
                 tick();
@@ -51,7 +51,7 @@ public final class KeepAlive {
   /** Checks the previous reply, and probes a connection that was unused since the last tick. */
   public void tick() {
     if (!reply.isDone()) {
-      connection.endAsDead();
+      connection.closeAsDead();
     } else if (connection.isIdleSince(lastTick)) {
       reply = pingDenied ? sendScript() : sendPing();
     }

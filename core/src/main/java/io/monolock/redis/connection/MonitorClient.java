@@ -52,15 +52,16 @@ public final class MonitorClient {
   public CompletionStage<PipelinedConnection> connect(
       RedisURI uri, @Nullable SocketAddress address, Attempt attempt) {
     if (address == null) {
-      return connect(uri, own -> own.connectAsync(StringCodec.UTF8, uri), attempt);
+      return connect(
+          uri, monitorClient -> monitorClient.connectAsync(StringCodec.UTF8, uri), attempt);
     }
     RedisURI copy = RedisURI.builder(uri).build();
     return connect(
         copy,
-        own -> {
+        monitorClient -> {
           pinned.put(copy, address);
-          return CompletableFuture.completedFuture(own)
-              .thenCompose(any -> own.connectAsync(StringCodec.UTF8, copy))
+          return CompletableFuture.completedFuture(monitorClient)
+              .thenCompose(any -> monitorClient.connectAsync(StringCodec.UTF8, copy))
               .whenComplete((opened, e) -> pinned.remove(copy));
         },
         attempt);
@@ -68,20 +69,22 @@ public final class MonitorClient {
 
   /** Opens a connection for subscriptions. */
   public CompletionStage<PipelinedConnection> connectPubSub(RedisURI uri, Attempt attempt) {
-    return connect(uri, own -> own.connectPubSubAsync(StringCodec.UTF8, uri), attempt);
+    return connect(
+        uri, monitorClient -> monitorClient.connectPubSubAsync(StringCodec.UTF8, uri), attempt);
   }
 
   private CompletionStage<PipelinedConnection> connect(RedisURI uri, Start start, Attempt attempt) {
-    return connector.apart(
+    return connector.runOnNewThread(
         () -> {
-          RedisClient own = client();
-          return connector.connect(own, uri, () -> startUnlessClosed(own, start), attempt);
+          RedisClient monitorClient = client();
+          return connector.connect(
+              monitorClient, uri, () -> startUnlessClosed(monitorClient, start), attempt);
         });
   }
 
   /** A client that starts to connect after its shutdown keeps the event loops alive. */
   private CompletionStage<? extends StatefulRedisConnection<String, String>> startUnlessClosed(
-      RedisClient own, Start start) {
+      RedisClient monitorClient, Start start) {
     synchronized (this) {
       if (closed) {
         throw ErrorMapping.closed();
@@ -90,8 +93,8 @@ public final class MonitorClient {
     }
     try {
       // The options may have changed since the store was created, or with the credentials.
-      own.setOptions(application.getOptions().mutate().autoReconnect(false).build());
-      return start.on(own);
+      monitorClient.setOptions(application.getOptions().mutate().autoReconnect(false).build());
+      return start.on(monitorClient);
     } finally {
       synchronized (this) {
         starting--;
@@ -132,7 +135,7 @@ public final class MonitorClient {
 
   /** Closes all connections, and releases the reference to the application's event loops. */
   public CompletableFuture<Void> close() {
-    return connector.apart(
+    return connector.runOnNewThread(
         () -> {
           synchronized (this) {
             closed = true;
@@ -142,14 +145,14 @@ public final class MonitorClient {
   }
 
   private CompletableFuture<Void> shutDownIfDue() {
-    RedisClient own;
+    RedisClient monitorClient;
     synchronized (this) {
-      own = closed && starting == 0 ? client : null;
+      monitorClient = closed && starting == 0 ? client : null;
     }
-    if (own == null) {
+    if (monitorClient == null) {
       return CompletableFuture.completedFuture(null);
     }
-    var unused = own.getResources().shutdown(0, 0, TimeUnit.SECONDS);
-    return own.shutdownAsync(0, 2, TimeUnit.SECONDS);
+    var unused = monitorClient.getResources().shutdown(0, 0, TimeUnit.SECONDS);
+    return monitorClient.shutdownAsync(0, 2, TimeUnit.SECONDS);
   }
 }

@@ -20,8 +20,9 @@ public final class MonitorConnection {
     this.connection = new ReconnectingConnection(factory);
   }
 
-  public MonitorConnection(ConnectionFactory factory, ReconnectingConnection.SetUp setUp) {
-    this.connection = new ReconnectingConnection(factory, setUp);
+  public MonitorConnection(
+      ConnectionFactory factory, ReconnectingConnection.Initializer initializer) {
+    this.connection = new ReconnectingConnection(factory, initializer);
   }
 
   /**
@@ -30,10 +31,11 @@ public final class MonitorConnection {
    */
   public <T> Mono<T> query(Function<PipelinedConnection, CompletableFuture<T>> query) {
     Mono<T> reply =
-        Mono.defer(() -> Commands.of(open().thenCompose(query))).onErrorMap(ErrorMapping::ofCall);
+        Mono.defer(() -> Commands.fromFuture(open().thenCompose(query)))
+            .onErrorMap(ErrorMapping::ofCall);
     // The loss of one connection says nothing about the server.
     Mono<T> repeated = reply.onErrorResume(MonitorConnection::isConnectionLoss, e -> reply);
-    return Commands.within(TIMEOUT, repeated, connection::overdue);
+    return Commands.withTimeout(TIMEOUT, repeated, connection::overdue);
   }
 
   private static boolean isConnectionLoss(Throwable error) {
@@ -52,7 +54,7 @@ public final class MonitorConnection {
             // A bare StoreFailure means that the wait expired, not that the attempt failed.
             result.completeExceptionally(
                 e instanceof StoreFailure
-                    ? ErrorMapping.noAnswer(TIMEOUT)
+                    ? ErrorMapping.timeout(TIMEOUT)
                     : ErrorMapping.ofConnecting(e));
           }
         });

@@ -2,8 +2,8 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
-import io.monolock.redis.connection.ReconnectingConnection.SetUp;
-import io.monolock.redis.support.Awaited;
+import io.monolock.redis.connection.ReconnectingConnection.Initializer;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.SharedTimer;
@@ -38,7 +38,7 @@ public final class ParkingConnections {
   private final List<Slot> slots;
   private volatile long pausedUntil = System.nanoTime();
 
-  ParkingConnections(Function<SetUp, ReconnectingConnection> factory) {
+  ParkingConnections(Function<Initializer, ReconnectingConnection> factory) {
     this.slots = Stream.generate(() -> new Slot(factory)).limit(SIZE).toList();
   }
 
@@ -54,7 +54,7 @@ public final class ParkingConnections {
     for (Slot slot : slots) {
       PipelinedConnection connection = slot.reconnecting.usable();
       if (connection != null && connection.isIdle() && slot.reserve()) {
-        BehindPop route = new BehindPop(connection, lists, timeout);
+        BlockingPopRoute route = new BlockingPopRoute(connection, lists, timeout);
         return Mono.using(
             () -> slot,
             reserved ->
@@ -77,12 +77,12 @@ public final class ParkingConnections {
   }
 
   /** A connection, which is reserved while it is being opened, used or closed. */
-  private final class Slot implements SetUp {
+  private final class Slot implements Initializer {
 
     private final ReconnectingConnection reconnecting;
     private final AtomicBoolean reserved = new AtomicBoolean();
 
-    Slot(Function<SetUp, ReconnectingConnection> factory) {
+    Slot(Function<Initializer, ReconnectingConnection> factory) {
       this.reconnecting = factory.apply(this);
     }
 
@@ -96,7 +96,7 @@ public final class ParkingConnections {
 
     void open() {
       reconnecting
-          .awaited()
+          .connect()
           .whenDone(
               (connection, failure) -> {
                 if (connection == null) {
@@ -127,20 +127,20 @@ public final class ParkingConnections {
     }
 
     void start() {
-      SharedTimer.now(this::schedule);
-      connection.whenEnded(() -> SharedTimer.now(() -> timer.cancel(false)));
+      SharedTimer.execute(this::schedule);
+      connection.whenEnded(() -> SharedTimer.execute(() -> timer.cancel(false)));
     }
 
     private void schedule() {
       long since = System.nanoTime();
       if (connection.isOpen()) {
-        timer = SharedTimer.after(IDLE_CHECK, () -> check(since));
+        timer = SharedTimer.schedule(IDLE_CHECK, () -> check(since));
       }
     }
 
     private void check(long since) {
       if (connection.isSilent(since)) {
-        connection.endAsDead(); // No other call would time out on it.
+        connection.closeAsDead(); // No other call would time out on it.
       } else if (connection.isIdleSince(since) && slot.reserve()) {
         connection.retire();
         slot.free();
@@ -149,7 +149,7 @@ public final class ParkingConnections {
     }
   }
 
-  private static final class BehindPop implements Route {
+  private static final class BlockingPopRoute implements Route {
 
     private final PipelinedConnection reserved;
     private final String[] lists;
@@ -157,7 +157,7 @@ public final class ParkingConnections {
     private volatile boolean wasSent;
     private volatile boolean wasRejected;
 
-    BehindPop(PipelinedConnection reserved, String[] lists, Duration timeout) {
+    BlockingPopRoute(PipelinedConnection reserved, String[] lists, Duration timeout) {
       this.reserved = reserved;
       this.lists = lists;
       this.timeout = timeout;
@@ -169,13 +169,13 @@ public final class ParkingConnections {
     }
 
     @Override
-    public void open(long since, Awaited.Listener<PipelinedConnection> call) {
-      call.answered(null, new RedisException("Connection closed"));
+    public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
+      call.onResult(null, new RedisException("Connection closed"));
     }
 
     /** Pops only once: a script that is resent after {@code NOSCRIPT} has consumed its signal. */
     @Override
-    public void precede(PipelinedConnection connection) {
+    public void sendPrecedingCommands(PipelinedConnection connection) {
       if (!wasSent) {
         wasSent = true;
         CompletableFuture<?> unused =

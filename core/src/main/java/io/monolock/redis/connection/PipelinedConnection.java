@@ -56,7 +56,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   public record Link(
       @Nullable SocketAddress remote, Executor loop, BooleanSupplier hasOutdatedLogin) {}
 
-  private static final Duration LONGEST_RETIREMENT = Duration.ofSeconds(10);
+  private static final Duration MAX_DRAIN_TIME = Duration.ofSeconds(10);
 
   public final StatefulRedisConnection<String, String> lettuce;
   final RedisReactiveCommands<String, String> commands;
@@ -67,7 +67,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   private final boolean coalesces;
   private final AtomicBoolean closing = new AtomicBoolean();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final AtomicInteger unanswered = new AtomicInteger();
+  private final AtomicInteger inFlight = new AtomicInteger();
   private final AtomicBoolean flushing = new AtomicBoolean();
   private final Runnable flushAll = this::flushAll;
 
@@ -94,13 +94,13 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /** Makes the connection ready for calls. Until then, Lettuce sends each command at once. */
-  public void ready() {
+  public void markReady() {
     readyAt = System.nanoTime();
     // The engine enforces timeouts, so Lettuce needs no timer per command.
     lettuce.setTimeout(Duration.ZERO);
     lettuce.setAutoFlushCommands(!coalesces);
     if (coalesces && renewsCredentials()) {
-      flushAgain();
+      flushPeriodically();
     }
   }
 
@@ -118,10 +118,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
    * Lettuce does not flush the command that renews credentials, and an idle connection needs it
    * too.
    */
-  private void flushAgain() {
+  private void flushPeriodically() {
     if (isOpen()) {
       flush();
-      Future<?> unused = SharedTimer.after(Duration.ofSeconds(1), this::flushAgain);
+      Future<?> unused = SharedTimer.schedule(Duration.ofSeconds(1), this::flushPeriodically);
     }
   }
 
@@ -129,10 +129,11 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
    * Sends a reactive command, which may be flushed together with others.
    *
    * @param command a command of {@link #commands}, written when its reply is requested
-   * @param subscriber requests the reply immediately, and calls {@link #answered} when it arrives
+   * @param subscriber requests the reply immediately, and calls {@link #onCallCompleted} when it
+   *     arrives
    */
-  public <A> void ask(Publisher<A> command, Subscriber<? super A> subscriber) {
-    begin();
+  public <A> void sendReactive(Publisher<A> command, Subscriber<? super A> subscriber) {
+    onCallStarted();
     command.subscribe(subscriber);
     if (coalesces) {
       flush();
@@ -142,24 +143,24 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   /** Sends a command other than a lock script. */
   public <A> CompletableFuture<A> send(
       Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
-    begin();
-    CompletableFuture<A> answer = command.apply(lettuce.async()).toCompletableFuture();
+    onCallStarted();
+    CompletableFuture<A> reply = command.apply(lettuce.async()).toCompletableFuture();
     if (coalesces) {
       flush();
     }
     if (!isOpen()) {
       // Lettuce may have accepted the command just after it failed all others.
-      answer.completeExceptionally(new RedisException("Connection closed"));
+      reply.completeExceptionally(new RedisException("Connection closed"));
     }
-    return answer.whenComplete(
+    return reply.whenComplete(
         (any, e) -> {
-          failed(e);
-          answered();
+          onCallFailed(e);
+          onCallCompleted();
         });
   }
 
-  private void begin() {
-    if (unanswered.getAndIncrement() == 0) {
+  private void onCallStarted() {
+    if (inFlight.getAndIncrement() == 0) {
       aliveAt = System.nanoTime();
     }
   }
@@ -169,7 +170,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
    * it. Lettuce fails a command with a reset before it reports the disconnect, and its own command
    * timeout, if configured, hides a silent connection from the engine.
    */
-  void failed(@Nullable Throwable e) {
+  void onCallFailed(@Nullable Throwable e) {
     if (e == null) {
       return;
     }
@@ -181,7 +182,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     } else if (LoginBackoff.isLoggedOut(e)) {
       observers.forEach(ConnectionEvents::onLoggedOut);
       retire();
-    } else if (ErrorReply.isOfReplica(e)) {
+    } else if (ErrorReply.isFromReplica(e)) {
       // Not every demoted primary closes its connections.
       observers.forEach(ConnectionEvents::onReadOnly);
       retire();
@@ -189,7 +190,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /** Reports the failure of a command that the ACL user is expected to be allowed to run. */
-  public void requiredCommandFailed(@Nullable Throwable e) {
+  public void onRequiredCommandFailed(@Nullable Throwable e) {
     if (e != null && isOpen() && ErrorReply.isDenial(e)) {
       observers.forEach(ConnectionEvents::onDenied);
     }
@@ -201,9 +202,9 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /** Closes a connection that does not reply. Its calls in flight fail. */
-  void endAsDead() {
+  void closeAsDead() {
     reportDead();
-    end();
+    close();
   }
 
   private void reportDead() {
@@ -223,30 +224,30 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   /** Records that a call has received its reply or has failed. */
-  public void answered() {
-    boolean isIdle = unanswered.decrementAndGet() == 0;
+  public void onCallCompleted() {
+    boolean isIdle = inFlight.decrementAndGet() == 0;
     aliveAt = System.nanoTime();
     if (isIdle) {
-      replicaAcks.askWhenIdle();
+      replicaAcks.scheduleWaitIfIdle();
       if (ended.isDone()) {
-        end();
+        close();
       }
     }
   }
 
   /** Tolerates silence for the given time, during which the last command blocks the connection. */
-  void expectSilence(Duration most) {
-    aliveAt = System.nanoTime() + most.toNanos();
+  void expectSilence(Duration duration) {
+    aliveAt = System.nanoTime() + duration.toNanos();
   }
 
   private void flush() {
     if (!flushing.get() && flushing.compareAndSet(false, true)) {
-      inLoop(flushAll);
+      runOnEventLoop(flushAll);
     }
   }
 
   /** Runs a task on the event loop, after its current work. */
-  public void inLoop(Runnable task) {
+  public void runOnEventLoop(Runnable task) {
     try {
       link.loop.execute(task);
     } catch (RejectedExecutionException e) {
@@ -262,7 +263,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   /** Whether no call is in flight. */
   boolean isIdle() {
-    return unanswered.get() == 0;
+    return inFlight.get() == 0;
   }
 
   /** Whether the connection accepts calls. */
@@ -272,7 +273,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   /** Whether calls are in flight and no reply has arrived since the given time. */
   public boolean isSilent(long since) {
-    return unanswered.get() > 0 && aliveAt - since <= 0;
+    return inFlight.get() > 0 && aliveAt - since <= 0;
   }
 
   @Override
@@ -284,7 +285,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
       }
       ended.complete(null);
     } else {
-      endAsDead();
+      closeAsDead();
     }
   }
 
@@ -295,18 +296,18 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   /** Stops accepting calls, and closes the connection once the calls in flight have completed. */
   public void retire() {
     if (ended.complete(null)) {
-      Future<?> unused = SharedTimer.after(LONGEST_RETIREMENT, this::end);
+      Future<?> unused = SharedTimer.schedule(MAX_DRAIN_TIME, this::close);
     }
     if (isIdle()) {
-      end();
+      close();
     }
   }
 
-  public void end() {
-    CompletableFuture<Void> unused = ending();
+  public void close() {
+    CompletableFuture<Void> unused = closeAsync();
   }
 
-  public CompletableFuture<Void> ending() {
+  public CompletableFuture<Void> closeAsync() {
     ended.complete(null);
     return closing.compareAndSet(false, true) && !isClosed()
         ? lettuce.closeAsync()

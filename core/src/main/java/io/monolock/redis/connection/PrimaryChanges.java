@@ -12,7 +12,7 @@ public final class PrimaryChanges {
   private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
 
   public void publish(Address primary) {
-    SharedTimer.now(
+    SharedTimer.execute(
         () -> {
           Sinks.EmitResult unused = sink.tryEmitNext(primary.toString());
         });

@@ -2,8 +2,8 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -36,11 +36,11 @@ public final class ReconnectingConnection implements Route {
   private static final Duration PAUSE = Duration.ofMillis(100);
 
   private final ConnectionFactory factory;
-  private final SetUp setUp;
+  private final Initializer initializer;
   private final LoginBackoff loginBackoff = new LoginBackoff();
 
-  private volatile @Nullable Awaited<PipelinedConnection> current; // written under this
-  private long begunAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
+  private volatile @Nullable OrderedFuture<PipelinedConnection> current; // written under this
+  private long attemptStartedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private boolean closed; // guarded by this
   private volatile boolean overdue;
 
@@ -48,19 +48,19 @@ public final class ReconnectingConnection implements Route {
   private volatile @Nullable StoreFailure rejection;
 
   /** Prepares each new connection, and observes its lifecycle. */
-  public interface SetUp {
+  public interface Initializer {
 
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
     CompletionStage<?> prepare(PipelinedConnection connection);
 
     /** Reports that calls now use the prepared connection. */
-    default void usable() {}
+    default void onReady() {}
 
     /** Reports that a connection that was in use has been closed. */
-    default void lost() {}
+    default void onLost() {}
 
     /** See {@link ConnectionEvents#onDead}. */
-    default void foundDead(long silentSince) {}
+    default void onDead(long silentSince) {}
   }
 
   /** Creates a connection that needs no preparation. */
@@ -70,32 +70,32 @@ public final class ReconnectingConnection implements Route {
 
   /**
    * @param factory opens connections
-   * @param setUp prepares each connection
+   * @param initializer prepares each connection
    */
-  public ReconnectingConnection(ConnectionFactory factory, SetUp setUp) {
+  public ReconnectingConnection(ConnectionFactory factory, Initializer initializer) {
     this.factory = factory;
-    this.setUp = setUp;
+    this.initializer = initializer;
   }
 
   @Override
   public @Nullable PipelinedConnection usable() {
-    Awaited<PipelinedConnection> awaited = current;
-    PipelinedConnection connection = awaited == null ? null : awaited.settled();
-    return connection != null && connection.isOpen() && !connection.replicaAcks.holdBack()
+    OrderedFuture<PipelinedConnection> future = current;
+    PipelinedConnection connection = future == null ? null : future.deliveredValue();
+    return connection != null && connection.isOpen() && !connection.replicaAcks.isHoldingCalls()
         ? connection
         : null;
   }
 
   @Override
-  public void open(long since, Awaited.Listener<PipelinedConnection> call) {
-    awaited()
-        .then(
+  public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
+    connect()
+        .addListener(
             since,
             (connection, e) -> {
               if (connection == null) {
-                call.answered(null, e);
+                call.onResult(null, e);
               } else {
-                connection.replicaAcks.then(since, call);
+                connection.replicaAcks.whenCallsAllowed(since, call);
               }
             });
   }
@@ -104,24 +104,24 @@ public final class ReconnectingConnection implements Route {
    * Returns the open connection or the attempt in flight, and starts an attempt if there is
    * neither.
    */
-  public Awaited<PipelinedConnection> awaited() {
-    Awaited<PipelinedConnection> awaited;
+  public OrderedFuture<PipelinedConnection> connect() {
+    OrderedFuture<PipelinedConnection> future;
     synchronized (this) {
-      awaited = closed ? Awaited.failed(ErrorMapping.closed()) : current;
-      if (awaited != null && (closed || !isOver(awaited))) {
-        return awaited;
+      future = closed ? OrderedFuture.failed(ErrorMapping.closed()) : current;
+      if (future != null && (closed || !needsReconnect(future))) {
+        return future;
       }
-      awaited = new Awaited<>();
-      current = awaited;
+      future = new OrderedFuture<>();
+      current = future;
     }
-    beginAfterPause(awaited);
-    return awaited;
+    scheduleAttempt(future);
+    return future;
   }
 
-  private static boolean isOver(Awaited<PipelinedConnection> awaited) {
+  private static boolean needsReconnect(OrderedFuture<PipelinedConnection> future) {
     // Read first, because the attempt may complete between the two reads.
-    boolean isDone = awaited.isDone();
-    PipelinedConnection connection = awaited.value();
+    boolean isDone = future.isDone();
+    PipelinedConnection connection = future.value();
     return isDone && (connection == null || !connection.isOpen());
   }
 
@@ -131,28 +131,29 @@ public final class ReconnectingConnection implements Route {
    * are never sent.
    */
   public void overdue(Duration timeout) {
-    long latest = latest(timeout);
-    Awaited<PipelinedConnection> awaited;
-    boolean again;
+    long cutoff = timeoutCutoff(timeout);
+    OrderedFuture<PipelinedConnection> future;
+    boolean needsNewAttempt;
     synchronized (this) {
-      awaited = current;
-      if (awaited == null) {
+      future = current;
+      if (future == null) {
         return;
       }
-      again = !awaited.isDone() && begunAt - latest <= 0;
-      overdue |= again;
+      needsNewAttempt = !future.isDone() && attemptStartedAt - cutoff <= 0;
+      overdue |= needsNewAttempt;
     }
-    PipelinedConnection connection = awaited.value();
+    PipelinedConnection connection = future.value();
     if (connection != null) {
-      connection.replicaAcks.expire(latest);
-      if (connection.isSilent(latest)) {
-        connection.endAsDead();
+      connection.replicaAcks.expire(cutoff);
+      if (connection.isSilent(cutoff)) {
+        connection.closeAsDead();
       }
     }
-    if (again) {
-      beginAfterPause(awaited);
+    if (needsNewAttempt) {
+      scheduleAttempt(future);
     }
-    awaited.expire(latest, Objects.requireNonNullElseGet(rejection, ErrorMapping::notReadyYet));
+    future.expire(
+        cutoff, Objects.requireNonNullElseGet(rejection, ErrorMapping::connectionNotReady));
   }
 
   /** Retires the connection unless it has been used since that time. */
@@ -164,10 +165,10 @@ public final class ReconnectingConnection implements Route {
   }
 
   /** Returns how much of the given past period elapsed before the current connection was ready. */
-  Duration missing(Duration time) {
+  Duration connectingTimeWithin(Duration time) {
     PipelinedConnection connection = usable();
-    Duration missing = connection == null ? Duration.ZERO : time.minus(connection.age());
-    return missing.isNegative() ? Duration.ZERO : missing;
+    Duration connectingTime = connection == null ? Duration.ZERO : time.minus(connection.age());
+    return connectingTime.isNegative() ? Duration.ZERO : connectingTime;
   }
 
   /** Whether callers have timed out waiting for a connection, and none has been opened since. */
@@ -177,8 +178,8 @@ public final class ReconnectingConnection implements Route {
 
   /** Makes later calls use a new connection. */
   void retire() {
-    Awaited<PipelinedConnection> awaited = current;
-    PipelinedConnection connection = awaited == null ? null : awaited.value();
+    OrderedFuture<PipelinedConnection> future = current;
+    PipelinedConnection connection = future == null ? null : future.value();
     if (connection != null) {
       connection.retire();
     }
@@ -187,7 +188,7 @@ public final class ReconnectingConnection implements Route {
   /**
    * Returns the latest start time of a timed-out call. The caller's timer started slightly earlier.
    */
-  public static long latest(Duration timeout) {
+  public static long timeoutCutoff(Duration timeout) {
     return System.nanoTime() - timeout.minus(timeout.dividedBy(8)).toNanos();
   }
 
@@ -198,7 +199,7 @@ public final class ReconnectingConnection implements Route {
   public Mono<Void> close() {
     return Mono.defer(
         () -> {
-          Awaited<PipelinedConnection> last;
+          OrderedFuture<PipelinedConnection> last;
           synchronized (this) {
             closed = true;
             last = current;
@@ -209,97 +210,103 @@ public final class ReconnectingConnection implements Route {
           PipelinedConnection connection = last.value();
           return connection == null
               ? Mono.empty()
-              : Mono.fromFuture(connection.ending(), true).onErrorComplete();
+              : Mono.fromFuture(connection.closeAsync(), true).onErrorComplete();
         });
   }
 
-  private void beginAfterPause(Awaited<PipelinedConnection> awaited) {
+  private void scheduleAttempt(OrderedFuture<PipelinedConnection> future) {
     long pause;
     synchronized (this) {
       long now = System.nanoTime();
-      pause = Math.max(0, begunAt + Math.max(PAUSE.toNanos(), loginBackoff.pause(now)) - now);
-      begunAt = now + pause;
+      pause =
+          Math.max(0, attemptStartedAt + Math.max(PAUSE.toNanos(), loginBackoff.pause(now)) - now);
+      attemptStartedAt = now + pause;
     }
     if (pause == 0) {
-      begin(awaited);
+      startAttempt(future);
     } else {
-      Future<?> unused = SharedTimer.after(Duration.ofNanos(pause), () -> begin(awaited));
+      Future<?> unused = SharedTimer.schedule(Duration.ofNanos(pause), () -> startAttempt(future));
     }
   }
 
-  private void begin(Awaited<PipelinedConnection> awaited) {
-    long begun;
+  private void startAttempt(OrderedFuture<PipelinedConnection> future) {
+    long startedAt;
     synchronized (this) {
-      if (closed || awaited != current || awaited.isDone()) {
+      if (closed || future != current || future.isDone()) {
         return;
       }
-      begun = begunAt;
+      startedAt = attemptStartedAt;
     }
     rejection = null;
     Duration timeout = factory.timeout();
     Future<?> limit =
-        SharedTimer.after(timeout, () -> failed(awaited, begun, notOpenAfter(timeout)));
-    awaited.whenDone((any, e) -> SharedTimer.cancel(limit));
+        SharedTimer.schedule(
+            timeout, () -> onAttemptFailed(future, startedAt, connectTimeout(timeout)));
+    future.whenDone((any, e) -> SharedTimer.cancel(limit));
     CompletionStage<?> unused =
         factory
-            .open(new Opening(awaited, begun))
-            .thenCompose(connection -> setUp.prepare(connection).thenApply(any -> connection))
+            .open(new ConnectAttempt(future, startedAt))
+            .thenCompose(connection -> initializer.prepare(connection).thenApply(any -> connection))
             .handle(
                 (connection, e) ->
-                    e == null ? ready(connection, awaited) : failed(awaited, begun, e));
+                    e == null
+                        ? onPrepared(connection, future)
+                        : onAttemptFailed(future, startedAt, e));
   }
 
   /** Ignores the failure if a later attempt has started. */
-  private boolean failed(Awaited<PipelinedConnection> awaited, long begun, Throwable e) {
+  private boolean onAttemptFailed(
+      OrderedFuture<PipelinedConnection> future, long startedAt, Throwable e) {
     synchronized (this) {
-      if (begun != begunAt && !closed) {
+      if (startedAt != attemptStartedAt && !closed) {
         return false;
       }
     }
     StoreFailure failure = ErrorMapping.ofConnecting(e);
-    if (failure.reason() == StoreProblem.Reason.PERMISSION && !awaited.isDone()) {
+    if (failure.reason() == StoreProblem.Reason.PERMISSION && !future.isDone()) {
       rejection = failure;
       loginBackoff.onRejected(System.nanoTime());
     }
-    return awaited.fail(e);
+    return future.fail(e);
   }
 
-  private static RedisException notOpenAfter(Duration timeout) {
+  private static RedisException connectTimeout(Duration timeout) {
     return new RedisException("Connection not open after %,d ms".formatted(timeout.toMillis()));
   }
 
-  private boolean ready(PipelinedConnection connection, Awaited<PipelinedConnection> awaited) {
+  private boolean onPrepared(
+      PipelinedConnection connection, OrderedFuture<PipelinedConnection> future) {
     if (!connection.isOpen()) {
       // It was lost before a listener was registered, or while it was being prepared.
-      return awaited.fail(new RedisException("Connection lost as soon as it was opened"));
+      return future.fail(new RedisException("Connection lost as soon as it was opened"));
     }
     overdue = false;
-    connection.ready();
-    if (!awaited.complete(connection)) {
+    connection.markReady();
+    if (!future.complete(connection)) {
       return false;
     }
     new KeepAlive(connection).start();
-    setUp.usable();
-    connection.whenEnded(setUp::lost);
+    initializer.onReady();
+    connection.whenEnded(initializer::onLost);
     return true;
   }
 
-  private final class Opening implements ConnectionFactory.Attempt {
-    private final Awaited<PipelinedConnection> awaited;
-    private final long begun;
+  private final class ConnectAttempt implements ConnectionFactory.Attempt {
+    private final OrderedFuture<PipelinedConnection> future;
+    private final long startedAt;
 
-    Opening(Awaited<PipelinedConnection> awaited, long begun) {
-      this.awaited = awaited;
-      this.begun = begun;
+    ConnectAttempt(OrderedFuture<PipelinedConnection> future, long startedAt) {
+      this.future = future;
+      this.startedAt = startedAt;
     }
 
     @Override
     public void own(PipelinedConnection connection) {
-      connection.observe(new Observer(connection, awaited));
-      awaited.whenDone(
+      connection.observe(new Observer(connection, future));
+      future.whenDone(
           (used, e) -> {
             if (!connection.equals(used)) {
-              connection.end();
+              connection.close();
             }
           });
     }
@@ -307,25 +314,25 @@ public final class ReconnectingConnection implements Route {
     @Override
     public boolean isSuperseded() {
       synchronized (ReconnectingConnection.this) {
-        return begun != begunAt || awaited.isDone();
+        return startedAt != attemptStartedAt || future.isDone();
       }
     }
   }
 
   private final class Observer implements ConnectionEvents {
     private final PipelinedConnection connection;
-    private final Awaited<PipelinedConnection> awaited;
+    private final OrderedFuture<PipelinedConnection> future;
 
-    Observer(PipelinedConnection connection, Awaited<PipelinedConnection> awaited) {
-      this.awaited = awaited;
+    Observer(PipelinedConnection connection, OrderedFuture<PipelinedConnection> future) {
+      this.future = future;
       this.connection = connection;
     }
 
     @Override
     public void onDead(long silentSince) {
       // A connection that was never used may have led to another server.
-      if (connection.equals(awaited.value())) {
-        setUp.foundDead(silentSince);
+      if (connection.equals(future.value())) {
+        initializer.onDead(silentSince);
       }
     }
 

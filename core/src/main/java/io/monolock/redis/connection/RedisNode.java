@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
-import io.monolock.redis.connection.ReconnectingConnection.SetUp;
-import io.monolock.redis.support.Awaited;
+import io.monolock.redis.connection.ReconnectingConnection.Initializer;
 import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -31,17 +31,17 @@ public final class RedisNode implements Topology {
   private final Predicate<String> hasKey;
   private final InvalidationListener listener;
   private final ClientTracking tracking;
-  private final ReconnectingConnection work;
-  private final ReconnectingConnection wait;
+  private final ReconnectingConnection main;
+  private final ReconnectingConnection tracked;
   private final ReconnectingConnection asking;
   private final ReconnectingConnection grants;
   private final ReconnectingConnection askingGrants;
   private final ParkingConnections parking;
 
-  private final AtomicBoolean isOpeningWait = new AtomicBoolean();
+  private final AtomicBoolean isOpeningTracked = new AtomicBoolean();
 
   /** Whether this node has been replaced or closed, and so no longer notifies waiters. */
-  private volatile boolean isOver;
+  private volatile boolean isRetired;
 
   /** Creates a node that has all keys. */
   public RedisNode(ConnectionFactory factory, InvalidationListener listener) {
@@ -52,40 +52,41 @@ public final class RedisNode implements Topology {
       ConnectionFactory factory, InvalidationListener listener, Predicate<String> hasKey) {
     this.hasKey = hasKey;
     this.factory = factory;
-    this.tracking = new ClientTracking(listener, this::openWaitAgain);
+    this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
     this.listener = listener;
-    this.work = connection(CompletableFuture::completedFuture);
-    this.wait = connection(tracking);
+    this.main = newConnection(CompletableFuture::completedFuture);
+    this.tracked = newConnection(tracking);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // It is only prepared: the tracking state follows the tracked connection.
-    this.asking = connection(opened -> tracking.prepare(opened));
-    this.grants = connection(ReplicaRequirement::permitted);
-    this.askingGrants = connection(ReplicaRequirement::permitted);
+    this.asking = newConnection(opened -> tracking.prepare(opened));
+    this.grants = newConnection(ReplicaRequirement::checkPermission);
+    this.askingGrants = newConnection(ReplicaRequirement::checkPermission);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
-    this.parking = new ParkingConnections(setUp -> new ReconnectingConnection(factory, setUp));
+    this.parking =
+        new ParkingConnections(initializer -> new ReconnectingConnection(factory, initializer));
   }
 
-  private ReconnectingConnection connection(SetUp setUp) {
+  private ReconnectingConnection newConnection(Initializer initializer) {
     return new ReconnectingConnection(
         factory,
-        new SetUp() {
+        new Initializer() {
           @Override
           public CompletionStage<?> prepare(PipelinedConnection connection) {
-            return setUp.prepare(connection);
+            return initializer.prepare(connection);
           }
 
           @Override
-          public void usable() {
-            setUp.usable();
+          public void onReady() {
+            initializer.onReady();
           }
 
           @Override
-          public void lost() {
-            setUp.lost();
+          public void onLost() {
+            initializer.onLost();
           }
 
           @Override
-          public void foundDead(long silentSince) {
+          public void onDead(long silentSince) {
             // A firewall that dropped one idle connection has probably dropped the others,
             // and the retry of the failed call must not run into one of them.
             all().forEach(other -> other.retireIfIdleSince(silentSince));
@@ -98,10 +99,10 @@ public final class RedisNode implements Topology {
     return Flux.never();
   }
 
-  public ReconnectingConnection to(Purpose purpose) {
+  public ReconnectingConnection connectionFor(Purpose purpose) {
     return switch (purpose) {
-      case ANY -> work;
-      case ATTEMPT -> openWait() ? wait : work;
+      case ANY -> main;
+      case ATTEMPT -> ensureTracking() ? tracked : main;
       case GRANT -> grants;
     };
   }
@@ -113,29 +114,30 @@ public final class RedisNode implements Topology {
     return purpose == Purpose.GRANT ? askingGrants : asking;
   }
 
-  public boolean openWait() {
-    if (wait.usable() != null) {
+  public boolean ensureTracking() {
+    if (tracked.usable() != null) {
       return true;
     }
-    openWaitAgain();
-    Awaited<?> unused = wait.awaited();
+    reopenTrackedConnection();
+    OrderedFuture<?> unused = tracked.connect();
     return false;
   }
 
   /**
    * Retries while this node's keys have waiters, because a waiter's next poll may be hours away.
    */
-  private void openWaitAgain() {
-    if (!isOver
-        && wait.usable() == null
+  private void reopenTrackedConnection() {
+    if (!isRetired
+        && tracked.usable() == null
         && listener.hasWaiter(hasKey)
-        && !isOpeningWait.getAndSet(true)) {
-      wait.awaited()
+        && !isOpeningTracked.getAndSet(true)) {
+      tracked
+          .connect()
           .whenDone(
               (connection, failure) -> {
-                isOpeningWait.set(false);
+                isOpeningTracked.set(false);
                 if (connection == null || !connection.isOpen()) {
-                  Future<?> unused = SharedTimer.after(PAUSE, this::openWaitAgain);
+                  Future<?> unused = SharedTimer.schedule(PAUSE, this::reopenTrackedConnection);
                 }
               });
     }
@@ -143,12 +145,12 @@ public final class RedisNode implements Topology {
 
   @Override
   public Route route(String key, Purpose purpose) {
-    return to(purpose);
+    return connectionFor(purpose);
   }
 
   @Override
-  public boolean openWait(String key) {
-    return openWait();
+  public boolean ensureTracking(String key) {
+    return ensureTracking();
   }
 
   @Override
@@ -158,13 +160,13 @@ public final class RedisNode implements Topology {
 
   @Override
   public Mono<Void> warmUp(boolean replicated) {
-    Mono<PipelinedConnection> first = Commands.opened(work);
-    return replicated ? Mono.when(first, Commands.opened(grants)) : first.then();
+    Mono<PipelinedConnection> first = Commands.whenReady(main);
+    return replicated ? Mono.when(first, Commands.whenReady(grants)) : first.then();
   }
 
   @Override
   public Flux<ReconnectingConnection> primaries() {
-    return Flux.just(work);
+    return Flux.just(main);
   }
 
   @Override
@@ -179,19 +181,19 @@ public final class RedisNode implements Topology {
    * @param topology the topology name to report
    */
   public Mono<StoreHealth> health(String topology) {
-    return Flux.just(work, wait, grants)
-        .filter(each -> each == work || each.usable() != null)
+    return Flux.just(main, tracked, grants)
+        .filter(each -> each == main || each.usable() != null)
         .flatMap(Commands::ping)
         .then(
             Mono.fromSupplier(
-                () -> new StoreHealth(topology, Optional.ofNullable(tracking.works()))));
+                () -> new StoreHealth(topology, Optional.ofNullable(tracking.isActive()))));
   }
 
   /**
    * Retires all connections after the address has passed to another server. Does nothing if that
    * has already happened since the given connection was opened.
    */
-  public void leave(PipelinedConnection connection) {
+  public void retireConnections(PipelinedConnection connection) {
     if (connection.isOpen()) {
       connection.retire();
       all().forEach(ReconnectingConnection::retire);
@@ -199,29 +201,30 @@ public final class RedisNode implements Topology {
   }
 
   /** Wakes the waiters after another server has taken over the keys, so that it tracks them. */
-  public void replaced() {
-    isOver = true;
+  public void onReplaced() {
+    isRetired = true;
     listener.onAllInvalidated();
   }
 
   @Override
-  public Duration overdue(Duration timeout) {
-    Duration missed = longer(work.missing(timeout), grants.missing(timeout));
+  public Duration onTimeout(Duration timeout) {
+    Duration connectingTime =
+        max(main.connectingTimeWithin(timeout), grants.connectingTimeWithin(timeout));
     all().forEach(connection -> connection.overdue(timeout));
-    return missed;
+    return connectingTime;
   }
 
-  public static Duration longer(Duration one, Duration other) {
+  public static Duration max(Duration one, Duration other) {
     return one.compareTo(other) < 0 ? other : one;
   }
 
   @Override
   public Mono<Void> close() {
-    isOver = true;
+    isRetired = true;
     return Mono.whenDelayError(all().map(ReconnectingConnection::close).toList());
   }
 
   private Stream<ReconnectingConnection> all() {
-    return Stream.concat(Stream.of(work, wait, asking, grants, askingGrants), parking.all());
+    return Stream.concat(Stream.of(main, tracked, asking, grants, askingGrants), parking.all());
   }
 }

@@ -2,8 +2,8 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
-import io.monolock.redis.support.Awaited;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.OrderedFuture;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -28,52 +28,52 @@ public final class ReplicaAcks {
   private volatile @Nullable Batch next;
 
   /** Completes when held calls may be sent; written under this. */
-  private volatile Awaited<PipelinedConnection> heldBack = new Awaited<>();
+  private volatile OrderedFuture<PipelinedConnection> heldBack = new OrderedFuture<>();
 
-  private boolean isAsked; // guarded by this
+  private boolean isWaitInFlight; // guarded by this
 
   ReplicaAcks(PipelinedConnection connection) {
     this.connection = connection;
     heldBack.complete(connection);
-    connection.whenEnded(this::askWhenIdle);
+    connection.whenEnded(this::scheduleWaitIfIdle);
   }
 
   /** Whether calls are held back. */
-  boolean holdBack() {
-    return heldBack.settled() == null;
+  boolean isHoldingCalls() {
+    return heldBack.deliveredValue() == null;
   }
 
   /** Waits until calls may be sent. */
-  void then(long since, Awaited.Listener<PipelinedConnection> call) {
-    heldBack.then(since, call);
+  void whenCallsAllowed(long since, OrderedFuture.Listener<PipelinedConnection> call) {
+    heldBack.addListener(since, call);
   }
 
   /** Fails the held calls that started before the given time. */
   void expire(long before) {
-    heldBack.expire(before, ErrorMapping.notReadyYet());
+    heldBack.expire(before, ErrorMapping.connectionNotReady());
   }
 
   /**
    * Completes when enough replicas have acknowledged the grant that was just received, or fails.
    */
-  public Mono<Void> of(ReplicaRequirement replicas) {
+  public Mono<Void> awaitReplication(ReplicaRequirement replicas) {
     Batch batch;
     synchronized (this) {
       batch = next == null ? new Batch(replicas, new CompletableFuture<>()) : next;
       next = batch;
       if (heldBack.isDone()) {
-        heldBack = new Awaited<>();
+        heldBack = new OrderedFuture<>();
       }
     }
-    askWhenIdle();
+    scheduleWaitIfIdle();
     return Mono.fromFuture(batch.outcome, true).flatMap(Function.identity());
   }
 
   /** Sends {@code WAIT} if a batch is pending and no call is in flight. */
-  void askWhenIdle() {
+  void scheduleWaitIfIdle() {
     if (next != null && isIdle()) {
       // Runs after the other replies of the same read, so that their grants join the batch.
-      connection.inLoop(this::ask);
+      connection.runOnEventLoop(this::sendWait);
     }
   }
 
@@ -81,32 +81,32 @@ public final class ReplicaAcks {
     return connection.isIdle() || !connection.isOpen();
   }
 
-  private void ask() {
+  private void sendWait() {
     Batch batch;
     synchronized (this) {
       batch = next;
-      if (batch == null || isAsked || !isIdle()) {
+      if (batch == null || isWaitInFlight || !isIdle()) {
         return;
       }
       next = null;
-      isAsked = true;
+      isWaitInFlight = true;
     }
     CompletionStage<?> unused =
-        batch.replicas.outcome(connection).thenAccept(outcome -> answered(batch, outcome));
+        batch.replicas.sendWait(connection).thenAccept(outcome -> onWaitReply(batch, outcome));
   }
 
-  private void answered(Batch batch, Mono<Void> outcome) {
-    Awaited<PipelinedConnection> sent;
+  private void onWaitReply(Batch batch, Mono<Void> outcome) {
+    OrderedFuture<PipelinedConnection> resumed;
     synchronized (this) {
-      isAsked = false;
-      sent = next == null ? heldBack : null;
+      isWaitInFlight = false;
+      resumed = next == null ? heldBack : null;
     }
-    if (sent != null && connection.isOpen()) {
-      sent.complete(connection);
-    } else if (sent != null) {
-      sent.fail(new RedisException("Connection closed"));
+    if (resumed != null && connection.isOpen()) {
+      resumed.complete(connection);
+    } else if (resumed != null) {
+      resumed.fail(new RedisException("Connection closed"));
     }
     batch.outcome.complete(outcome);
-    askWhenIdle();
+    scheduleWaitIfIdle();
   }
 }

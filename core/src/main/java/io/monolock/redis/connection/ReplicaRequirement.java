@@ -17,7 +17,7 @@ import reactor.core.publisher.Mono;
  */
 public final class ReplicaRequirement {
 
-  private static final Duration LONGEST = Duration.ofHours(24);
+  private static final Duration MAX_TIMEOUT = Duration.ofHours(24);
 
   private final int count;
   private final Duration timeout;
@@ -33,7 +33,7 @@ public final class ReplicaRequirement {
               + count
               + "; leave replicas(...) out to grant locks without waiting for replication");
     }
-    if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(LONGEST) > 0) {
+    if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(MAX_TIMEOUT) > 0) {
       throw new IllegalArgumentException(
           "timeout must be between 1 ms and 24 hours, was " + timeout);
     }
@@ -46,25 +46,27 @@ public final class ReplicaRequirement {
    * replicas have acknowledged them or the timeout elapses. The inner {@code Mono} completes or
    * fails with {@link StoreFailure}.
    */
-  CompletionStage<Mono<Void>> outcome(PipelinedConnection connection) {
+  CompletionStage<Mono<Void>> sendWait(PipelinedConnection connection) {
     CompletionStage<Mono<Void>> outcome =
         connection
             .send(redis -> redis.waitForReplication(count, timeout.toMillis()))
             .handle(
-                (number, e) -> {
+                (acknowledged, e) -> {
                   if (e != null) {
                     // The server may have become a replica.
                     connection.retire();
-                    return Mono.error(unknown(e));
+                    return Mono.error(unconfirmed(e));
                   }
-                  return number < count ? Mono.error(tooFew(number)) : Mono.empty();
+                  return acknowledged < count
+                      ? Mono.error(tooFewReplicas(acknowledged))
+                      : Mono.empty();
                 });
     connection.expectSilence(timeout);
     return outcome;
   }
 
   /** Fails if the ACL user may not run {@code WAIT}, before any lock is granted. */
-  static CompletionStage<?> permitted(PipelinedConnection connection) {
+  static CompletionStage<?> checkPermission(PipelinedConnection connection) {
     return connection
         .lettuce
         .async()
@@ -79,16 +81,16 @@ public final class ReplicaRequirement {
             });
   }
 
-  private StoreFailure tooFew(long number) {
+  private StoreFailure tooFewReplicas(long acknowledged) {
     return new StoreFailure(
         Reason.NOT_REPLICATED,
         true,
         "The lock was not granted: it had reached %d of %d replicas after %d ms; check replication"
-            .formatted(number, count, timeout.toMillis()),
+            .formatted(acknowledged, count, timeout.toMillis()),
         null);
   }
 
-  private static StoreFailure unknown(Throwable e) {
+  private static StoreFailure unconfirmed(Throwable e) {
     StoreFailure failure = ErrorMapping.ofCall(e);
     return new StoreFailure(
         Reason.NOT_REPLICATED,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
-import io.monolock.redis.support.Awaited;
+import io.monolock.redis.support.OrderedFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,15 +20,15 @@ public interface Route {
    * @param since when the call started to wait, on this or an earlier route
    * @param call receives the connection or the failure
    */
-  void open(long since, Awaited.Listener<PipelinedConnection> call);
+  void open(long since, OrderedFuture.Listener<PipelinedConnection> call);
 
   /** Sends the commands that must directly precede the call. */
-  default void precede(PipelinedConnection connection) {}
+  default void sendPrecedingCommands(PipelinedConnection connection) {}
 
   /**
    * Returns the route to try after the connection could not be opened, or null if there is none.
    */
-  default @Nullable Route afterOpening(Throwable failure) {
+  default @Nullable Route afterConnectFailure(Throwable failure) {
     return null;
   }
 
@@ -38,7 +38,7 @@ public interface Route {
    * @param connection the connection on which the call was sent
    * @return the route to the server that the error names, or null if the failure is final
    */
-  default @Nullable Route after(PipelinedConnection connection, Throwable failure) {
+  default @Nullable Route afterCallFailure(PipelinedConnection connection, Throwable failure) {
     return null;
   }
 }

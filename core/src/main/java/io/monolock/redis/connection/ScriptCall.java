@@ -30,34 +30,36 @@ public final class ScriptCall<T> extends Mono<T> {
 
   private final Route route;
   private final ScriptRequest request;
-  private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> meaning;
+  private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder;
 
   /**
-   * @param meaning decodes a reply, given the connection on which it arrived; returns null for an
+   * @param decoder decodes a reply, given the connection on which it arrived; returns null for an
    *     empty result
    */
   public ScriptCall(
       Route route,
       ScriptRequest request,
-      BiFunction<Object, PipelinedConnection, ? extends @Nullable T> meaning) {
+      BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder) {
     this.route = route;
     this.request = request;
-    this.meaning = meaning;
+    this.decoder = decoder;
   }
 
   /**
    * Creates the Lettuce command for a request.
    *
-   * @param byText whether to use {@code EVAL}, which also caches the script, or {@code EVALSHA}
+   * @param useEval whether to use {@code EVAL}, which also caches the script, or {@code EVALSHA}
    */
   private static Publisher<Object> command(
-      RedisScriptingReactiveCommands<String, String> redis, ScriptRequest request, boolean byText) {
+      RedisScriptingReactiveCommands<String, String> redis,
+      ScriptRequest request,
+      boolean useEval) {
     ScriptOutputType type =
         switch (request.type()) {
           case INTEGER -> ScriptOutputType.INTEGER;
           case LIST -> ScriptOutputType.MULTI;
         };
-    return byText
+    return useEval
         ? redis.eval(request.script().text(), type, request.keys(), request.args())
         : redis.evalsha(request.script().hash(), type, request.keys(), request.args());
   }
@@ -71,8 +73,8 @@ public final class ScriptCall<T> extends Mono<T> {
   private static final class Exchange<T> implements Subscription, CoreSubscriber<Object> {
 
     private static final int NEW = 0;
-    private static final int UNDER_WAY = 1;
-    private static final int OVER = 2;
+    private static final int IN_FLIGHT = 1;
+    private static final int DONE = 2;
 
     @SuppressWarnings("rawtypes")
     private static final AtomicIntegerFieldUpdater<Exchange> STATE =
@@ -87,8 +89,8 @@ public final class ScriptCall<T> extends Mono<T> {
     /** The command whose reply has not arrived yet. */
     private volatile @Nullable Publisher<Object> pending;
 
-    private boolean byText;
-    private boolean hasAnswer;
+    private boolean useEval;
+    private boolean hasReply;
     private boolean resent;
     private long since;
 
@@ -100,48 +102,48 @@ public final class ScriptCall<T> extends Mono<T> {
 
     @Override
     public void request(long n) {
-      if (Operators.validate(n) && STATE.compareAndSet(this, NEW, UNDER_WAY)) {
-        begin(route);
+      if (Operators.validate(n) && STATE.compareAndSet(this, NEW, IN_FLIGHT)) {
+        start(route);
       }
     }
 
-    private void begin(Route route) {
+    private void start(Route route) {
       this.route = route;
       PipelinedConnection connection = route.usable();
       if (connection != null) {
         send(connection, false);
       } else {
         since = since == 0 ? System.nanoTime() : since;
-        route.open(since, this::opened);
+        route.open(since, this::onConnectResult);
       }
     }
 
     @Override
     public void cancel() {
-      state = OVER;
+      state = DONE;
     }
 
-    private void opened(@Nullable PipelinedConnection connection, @Nullable Throwable e) {
+    private void onConnectResult(@Nullable PipelinedConnection connection, @Nullable Throwable e) {
       if (e != null) {
         // A StoreFailure means that the caller has timed out or that the store is closed.
-        Route other = e instanceof StoreFailure ? null : route.afterOpening(e);
+        Route other = e instanceof StoreFailure ? null : route.afterConnectFailure(e);
         if (other != null) {
-          begin(other);
+          start(other);
         } else {
           fail(ErrorMapping.ofConnecting(e));
         }
-      } else if (connection != null && state == UNDER_WAY) {
+      } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
       }
     }
 
-    private void send(PipelinedConnection connection, boolean byText) {
+    private void send(PipelinedConnection connection, boolean useEval) {
       this.connection = connection;
-      this.byText = byText;
-      route.precede(connection);
-      Publisher<Object> command = command(connection.commands, call.request, byText);
+      this.useEval = useEval;
+      route.sendPrecedingCommands(connection);
+      Publisher<Object> command = command(connection.commands, call.request, useEval);
       pending = command;
-      connection.ask(command, this);
+      connection.sendReactive(command, this);
       // The reply may already have arrived and closed the connection; then it decides the outcome.
       if (!connection.lettuce.isOpen() && command.equals(pending)) {
         // Lettuce may have accepted the command just after it failed all others.
@@ -160,24 +162,24 @@ public final class ScriptCall<T> extends Mono<T> {
     }
 
     @Override
-    public void onNext(Object answer) {
+    public void onNext(Object reply) {
       pending = null;
-      hasAnswer = true;
+      hasReply = true;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "a reply implies a connection");
       boolean late = connection.isClosed();
-      connection.answered();
+      connection.onCallCompleted();
       if (late) {
         // The reply may come from a former primary.
         fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
         return;
       }
-      if (STATE.getAndSet(this, OVER) == UNDER_WAY) {
+      if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
         T result;
         try {
-          result = call.meaning.apply(answer, connection);
+          result = call.decoder.apply(reply, connection);
         } catch (RuntimeException e) {
-          subscriber.onError(ErrorMapping.ofStrangeAnswer(e));
+          subscriber.onError(ErrorMapping.ofUnexpectedReply(e));
           return;
         }
         if (result != null) {
@@ -192,23 +194,23 @@ public final class ScriptCall<T> extends Mono<T> {
       pending = null;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "a failed command implies a connection");
-      connection.failed(e);
-      connection.requiredCommandFailed(e);
-      if (!byText && e instanceof RedisNoScriptException) {
+      connection.onCallFailed(e);
+      connection.onRequiredCommandFailed(e);
+      if (!useEval && e instanceof RedisNoScriptException) {
         // Sent first, so that a retired connection does not close in between.
         send(connection, true);
-        connection.answered();
+        connection.onCallCompleted();
         return;
       }
-      connection.answered();
-      if (!resent && state == UNDER_WAY && connection.mayResendAfter(e)) {
+      connection.onCallCompleted();
+      if (!resent && state == IN_FLIGHT && connection.mayResendAfter(e)) {
         resent = true;
-        begin(route);
+        start(route);
         return;
       }
-      Route other = route.after(connection, e);
+      Route other = route.afterCallFailure(connection, e);
       if (other != null) {
-        begin(other);
+        start(other);
       } else {
         fail(ErrorMapping.ofScript(e, call.request.keys(), call.request.args()));
       }
@@ -216,13 +218,13 @@ public final class ScriptCall<T> extends Mono<T> {
 
     @Override
     public void onComplete() {
-      if (!hasAnswer) {
+      if (!hasReply) {
         onError(new NoSuchElementException());
       }
     }
 
     private void fail(StoreFailure failure) {
-      if (STATE.getAndSet(this, OVER) == UNDER_WAY) {
+      if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
         subscriber.onError(failure);
       }
     }

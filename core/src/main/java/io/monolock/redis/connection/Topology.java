@@ -27,7 +27,7 @@ public interface Topology {
   Route route(String key, Purpose purpose);
 
   /** Returns whether the tracked connection for a key is open, and starts to open it if not. */
-  boolean openWait(String key);
+  boolean ensureTracking(String key);
 
   /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
   @Nullable ParkingConnections parking(String key);
@@ -57,7 +57,7 @@ public interface Topology {
    * Handles a call's timeout by closing connections that may be dead. Returns how much of that time
    * was spent connecting.
    */
-  Duration overdue(Duration timeout);
+  Duration onTimeout(Duration timeout);
 
   Mono<Void> close();
 }

@@ -51,9 +51,9 @@ final class DnsMonitor implements Monitor {
   @Override
   public Mono<Observation> observe() {
     Address name = RedisUris.addressOf(uri);
-    return Commands.of(connector.apart(this::resolve))
+    return Commands.fromFuture(connector.runOnNewThread(this::resolve))
         .onErrorComplete()
-        .timeout(SharedTimer.over(TIMEOUT), Mono.empty())
+        .timeout(SharedTimer.delay(TIMEOUT), Mono.empty())
         .defaultIfEmpty(List.of())
         .map(
             addresses ->
@@ -123,7 +123,7 @@ final class DnsMonitor implements Monitor {
 
   @Override
   public Mono<Void> close() {
-    return Mono.defer(() -> Commands.of(connector.apart(this::release)));
+    return Mono.defer(() -> Commands.fromFuture(connector.runOnNewThread(this::release)));
   }
 
   /** May block. */

@@ -39,7 +39,7 @@ final class Polling {
    */
   Polling(Function<Runnable, Monitor> monitor, Consumer<Observation> observer) {
     this.observer = observer;
-    this.monitor = monitor.apply(() -> SharedTimer.now(this::request));
+    this.monitor = monitor.apply(() -> SharedTimer.execute(this::request));
   }
 
   /** Requests a check; completes when one that starts from now on has been reported. */
@@ -66,7 +66,7 @@ final class Polling {
     CompletableFuture<?> unused =
         Mono.defer(monitor::observe)
             .toFuture()
-            .whenCompleteAsync((seen, e) -> report(seen, e, started), SharedTimer::now);
+            .whenCompleteAsync((seen, e) -> report(seen, e, started), SharedTimer::execute);
   }
 
   private void report(
@@ -75,7 +75,7 @@ final class Polling {
       return;
     }
     current = null;
-    timer = SharedTimer.after(isRequested ? Duration.ZERO : INTERVAL, this::request);
+    timer = SharedTimer.schedule(isRequested ? Duration.ZERO : INTERVAL, this::request);
     if (seen != null) {
       observer.accept(seen);
     } else {

@@ -79,8 +79,8 @@ final class PrimaryConnector {
             : connector.connect(client, servers.uriOf(target), attempt);
     return opened
         .thenCompose(connection -> admit(connection, reached(target, connection), term))
-        .whenComplete((connection, e) -> SharedTimer.now(() -> pending.remove(attempt)))
-        .exceptionallyComposeAsync(e -> afterFailure(e, term, attempt), SharedTimer::now);
+        .whenComplete((connection, e) -> SharedTimer.execute(() -> pending.remove(attempt)))
+        .exceptionallyComposeAsync(e -> afterFailure(e, term, attempt), SharedTimer::execute);
   }
 
   private Endpoint reached(Endpoint target, PipelinedConnection connection) {
@@ -106,20 +106,20 @@ final class PrimaryConnector {
     return monitors
         .connect(endpoint, attempt)
         .thenCompose(connection -> admit(connection, endpoint, term))
-        .exceptionallyComposeAsync(CompletableFuture::failedFuture, SharedTimer::now);
+        .exceptionallyComposeAsync(CompletableFuture::failedFuture, SharedTimer::execute);
   }
 
   private CompletionStage<PipelinedConnection> admit(
       PipelinedConnection connection, Endpoint endpoint, long term) {
-    return Handshake.of(connection)
-        .thenComposeAsync(runId -> inspect(connection, endpoint, runId), SharedTimer::now)
+    return Handshake.run(connection)
+        .thenComposeAsync(runId -> inspect(connection, endpoint, runId), SharedTimer::execute)
         .handleAsync(
             (report, e) -> {
               if (report instanceof Primary primary && admits(connection, primary, term)) {
                 return connection;
               }
-              connection.end();
-              if (report instanceof Replica || (e != null && ErrorReply.isOfReplica(e))) {
+              connection.close();
+              if (report instanceof Replica || (e != null && ErrorReply.isFromReplica(e))) {
                 throw ledToReplica(
                     report == null ? new Replica(endpoint, null, null) : report, e, term);
               }
@@ -127,7 +127,7 @@ final class PrimaryConnector {
                   ? new CompletionException(e instanceof CompletionException ? e.getCause() : e)
                   : new RedisException(endpoint + " does not lead to the current primary");
             },
-            SharedTimer::now);
+            SharedTimer::execute);
   }
 
   /** A server needs to be asked for its role only if it could displace the chosen one. */

@@ -107,7 +107,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
     requests.removeIf(request -> request.isOver);
     if (!isTickScheduled && !requests.isEmpty()) {
       isTickScheduled = true;
-      Future<?> unused = SharedTimer.after(TICK, this::tick);
+      Future<?> unused = SharedTimer.schedule(TICK, this::tick);
     }
   }
 
@@ -190,7 +190,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
       if (check == null) {
         check = monitors.search();
         CompletionStage<Void> unused =
-            check.thenRunAsync(PrimarySession.this::onDecision, SharedTimer::now);
+            check.thenRunAsync(PrimarySession.this::onDecision, SharedTimer::execute);
         return null;
       }
       if (decision instanceof Decision.Conflict conflict) {
@@ -223,10 +223,10 @@ final class PrimarySession implements PrimaryTracker.Listener {
     private void succeed(PipelinedConnection connection) {
       isOver = true;
       // Callers continue on the event loop, so that they cannot delay the timer.
-      connection.inLoop(
+      connection.runOnEventLoop(
           () -> {
             if (!result.complete(connection)) {
-              connection.end();
+              connection.close();
             }
           });
     }
@@ -246,7 +246,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
     void fail(Throwable error) {
       isOver = true;
       CompletableFuture<?> unused =
-          connector.apart(
+          connector.runOnNewThread(
               () -> CompletableFuture.completedFuture(result.completeExceptionally(error)));
     }
   }

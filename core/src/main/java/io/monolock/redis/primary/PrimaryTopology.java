@@ -65,7 +65,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
                     () ->
                         CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
                     attempt)
-                .thenCompose(connection -> Handshake.of(connection).thenApply(id -> connection)),
+                .thenCompose(connection -> Handshake.run(connection).thenApply(id -> connection)),
         listener);
   }
 
@@ -73,7 +73,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   public CompletionStage<PipelinedConnection> open(Attempt attempt) {
     CompletableFuture<PipelinedConnection> result = new CompletableFuture<>();
     CompletableFuture<?> unused =
-        CompletableFuture.runAsync(() -> session().open(attempt, result), SharedTimer::now)
+        CompletableFuture.runAsync(() -> session().open(attempt, result), SharedTimer::execute)
             .exceptionally(
                 e -> {
                   result.completeExceptionally(e);
@@ -99,12 +99,12 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
 
   @Override
   public Route route(String key, Purpose purpose) {
-    return node.to(purpose);
+    return node.connectionFor(purpose);
   }
 
   @Override
-  public boolean openWait(String key) {
-    return node.openWait();
+  public boolean ensureTracking(String key) {
+    return node.ensureTracking();
   }
 
   @Override
@@ -136,8 +136,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
-  public Duration overdue(Duration timeout) {
-    return node.overdue(timeout);
+  public Duration onTimeout(Duration timeout) {
+    return node.onTimeout(timeout);
   }
 
   @Override
@@ -145,9 +145,9 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
     Mono<Void> stop =
         Mono.defer(
             () ->
-                Commands.of(
+                Commands.fromFuture(
                     CompletableFuture.completedFuture(null)
-                        .thenComposeAsync(any -> stop(), SharedTimer::now)));
+                        .thenComposeAsync(any -> stop(), SharedTimer::execute)));
     return Mono.whenDelayError(node.close(), stop);
   }
 

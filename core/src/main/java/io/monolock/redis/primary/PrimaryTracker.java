@@ -97,7 +97,7 @@ final class PrimaryTracker {
     PrimaryPolicy unused = policy();
     apply(new Connected(primary));
     // Later, so that the caller has the connection before it learns of a new term.
-    SharedTimer.now(listener::onDecision);
+    SharedTimer.execute(listener::onDecision);
     if (isClosed || !isChosen(primary.server())) {
       return false;
     }
@@ -108,15 +108,15 @@ final class PrimaryTracker {
         new ConnectionEvents() {
           @Override
           public void onReadOnly() {
-            SharedTimer.now(() -> demoted(primary, term));
+            SharedTimer.execute(() -> demoted(primary, term));
           }
 
           @Override
           public void onClosedExternally() {
-            SharedTimer.now(listener::onClientShutdown);
+            SharedTimer.execute(listener::onClientShutdown);
           }
         });
-    connection.whenEnded(() -> SharedTimer.now(() -> observe(new Observation.Tick())));
+    connection.whenEnded(() -> SharedTimer.execute(() -> observe(new Observation.Tick())));
     return true;
   }
 
@@ -175,12 +175,12 @@ final class PrimaryTracker {
                   LOG.info("The Redis primary changed or restarted; locks now use {}", primary);
                   listener.onPrimaryChanged(primary);
                 },
-                SharedTimer::now);
+                SharedTimer::execute);
   }
 
   private CompletableFuture<Void> closeRetired() {
     CompletableFuture<?>[] closing =
-        retired.stream().map(PipelinedConnection::ending).toArray(CompletableFuture<?>[]::new);
+        retired.stream().map(PipelinedConnection::closeAsync).toArray(CompletableFuture<?>[]::new);
     retired.clear();
     return CompletableFuture.allOf(closing);
   }

@@ -78,7 +78,7 @@ public final class SentinelMonitor implements Monitor {
             connection ->
                 details(connection)
                     .thenCombine(send(connection, "GET-MASTER-ADDR-BY-NAME"), this::vote)
-                    .whenComplete((vote, e) -> connection.requiredCommandFailed(e)))
+                    .whenComplete((vote, e) -> connection.onRequiredCommandFailed(e)))
         .doOnNext(
             vote ->
                 events

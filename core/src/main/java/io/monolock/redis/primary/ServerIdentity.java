@@ -72,7 +72,7 @@ final class ServerIdentity {
     }
     CompletableFuture<Identity> result =
         lastComparison
-            .thenComposeAsync(any -> compare(connection, endpoint), SharedTimer::now)
+            .thenComposeAsync(any -> compare(connection, endpoint), SharedTimer::execute)
             .thenApply(identity -> register(connection, endpoint, identity));
     lastComparison = result.exceptionally(e -> null);
     return result;
@@ -125,7 +125,8 @@ final class ServerIdentity {
     CompletableFuture<?> unused =
         CompletableFuture.allOf(comparisons)
             .whenComplete((done, e) -> result.complete(new Identity(name, e == null)));
-    Future<?> limit = SharedTimer.after(TIMEOUT, () -> result.complete(new Identity(name, false)));
+    Future<?> limit =
+        SharedTimer.schedule(TIMEOUT, () -> result.complete(new Identity(name, false)));
     return result.thenComposeAsync(
         identity -> {
           limit.cancel(false);
@@ -138,7 +139,7 @@ final class ServerIdentity {
               ? compare(connection, endpoint)
               : CompletableFuture.completedFuture(identity);
         },
-        SharedTimer::now);
+        SharedTimer::execute);
   }
 
   /** Names a server after its endpoint, so that it is recognized after a reconnect. */
@@ -177,7 +178,7 @@ final class ServerIdentity {
                     known.isOpen() && fresh.isOpen()
                         ? CompletableFuture.completedFuture(true)
                         : CompletableFuture.failedFuture(e));
-    Future<?> unused = SharedTimer.after(SAME_ENDPOINT_TIMEOUT, () -> same.complete(true));
+    Future<?> unused = SharedTimer.schedule(SAME_ENDPOINT_TIMEOUT, () -> same.complete(true));
     return same;
   }
 

@@ -70,12 +70,12 @@ final class ServerMonitor implements Monitor {
               }
               return known != null && known.isFinal()
                   ? report(new Primary(endpoint, known.server()))
-                  : Handshake.of(open).thenApply(runId -> identify(current, runId));
+                  : Handshake.run(open).thenApply(runId -> identify(current, runId));
             });
   }
 
   private Mono<Observation> identify(Session current, Optional<String> runId) {
-    return Commands.of(identities.of(current.connection, endpoint, runId))
+    return Commands.fromFuture(identities.of(current.connection, endpoint, runId))
         .map(
             identity -> {
               current.identity = identity;

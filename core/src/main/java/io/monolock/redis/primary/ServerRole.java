@@ -66,7 +66,7 @@ record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleR
             .thenApply(value -> false)
             .exceptionallyCompose(
                 e ->
-                    ErrorReply.isOfReplica(e)
+                    ErrorReply.isFromReplica(e)
                         ? CompletableFuture.completedFuture(true)
                         : CompletableFuture.failedFuture(e));
     return unlessRefused(isReadOnly, false)

@@ -40,43 +40,43 @@ public final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
-    Throwable shown = RedactedError.of(error, args);
-    ErrorReply answer = ErrorReply.in(error);
-    if (answer != null) {
-      return failure(answer, shown, "" + shown.getMessage());
+    Throwable redacted = RedactedError.of(error, args);
+    ErrorReply reply = ErrorReply.in(error);
+    if (reply != null) {
+      return failure(reply, redacted, "" + redacted.getMessage());
     }
     if (error instanceof NoSuchElementException) {
       return new StoreFailure(
           Reason.SERVER_STATE,
           false,
           "Redis returned no result for a script that always returns one; check any proxy in between",
-          shown);
+          redacted);
     }
     if (error instanceof UnsupportedOperationException || error instanceof NumberFormatException) {
-      return ofStrangeAnswer(error);
+      return ofUnexpectedReply(error);
     }
-    return isIn(error, "size exceeded")
+    return messageContains(error, "size exceeded")
         ? unavailable(
             true,
             "Lettuce's request queue is full, so nothing was sent; increase requestQueueSize",
-            shown)
+            redacted)
         : new StoreFailure(
             Reason.UNKNOWN_OUTCOME,
             true,
-            "No reply from Redis, so the call may or may not have taken effect (" + shown + ")",
-            shown);
+            "No reply from Redis, so the call may or may not have taken effect (" + redacted + ")",
+            redacted);
   }
 
   /** Maps the error from decoding a reply that has an unexpected type or format. */
-  public static StoreFailure ofStrangeAnswer(Throwable error) {
-    Throwable shown = RedactedError.of(error);
+  public static StoreFailure ofUnexpectedReply(Throwable error) {
+    Throwable redacted = RedactedError.of(error);
     return new StoreFailure(
         Reason.UNKNOWN_OUTCOME,
         false,
         "Unexpected reply, so the call may or may not have taken effect; check any proxy in front of Redis ("
-            + shown
+            + redacted
             + ")",
-        shown);
+        redacted);
   }
 
   /**
@@ -90,7 +90,8 @@ public final class ErrorMapping {
     boolean isUnknown = failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
     if (isUnknown
         || ErrorReply.isSlotUnavailable(thrown)
-        || (failure.reason() == Reason.PERMISSION && isIn(unwrapped(thrown), "script"))) {
+        || (failure.reason() == Reason.PERMISSION
+            && messageContains(unwrapped(thrown), "script"))) {
       return failure.halfDone(); // Redis does not roll back a script's writes.
     }
     return failure.reason() == Reason.MISUSE && keys.length > 1
@@ -108,14 +109,14 @@ public final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
-    Throwable shown = RedactedError.of(error);
+    Throwable redacted = RedactedError.of(error);
     // If the seeds are unreadable, Lettuce's refresh has the servers' replies only in its message.
-    ErrorReply answer =
-        isIn(error, "Cannot retrieve cluster partitions")
+    ErrorReply reply =
+        messageContains(error, "Cannot retrieve cluster partitions")
             ? ErrorReply.of(error.getMessage())
             : ErrorReply.in(error);
-    if (answer != null && List.of(Reason.PERMISSION, Reason.MISUSE).contains(answer.reason())) {
-      return failure(answer, shown, withRoot(shown));
+    if (reply != null && List.of(Reason.PERMISSION, Reason.MISUSE).contains(reply.reason())) {
+      return failure(reply, redacted, messageWithRootCause(redacted));
     }
     Throwable refusal = refusedCertificate(error);
     if (refusal != null) {
@@ -123,45 +124,48 @@ public final class ErrorMapping {
           Reason.PERMISSION,
           false,
           "The TLS handshake failed; check the TLS certificates and trust stores of Redis and the client ("
-              + withRoot(refusal)
+              + messageWithRootCause(refusal)
               + ")",
-          shown);
+          redacted);
     }
-    if (isIn(error, "RedisURI is not available")) {
+    if (messageContains(error, "RedisURI is not available")) {
       return new StoreFailure(
           Reason.MISUSE,
           false,
           "The RedisClient was created without a RedisURI; pass one to"
               + " RedisLockStore.create(client, uri)",
-          shown);
+          redacted);
     }
     // A credentials provider may fail with the same exceptions.
     boolean isShutDown =
         (error instanceof RejectedExecutionException || error instanceof IllegalStateException)
-            && (isIn(error, "terminated") || isIn(error, "shut down"));
+            && (messageContains(error, "terminated") || messageContains(error, "shut down"));
     return isShutDown
-        ? unavailable(false, SHUT_DOWN, shown)
-        : unavailable(true, "Could not connect to Redis", shown);
+        ? unavailable(false, SHUT_DOWN, redacted)
+        : unavailable(true, "Could not connect to Redis", redacted);
   }
 
-  private static StoreFailure failure(ErrorReply answer, Throwable shown, String text) {
+  private static StoreFailure failure(ErrorReply reply, Throwable redacted, String text) {
     return new StoreFailure(
-        answer.reason(), answer.isTransient(), answer.meaning() + " (" + text + ")", shown);
+        reply.reason(), reply.isTransient(), reply.description() + " (" + text + ")", redacted);
   }
 
-  private static StoreFailure unavailable(boolean isTransient, String what, Throwable shown) {
+  private static StoreFailure unavailable(boolean isTransient, String what, Throwable redacted) {
     return new StoreFailure(
-        Reason.UNAVAILABLE, isTransient, what + " (" + withRoot(shown) + ")", shown);
+        Reason.UNAVAILABLE,
+        isTransient,
+        what + " (" + messageWithRootCause(redacted) + ")",
+        redacted);
   }
 
   /**
    * Returns the failure for a token that requests an exclusive lock on a key that it holds shared.
    */
-  public static StoreFailure otherMode() {
+  public static StoreFailure modeConflict() {
     return new StoreFailure(
         Reason.MISUSE,
         false,
-        ErrorReply.OTHER_MODE + " (the token already holds a shared lock)",
+        ErrorReply.MODE_CONFLICT + " (the token already holds a shared lock)",
         null);
   }
 
@@ -187,7 +191,7 @@ public final class ErrorMapping {
   }
 
   /** Returns the failure for a call that timed out before a connection was ready. */
-  public static StoreFailure notReadyYet() {
+  public static StoreFailure connectionNotReady() {
     return new StoreFailure(
         Reason.UNAVAILABLE,
         true,
@@ -196,7 +200,7 @@ public final class ErrorMapping {
   }
 
   /** Returns the failure for a read-only call that timed out. */
-  public static StoreFailure noAnswer(Duration limit) {
+  public static StoreFailure timeout(Duration limit) {
     return new StoreFailure(
         Reason.TIMEOUT,
         true,
@@ -220,22 +224,22 @@ public final class ErrorMapping {
     return error instanceof CompletionException e && e.getCause() != null ? e.getCause() : error;
   }
 
-  private static boolean isIn(Throwable error, String text) {
+  private static boolean messageContains(Throwable error, String text) {
     return String.valueOf(error.getMessage()).contains(text);
   }
 
   /** Returns the first message in the chain of causes, followed by the root cause. */
-  private static String withRoot(Throwable error) {
-    Throwable told = error;
-    while (told.getMessage() == null && told.getCause() != null) {
-      told = told.getCause();
+  private static String messageWithRootCause(Throwable error) {
+    Throwable firstWithMessage = error;
+    while (firstWithMessage.getMessage() == null && firstWithMessage.getCause() != null) {
+      firstWithMessage = firstWithMessage.getCause();
     }
-    Throwable root = told;
+    Throwable root = firstWithMessage;
     while (root.getCause() != null) {
       root = root.getCause();
     }
-    return told.equals(root) || isIn(told, root.toString())
+    return firstWithMessage.equals(root) || messageContains(firstWithMessage, root.toString())
         ? root.toString()
-        : told.getMessage() + ", " + root;
+        : firstWithMessage.getMessage() + ", " + root;
   }
 }

@@ -20,19 +20,19 @@ import org.jspecify.annotations.Nullable;
  * the code is generic, as for a script error in Redis 6, because the reply may contain a key, which
  * can be any text.
  */
-public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pattern text) {
+public record ErrorReply(Reason reason, boolean isTransient, String description, Pattern text) {
 
-  static final String OTHER_MODE =
+  static final String MODE_CONFLICT =
       "A token cannot hold a key both exclusively and shared; release it before changing the mode";
 
-  private static final ErrorReply OF_A_REPLICA =
-      passing(
+  private static final ErrorReply READ_ONLY_REPLICA =
+      transientError(
           "Redis is a read-only replica; connect to the primary",
           code("READONLY|UNBLOCKED|MASTERDOWN|REDIRECT")
               + "|cannot be used with replica|on a stale replica");
 
   private static final ErrorReply DENIAL =
-      lasting(
+      permanentError(
           PERMISSION,
           "Redis denied access; check the ACL user's password, its commands and its key patterns",
           code("NOPERM|NOAUTH|WRONGPASS|DENIED")
@@ -45,44 +45,45 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
    * keys, so these errors can only come from the state of the cluster.
    */
   private static final ErrorReply SLOT_UNAVAILABLE =
-      passing(
+      transientError(
           "The hash slot is unavailable while Redis is failing over, resharding or scaling",
           "access a non local key|while the cluster is down|access a slot not served"
               + "|during rehashing of the slot");
 
-  private static final ErrorReply ANY = lasting(SERVER_STATE, "Redis returned an error", "");
+  private static final ErrorReply ANY = permanentError(SERVER_STATE, "Redis returned an error", "");
 
   private static final List<ErrorReply> ALL =
       List.of(
-          lasting(
+          permanentError(
               MISUSE,
               "Cannot read or issue a fencing token; check the key with the suffix :fence",
               "^FENCE\\b"),
-          lasting(MISUSE, OTHER_MODE, "^MODE\\b"),
-          lasting(
+          permanentError(MISUSE, MODE_CONFLICT, "^MODE\\b"),
+          permanentError(
               MISUSE,
               "A token cannot raise its weight; release its permits before asking for more",
               "^WEIGHT\\b"),
-          lasting(
+          permanentError(
               PERMISSION,
               "Redis lacks a command; it must be version 6.2 or newer and must not rename or"
                   + " disable EVAL, EVALSHA, SET, SETRANGE, GETEX, PTTL, PEXPIRE, DEL and TIME",
               "(?i:unknown (?:\\w+ )?command)|This (?:\\w+ )?command is not allowed from script"),
           DENIAL,
-          OF_A_REPLICA,
-          passing("Redis is still loading its data", code("LOADING")),
-          passing("Redis is busy with a long-running script or module command", code("BUSY")),
-          passing(
+          READ_ONLY_REPLICA,
+          transientError("Redis is still loading its data", code("LOADING")),
+          transientError(
+              "Redis is busy with a long-running script or module command", code("BUSY")),
+          transientError(
               "An administrator killed the script before it wrote anything",
               "Script killed by user"),
-          passing("The script is missing from the script cache", code("NOSCRIPT")),
-          passing(
+          transientError("The script is missing from the script cache", code("NOSCRIPT")),
+          transientError(
               "Redis has too many connections; close some or raise maxclients",
               "max number of clients"),
-          passing(
+          transientError(
               "Redis is out of memory; raise maxmemory or delete data that is no longer needed",
               code("OOM")),
-          passing(
+          transientError(
               "Redis rejects writes because it cannot persist data; check its log and disk",
               code("MISCONF")),
           new ErrorReply(
@@ -90,34 +91,34 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
               true,
               "Redis has fewer healthy replicas than min-replicas-to-write requires",
               Pattern.compile(code("NOREPLICAS"))),
-          passing(
+          transientError(
               "The hash slot is being migrated and the lock's keys are not all on one node; finish the migration",
               code("TRYAGAIN")),
-          passing("Redis Cluster is down, failing over or resharding", code("CLUSTERDOWN")),
+          transientError("Redis Cluster is down, failing over or resharding", code("CLUSTERDOWN")),
           SLOT_UNAVAILABLE,
-          lasting(
+          permanentError(
               MISUSE,
               "A key holds another type of data; use a different lock key or set a key prefix",
               code("WRONGTYPE")),
-          lasting(MISUSE, "The key holds application data, not a lock", code("NOLOCK")),
-          lasting(
+          permanentError(MISUSE, "The key holds application data, not a lock", code("NOLOCK")),
+          permanentError(
               MISUSE,
               "All keys of a lock must be in one hash slot. Give keys that are locked together"
                   + " the same {hash tag}. For a cluster behind one address, also set"
                   + " RedisLockStore.Builder.hashTagAuxiliaryKeys(true) or"
                   + " monolock.hash-tag-auxiliary-keys=true",
               code("CROSSSLOT") + "|hash to the same slot"),
-          lasting(
+          permanentError(
               MISUSE, "Redis runs in cluster mode; use a RedisClusterClient", code("MOVED|ASK")),
-          lasting(
+          permanentError(
               MISUSE,
               "Redis does not run in cluster mode; use a RedisClient",
               "cluster support disabled"),
-          lasting(
+          permanentError(
               MISUSE,
               "Redis does not have the database that the RedisURI selects",
               "DB index|SELECT is not allowed"),
-          passing("The proxy currently has no server for the keys", "no upstream host"),
+          transientError("The proxy currently has no server for the keys", "no upstream host"),
           new ErrorReply(
               UNKNOWN_OUTCOME,
               true,
@@ -130,12 +131,12 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
               Pattern.compile("(?i)upstream|connection|\\bconn\\b")),
           ANY);
 
-  private static ErrorReply passing(String meaning, String text) {
-    return new ErrorReply(SERVER_STATE, true, meaning, Pattern.compile(text));
+  private static ErrorReply transientError(String description, String text) {
+    return new ErrorReply(SERVER_STATE, true, description, Pattern.compile(text));
   }
 
-  private static ErrorReply lasting(Reason reason, String meaning, String text) {
-    return new ErrorReply(reason, false, meaning, Pattern.compile(text));
+  private static ErrorReply permanentError(Reason reason, String description, String text) {
+    return new ErrorReply(reason, false, description, Pattern.compile(text));
   }
 
   private static String code(String codes) {
@@ -160,9 +161,9 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
 
   /** Returns the row for a text that contains an error reply. */
   public static ErrorReply of(@Nullable String text) {
-    String answer = String.valueOf(text);
-    ErrorReply byCode = find(answer.replaceFirst("(?s) .*", ""));
-    return byCode.equals(ANY) ? find(answer) : byCode;
+    String reply = String.valueOf(text);
+    ErrorReply byCode = find(reply.replaceFirst("(?s) .*", ""));
+    return byCode.equals(ANY) ? find(reply) : byCode;
   }
 
   private static ErrorReply find(String text) {
@@ -180,7 +181,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String meaning, Pat
   }
 
   /** Whether the server replied that it is a replica or is becoming one. */
-  public static boolean isOfReplica(Throwable error) {
-    return OF_A_REPLICA.equals(in(error));
+  public static boolean isFromReplica(Throwable error) {
+    return READ_ONLY_REPLICA.equals(in(error));
   }
 }

@@ -43,7 +43,7 @@ public final class HashSlots {
    *
    * @param name maps a lock key to its Redis key
    */
-  public static void check(LockKeys keys, UnaryOperator<String> name, boolean accompanied) {
+  public static void check(LockKeys keys, UnaryOperator<String> name, boolean hasAuxiliaryKeys) {
     if (keys.asList().stream().map(name).mapToInt(HashSlots::of).distinct().count() > 1) {
       throw new IllegalArgumentException(
           "In a cluster, all keys of a lock must be in one hash slot, but found "
@@ -52,7 +52,7 @@ public final class HashSlots {
                   .collect(Collectors.joining(", "))
               + "; give them the same hash tag, as in {order}:1 and {order}:2");
     }
-    if (accompanied) {
+    if (hasAuxiliaryKeys) {
       keys.asList().forEach(HashSlots::checkBraces);
     }
   }

@@ -26,15 +26,15 @@ public final class RedactedError {
    * @param args the command's arguments, of which tokens are redacted
    */
   public static Throwable of(Throwable error, String... args) {
-    return isHarmless(error, args) ? error : copy(error, args);
+    return needsNoRedaction(error, args) ? error : copy(error, args);
   }
 
-  private static boolean isHarmless(@Nullable Throwable error, String... args) {
+  private static boolean needsNoRedaction(@Nullable Throwable error, String... args) {
     return error == null
         || (text(error.getMessage(), args).equals(String.valueOf(error.getMessage()))
             && Stream.concat(
                     Stream.ofNullable(error.getCause()), Arrays.stream(error.getSuppressed()))
-                .allMatch(other -> isHarmless(other, args)));
+                .allMatch(other -> needsNoRedaction(other, args)));
   }
 
   private static Throwable copy(Throwable error, String... args) {

@@ -43,19 +43,19 @@ public final class SharedTimer {
     return thread;
   }
 
-  public static void now(Runnable task) {
+  public static void execute(Runnable task) {
     EXECUTOR.execute(task);
   }
 
-  public static Future<?> after(Duration delay, Runnable task) {
+  public static Future<?> schedule(Duration delay, Runnable task) {
     return EXECUTOR.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /** Completes after the delay, measured from subscription. */
-  public static Mono<Void> over(Duration delay) {
+  public static Mono<Void> delay(Duration delay) {
     return Mono.create(
         sink -> {
-          Future<?> end = after(delay, sink::success);
+          Future<?> end = schedule(delay, sink::success);
           sink.onCancel(() -> cancel(end));
         });
   }

@@ -176,7 +176,7 @@ public final class ScriptStore implements LockStore {
         .isDone(SHARES, keyNames.of(keys, KeyNames.HOLDERS), tokenArg(SHARES, token))
         .onErrorReturn(
             e -> e instanceof StoreFailure failure && failure.reason() == Reason.PERMISSION, false)
-        .flatMap(shares -> shares ? Mono.error(ErrorMapping.otherMode()) : Mono.just(busy));
+        .flatMap(shares -> shares ? Mono.error(ErrorMapping.modeConflict()) : Mono.just(busy));
   }
 
   @Override

@@ -56,7 +56,7 @@ class ClusterViewsTest {
             address -> new RedisNode(attempt -> new CompletableFuture<>(), new WakeUps()),
             () -> woken.complete(null));
 
-    monitor.renew();
+    monitor.refresh();
 
     assertThat(woken).succeedsWithin(Duration.ofSeconds(10));
     monitor.close().block(Duration.ofSeconds(60));

@@ -23,7 +23,7 @@ class RedirectionTest {
     Redirection moved = parse("MOVED 3999 10.0.0.2:6381");
 
     assertThat(moved).isEqualTo(new Redirection(false, "10.0.0.2", 6381));
-    assertThat(moved.from(REPLYING_NODE)).isEqualTo(new Address("10.0.0.2", 6381));
+    assertThat(moved.target(REPLYING_NODE)).isEqualTo(new Address("10.0.0.2", 6381));
   }
 
   @Test
@@ -39,7 +39,7 @@ class RedirectionTest {
 
   @Test
   void emptyHostDefaultsToHostOfReplyingNode() {
-    assertThat(parse("MOVED 3999 :6381").from(REPLYING_NODE))
+    assertThat(parse("MOVED 3999 :6381").target(REPLYING_NODE))
         .isEqualTo(new Address("10.0.0.1", 6381));
   }
 

@@ -10,28 +10,28 @@ import org.jspecify.annotations.Nullable;
  * A future that notifies its listeners in FIFO order, which {@code CompletableFuture} does not
  * guarantee. A listener that is added during delivery is queued behind the others.
  */
-public final class Awaited<T> {
+public final class OrderedFuture<T> {
 
   /** Receives the value or the failure. */
   public interface Listener<T> {
-    void answered(@Nullable T value, @Nullable Throwable failure);
+    void onResult(@Nullable T value, @Nullable Throwable failure);
   }
 
-  private record Waiting<T>(long since, Listener<T> call) {}
+  private record Registration<T>(long since, Listener<T> listener) {}
 
-  private final ArrayDeque<Waiting<T>> queue = new ArrayDeque<>(); // guarded by this
+  private final ArrayDeque<Registration<T>> queue = new ArrayDeque<>(); // guarded by this
   private @Nullable T value; // guarded by this, as are the next two fields
   private @Nullable Throwable failure;
   private boolean delivering;
 
   /** The value, once all listeners have received it. */
-  private volatile @Nullable T settled;
+  private volatile @Nullable T deliveredValue;
 
   /** Returns a future that has already failed. */
-  public static <T> Awaited<T> failed(Throwable failure) {
-    Awaited<T> awaited = new Awaited<>();
-    awaited.failure = failure;
-    return awaited;
+  public static <T> OrderedFuture<T> failed(Throwable failure) {
+    OrderedFuture<T> future = new OrderedFuture<>();
+    future.failure = failure;
+    return future;
   }
 
   /**
@@ -39,17 +39,17 @@ public final class Awaited<T> {
    *
    * @param since when the call started
    */
-  public void then(long since, Listener<T> call) {
+  public void addListener(long since, Listener<T> listener) {
     synchronized (this) {
-      settled = null;
-      queue.add(new Waiting<>(since, call));
+      deliveredValue = null;
+      queue.add(new Registration<>(since, listener));
     }
     deliver();
   }
 
   /** Adds a listener that never times out. */
-  public void whenDone(Listener<T> call) {
-    then(System.nanoTime() + Long.MAX_VALUE / 2, call);
+  public void whenDone(Listener<T> listener) {
+    addListener(System.nanoTime() + Long.MAX_VALUE / 2, listener);
   }
 
   /** Sets the value. Returns false if the future is already done. */
@@ -75,9 +75,9 @@ public final class Awaited<T> {
   }
 
   private void deliver() {
-    for (Waiting<T> next = next(); next != null; next = next()) {
+    for (Registration<T> next = next(); next != null; next = next()) {
       try {
-        next.call.answered(value, failure);
+        next.listener.onResult(value, failure);
       } finally {
         synchronized (this) {
           delivering = false;
@@ -86,23 +86,23 @@ public final class Awaited<T> {
     }
   }
 
-  private synchronized @Nullable Waiting<T> next() {
+  private synchronized @Nullable Registration<T> next() {
     if (!isDone() || delivering) {
       return null;
     }
-    Waiting<T> next = queue.poll();
+    Registration<T> next = queue.poll();
     delivering = next != null;
-    settled = delivering ? null : value;
+    deliveredValue = delivering ? null : value;
     return next;
   }
 
   /** Fails the listeners whose calls started before the given time, and have timed out. */
   public void expire(long before, Throwable failure) {
-    List<Waiting<T>> late = new ArrayList<>();
+    List<Registration<T>> expired = new ArrayList<>();
     synchronized (this) {
-      queue.removeIf(call -> call.since - before <= 0 && late.add(call));
+      queue.removeIf(listener -> listener.since - before <= 0 && expired.add(listener));
     }
-    late.forEach(call -> call.call.answered(null, failure));
+    expired.forEach(listener -> listener.listener.onResult(null, failure));
   }
 
   public synchronized boolean isDone() {
@@ -115,11 +115,11 @@ public final class Awaited<T> {
   }
 
   /** Returns the value, if it is set and all listeners have received it. */
-  public @Nullable T settled() {
-    return settled;
+  public @Nullable T deliveredValue() {
+    return deliveredValue;
   }
 
-  public synchronized boolean isWaitedFor() {
+  public synchronized boolean hasListeners() {
     return delivering || !queue.isEmpty();
   }
 }
