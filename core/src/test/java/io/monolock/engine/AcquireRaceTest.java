@@ -26,7 +26,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.reactivestreams.Subscription;
-import reactor.core.Disposable;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -84,7 +83,7 @@ class AcquireRaceTest {
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
   void cancelDuringRequestLeaksNothing(int clockRead) {
     IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
-    InterleavingTimer timer = new InterleavingTimer();
+    InterleavingTimer timer = new InterleavingTimer(VirtualTimeScheduler.create());
     ReactiveLocker cancelled = lockerOn(timer);
     timer.runAtClockRead(cancelled, clockRead, subscriber::cancel);
     cancelled.tryAcquire("a", OPTIONS).subscribe(subscriber);
@@ -118,7 +117,7 @@ class AcquireRaceTest {
           }
         };
     IdleSubscriber<Lock> subscriber = new IdleSubscriber<>();
-    InterleavingTimer timer = new InterleavingTimer();
+    InterleavingTimer timer = new InterleavingTimer(VirtualTimeScheduler.create());
     ReactiveLocker cancelled =
         ReactiveLocker.builder(store)
             .publishOn(Schedulers.immediate())
@@ -136,7 +135,7 @@ class AcquireRaceTest {
   @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16})
   void cancelOfNextWaiterDuringReleaseDelaysNothing(int clockRead) {
     IdleSubscriber<Lock> next = new IdleSubscriber<>();
-    InterleavingTimer timer = new InterleavingTimer();
+    InterleavingTimer timer = new InterleavingTimer(VirtualTimeScheduler.create());
     ReactiveLocker locker = lockerOn(timer);
     Lock lock = locker.acquire("a", OPTIONS.fenced(true)).block();
     locker.acquire("a", OPTIONS.fenced(true)).subscribe(next);
@@ -159,11 +158,16 @@ class AcquireRaceTest {
   }
 
   /** Runs an action at the nth clock read, to inject an event at many points of a call. */
-  private static final class InterleavingTimer implements Scheduler {
+  private static final class InterleavingTimer extends ForwardingScheduler {
 
-    private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
+    private final VirtualTimeScheduler time;
     private final AtomicInteger readsUntilAction = new AtomicInteger(Integer.MAX_VALUE);
     private Runnable action = () -> {};
+
+    InterleavingTimer(VirtualTimeScheduler time) {
+      super(time);
+      this.time = time;
+    }
 
     /** Like another thread, the action has to wait until the engine lock is free. */
     void runAtClockRead(ReactiveLocker locker, int clockRead, Runnable action) {
@@ -178,21 +182,6 @@ class AcquireRaceTest {
         action.run();
       }
       return time.now(unit);
-    }
-
-    @Override
-    public Disposable schedule(Runnable task) {
-      return time.schedule(task);
-    }
-
-    @Override
-    public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-      return time.schedule(task, delay, unit);
-    }
-
-    @Override
-    public Worker createWorker() {
-      return time.createWorker();
     }
   }
 
