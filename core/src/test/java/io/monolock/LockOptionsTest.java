@@ -231,7 +231,8 @@ class LockOptionsTest {
     assertThatThrownBy(() -> OPTIONS.token(token))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("22 characters")
-        .hasMessageContaining("of length " + token.length());
+        .hasMessageContaining("of length " + token.length())
+        .hasMessageNotContaining("0123456789");
   }
 
   @Test

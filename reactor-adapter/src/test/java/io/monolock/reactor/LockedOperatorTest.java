@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.test.publisher.PublisherProbe;
 
 @ExtendWith(DroppedSignals.class)
 class LockedOperatorTest {
@@ -110,13 +111,15 @@ class LockedOperatorTest {
 
   @Test
   void lockLossFailsWithLockLostException() {
+    PublisherProbe<Object> source = PublisherProbe.of(Flux.never());
     SignalProbe<Object> probe =
         env.run(
-            Flux.never().transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
+            source.flux().transformDeferred(locked(env.locker, "a", OPTIONS.autoRefresh(false))));
 
     env.advanceTime(TTL);
 
     assertThat(probe.error(LockLostException.class).keys()).containsExactly("a");
+    source.assertWasCancelled();
   }
 
   @Test

@@ -113,22 +113,23 @@ class SharedNestingTest {
   }
 
   @Test
-  void nonReentrantNestedReaderDoesNotCompleteWithWaitingWriter() {
-    Mono<String> nested =
-        plain.withLock(
-            "a",
-            optionsFor(LockMode.SHARED),
-            outer ->
-                Mono.when(
-                        plain
-                            .acquire("a", EXCLUSIVE_OPTIONS.waitAtMost(TIMEOUT))
-                            .timeout(Duration.ofSeconds(1)),
-                        plain.withLock(
-                            "a", optionsFor(LockMode.SHARED), inner -> Mono.just("inner")))
-                    .thenReturn("both")
-                    .onErrorReturn("given up"));
+  void waitingWriterBlocksNonReentrantNestedReader() {
+    LockOptions reader = optionsFor(LockMode.SHARED);
+    Mono<String> innerReader = plain.tryWithLock("a", reader, inner -> Mono.just("entered"));
+    Mono<Lock> writer = plain.acquire("a", EXCLUSIVE_OPTIONS.waitAtMost(TIMEOUT));
 
-    assertThat(nested.block(TIMEOUT)).isEqualTo("given up");
+    assertThat(plain.withLock("a", reader, outer -> innerReader).block(TIMEOUT))
+        .isEqualTo("entered");
+    assertThat(
+            plain
+                .withLock(
+                    "a",
+                    reader,
+                    outer ->
+                        Mono.firstWithSignal(
+                            writer.thenReturn("writer"), innerReader.defaultIfEmpty("busy")))
+                .block(TIMEOUT))
+        .isEqualTo("busy");
   }
 
   @Test

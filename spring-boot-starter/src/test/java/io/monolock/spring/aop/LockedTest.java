@@ -343,7 +343,7 @@ class LockedTest {
   }
 
   static class NamedLockerOffice {
-    @Locked(keys = "'seat:7'", locker = "second")
+    @Locked(keys = "'seat:7'", locker = "second", waitAtMost = "0s")
     Mono<String> sell() {
       return Mono.just("sold");
     }
@@ -363,8 +363,8 @@ class LockedTest {
               NamedLockerOffice namedLockerOffice = context.getBean(NamedLockerOffice.class);
               assertThat(namedLockerOffice.sell().block(TIMEOUT)).isEqualTo("sold");
               second.acquire("seat:7", TIMEOUT).block(TIMEOUT);
-              StepVerifier.create(namedLockerOffice.sell().timeout(Duration.ofMillis(100)))
-                  .expectError()
+              StepVerifier.create(namedLockerOffice.sell())
+                  .expectError(LockNotAcquiredException.class)
                   .verify(TIMEOUT);
             });
   }
