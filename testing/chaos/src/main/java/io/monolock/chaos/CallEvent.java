@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * An event of a call that a worker recorded: one line of its JVM's output. Times are {@link
- * System#nanoTime()}, one clock for all processes of the machine.
+ * An event that a worker recorded, written as one line of its JVM's output. Times come from {@link
+ * System#nanoTime()}, which is the same clock for all processes on a machine.
  */
 sealed interface CallEvent {
 
@@ -21,49 +21,49 @@ sealed interface CallEvent {
     return call().replaceFirst("-.*", "");
   }
 
-  /** The line. */
-  String line();
+  /** Returns the journal line, which {@link #parse} reads. */
+  String toLine();
 
-  /** A text about the event, with times in milliseconds since the origin. */
-  String text(long origin);
+  /** Describes the event, with times in milliseconds since the origin. */
+  String describe(long origin);
 
   /**
    * A caller subscribed.
    *
    * @param call the id of the call
-   * @param what the request
+   * @param request the request
    */
-  record CallBegan(long at, String call, String what) implements CallEvent {
+  record CallBegan(long at, String call, String request) implements CallEvent {
     @Override
-    public String line() {
-      return String.join("\t", "began", "" + at, call, what);
+    public String toLine() {
+      return String.join("\t", "began", "" + at, call, request);
     }
 
     @Override
-    public String text(long origin) {
-      return "%s ms: %s began %s".formatted(millis(origin, at), call, what);
+    public String describe(long origin) {
+      return "%s ms: %s began %s".formatted(millis(origin, at), call, request);
     }
   }
 
   /**
-   * A caller has to wait: its first attempt was refused, or others wait before it.
+   * A caller has to wait: its first attempt was refused, or others are queued ahead of it.
    *
    * @param call the id of the call
    */
   record CallWaits(long at, String call) implements CallEvent {
     @Override
-    public String line() {
+    public String toLine() {
       return String.join("\t", "waits", "" + at, call);
     }
 
     @Override
-    public String text(long origin) {
+    public String describe(long origin) {
       return "%s ms: %s has to wait".formatted(millis(origin, at), call);
     }
   }
 
   /**
-   * A caller got its outcome, or has cancelled. More than one outcome of a call is a violation.
+   * A caller received its outcome or cancelled. More than one outcome per call is a violation.
    *
    * @param call the id of the call
    * @param outcome {@code value}, {@code empty}, {@code cancelled}, or the error
@@ -75,32 +75,31 @@ sealed interface CallEvent {
     static final String CANCELLED = "cancelled";
 
     @Override
-    public String line() {
+    public String toLine() {
       return String.join("\t", "ended", "" + at, call, outcome);
     }
 
     @Override
-    public String text(long origin) {
+    public String describe(long origin) {
       return "%s ms: %s ended with %s".formatted(millis(origin, at), call, outcome);
     }
   }
 
   /**
-   * A command took longer than any does while nothing fails. On a busy machine that happens without
-   * a fault, too.
+   * A command took longer than expected without faults. This also happens on a busy machine.
    *
-   * @param at when it was answered or given up
-   * @param call of the client that sent it
+   * @param at when it completed or timed out
+   * @param call an id that names the client that sent it
    * @param sent when it was sent
    */
   record CommandWasSlow(long at, String call, long sent) implements CallEvent {
     @Override
-    public String line() {
+    public String toLine() {
       return String.join("\t", "slow", "" + at, call, "" + sent);
     }
 
     @Override
-    public String text(long origin) {
+    public String describe(long origin) {
       return "%s ms: %s was slow, sent %s ms"
           .formatted(millis(origin, at), call, millis(origin, sent));
     }
@@ -109,37 +108,37 @@ sealed interface CallEvent {
   /**
    * A parked attempt has ended.
    *
-   * @param call of the client that parked it
+   * @param call an id that names the client that parked it
    * @param outcome granted, refused or failed
    */
   record AttemptWasUnparked(long at, String call, String outcome) implements CallEvent {
     @Override
-    public String line() {
+    public String toLine() {
       return String.join("\t", "unparked", "" + at, call, outcome);
     }
 
     @Override
-    public String text(long origin) {
+    public String describe(long origin) {
       return "%s ms: %s was %s".formatted(millis(origin, at), call, outcome);
     }
   }
 
   /**
-   * A handle was held. A handle that was seen invalid never becomes valid again, so one that is
-   * seen valid has been valid since it was received.
+   * A handle was held. An invalid handle never becomes valid again, so a handle that is seen valid
+   * has been valid since it was received.
    *
    * @param at when it was received
-   * @param sent when the command that granted it was sent, computed from its deadline, or before
+   * @param sent when the command that granted it was sent, or earlier; derived from its deadline
    * @param call the id of the call that received it
    * @param keys the locked keys
-   * @param permits how many may hold the keys at a time, as its caller sees it
-   * @param inTurn whether it was asked for in the order of arrival
-   * @param fence its fencing token, 0 if it has none
+   * @param permits the maximum number of concurrent holders that its caller specified
+   * @param fifo whether it was requested in a mode with FIFO order
+   * @param fencingToken its fencing token, or 0 if it has none
    * @param validUntil when it was last seen valid; {@link #NEVER} if it never was
    * @param invalidSince when it was first seen invalid; {@link #NEVER} if it never was
-   * @param notified when its body was cancelled, was notified of the loss, or ended by itself
-   * @param late how late the latest thread of its JVM ran from invalidSince to notified
-   * @param listens whether its body has to be notified
+   * @param notified when its body was cancelled, was notified of the loss, or completed
+   * @param schedulingDelay how long its JVM's threads were delayed from invalidSince to notified
+   * @param expectsNotification whether its body must be notified of a loss
    * @param revived whether it was seen valid after it was seen invalid
    */
   record HandleHeld(
@@ -148,20 +147,20 @@ sealed interface CallEvent {
       String call,
       List<String> keys,
       int permits,
-      boolean inTurn,
-      long fence,
+      boolean fifo,
+      long fencingToken,
       long validUntil,
       long invalidSince,
       long notified,
-      long late,
-      boolean listens,
+      long schedulingDelay,
+      boolean expectsNotification,
       boolean revived)
       implements CallEvent {
 
     static final long NEVER = Long.MIN_VALUE;
 
     @Override
-    public String line() {
+    public String toLine() {
       return String.join(
           "\t",
           "held",
@@ -170,48 +169,48 @@ sealed interface CallEvent {
           "" + sent,
           String.join(",", keys),
           "" + permits,
-          "" + inTurn,
-          "" + fence,
+          "" + fifo,
+          "" + fencingToken,
           "" + validUntil,
           "" + invalidSince,
           "" + notified,
-          "" + late,
-          "" + listens,
+          "" + schedulingDelay,
+          "" + expectsNotification,
           "" + revived);
     }
 
     @Override
-    public String text(long origin) {
+    public String describe(long origin) {
       return "%s ms: %s holds %s%s with fencing token %d; valid until %s ms, invalid since %s ms,"
               .formatted(
                   millis(origin, at),
                   call,
                   keys,
-                  permits == 1 ? "" : shares() ? " shared" : " of " + permits,
-                  fence,
+                  permits == 1 ? "" : isShared() ? " shared" : " of " + permits,
+                  fencingToken,
                   millis(origin, validUntil),
                   millis(origin, invalidSince))
-          + " notified or ended %s ms, threads late by %s ms%s%s"
+          + " notified or ended %s ms, threads delayed by %s ms%s%s"
               .formatted(
                   millis(origin, notified),
-                  millis(0, late),
-                  listens ? "" : ", not to be notified",
+                  millis(0, schedulingDelay),
+                  expectsNotification ? "" : ", no notification expected",
                   revived ? ", VALID AGAIN" : "");
     }
 
-    /** Whether any number may hold the keys beside it. */
-    boolean shares() {
+    /** Returns whether this is a shared lock, which allows any number of holders. */
+    boolean isShared() {
       return permits == Integer.MAX_VALUE;
     }
 
-    /** Whether both may hold a key at one time. */
-    boolean sharesWith(HandleHeld other) {
+    /** Returns whether both handles may hold a key at the same time. */
+    boolean mayOverlap(HandleHeld other) {
       return permits > 1 && other.permits > 1;
     }
 
-    /** Whether one of both has to wait until the other one was served. */
-    boolean standsBehind(HandleHeld other) {
-      return !sharesWith(other) || !(shares() || other.shares());
+    /** Returns whether FIFO order applies between the two handles. */
+    boolean isOrderedWith(HandleHeld other) {
+      return !mayOverlap(other) || !(isShared() || other.isShared());
     }
 
     boolean wasValid() {
@@ -223,33 +222,33 @@ sealed interface CallEvent {
     return at == HandleHeld.NEVER ? "-" : String.format(Locale.ROOT, "%.3f", (at - origin) / 1e6);
   }
 
-  /** Reads a line. */
+  /** Parses a journal line. */
   static CallEvent parse(String line) {
-    List<String> words = List.of(line.split("\t", -1));
-    long at = Long.parseLong(words.get(1));
-    String call = words.get(2);
-    return switch (words.get(0)) {
-      case "began" -> new CallBegan(at, call, words.get(3));
+    List<String> fields = List.of(line.split("\t", -1));
+    long at = Long.parseLong(fields.get(1));
+    String call = fields.get(2);
+    return switch (fields.get(0)) {
+      case "began" -> new CallBegan(at, call, fields.get(3));
       case "waits" -> new CallWaits(at, call);
-      case "slow" -> new CommandWasSlow(at, call, Long.parseLong(words.get(3)));
-      case "unparked" -> new AttemptWasUnparked(at, call, words.get(3));
-      case "ended" -> new CallEnded(at, call, words.get(3));
+      case "slow" -> new CommandWasSlow(at, call, Long.parseLong(fields.get(3)));
+      case "unparked" -> new AttemptWasUnparked(at, call, fields.get(3));
+      case "ended" -> new CallEnded(at, call, fields.get(3));
       case "held" ->
           new HandleHeld(
               at,
-              Long.parseLong(words.get(3)),
+              Long.parseLong(fields.get(3)),
               call,
-              List.of(words.get(4).split(",")),
-              Integer.parseInt(words.get(5)),
-              Boolean.parseBoolean(words.get(6)),
-              Long.parseLong(words.get(7)),
-              Long.parseLong(words.get(8)),
-              Long.parseLong(words.get(9)),
-              Long.parseLong(words.get(10)),
-              Long.parseLong(words.get(11)),
-              Boolean.parseBoolean(words.get(12)),
-              Boolean.parseBoolean(words.get(13)));
-      default -> throw new IllegalArgumentException("no event: " + line);
+              List.of(fields.get(4).split(",")),
+              Integer.parseInt(fields.get(5)),
+              Boolean.parseBoolean(fields.get(6)),
+              Long.parseLong(fields.get(7)),
+              Long.parseLong(fields.get(8)),
+              Long.parseLong(fields.get(9)),
+              Long.parseLong(fields.get(10)),
+              Long.parseLong(fields.get(11)),
+              Boolean.parseBoolean(fields.get(12)),
+              Boolean.parseBoolean(fields.get(13)));
+      default -> throw new IllegalArgumentException("Unknown event: " + line);
     };
   }
 }

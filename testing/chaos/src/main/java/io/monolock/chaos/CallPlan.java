@@ -13,14 +13,14 @@ import reactor.util.retry.Retry;
 /**
  * A random call of a worker.
  *
- * @param way how it takes the lock
+ * @param style how it acquires and holds the lock
  * @param keys the keys
  * @param options the options
  * @param hold how long its body takes
  * @param cancelAfter when it cancels, if it does
  */
 record CallPlan(
-    Way way,
+    Style style,
     List<String> keys,
     LockOptions options,
     Duration hold,
@@ -34,52 +34,55 @@ record CallPlan(
 
   private static final int PERMITS = 3;
 
-  /** How to take a lock. */
-  enum Way {
+  /** The API through which a call acquires and holds its lock. */
+  enum Style {
     /** A scope around a Mono. */
     SCOPE,
     /** A scope around a Flux. */
-    SCOPE_OF_MANY,
+    FLUX_SCOPE,
     /** A handle that is kept alive. */
-    KEPT_HANDLE,
-    /** A handle that its owner polls and does not prolong. */
+    KEPT_ALIVE_HANDLE,
+    /** A handle that its owner polls and does not extend. */
     HANDLE,
-    /** A handle that its owner releases only after its end. */
-    FORGOTTEN_HANDLE,
-    /** One attempt, not prolonged. */
-    TRIED_HANDLE;
+    /** A handle that its owner releases only after it has expired. */
+    LATE_RELEASED_HANDLE,
+    /** A handle from a single attempt, which is not extended. */
+    SINGLE_ATTEMPT_HANDLE;
 
     boolean isScope() {
-      return this == SCOPE || this == SCOPE_OF_MANY;
+      return this == SCOPE || this == FLUX_SCOPE;
     }
   }
 
-  static CallPlan random(Random random, ChaosTopology topology, Breakage breakage) {
-    int permits = permits(random, topology, breakage);
-    boolean joinsForLong = breakage == Breakage.EXPIRY && permits > 1;
-    Way way = breakage == Breakage.DEADLINE || joinsForLong ? wayOfOwners(random) : anyWay(random);
-    boolean isForgotten = way == Way.FORGOTTEN_HANDLE;
-    boolean outlastsItsLease = isForgotten || random.nextInt(20) == 0;
-    Duration ttl = ttl(random, topology, outlastsItsLease);
+  static CallPlan random(Random random, ChaosTopology topology, InjectedBug bug) {
+    int permits = permits(random, topology, bug);
+    boolean holdsLong = bug == InjectedBug.EXPIRY && permits > 1;
+    Style style =
+        bug == InjectedBug.DEADLINE || holdsLong
+            ? unrefreshedHandleStyle(random)
+            : randomStyle(random);
+    boolean isReleasedLate = style == Style.LATE_RELEASED_HANDLE;
+    boolean outlastsLease = isReleasedLate || random.nextInt(20) == 0;
+    Duration ttl = ttl(random, topology, outlastsLease);
     LockOptions options =
         LockOptions.of(ttl)
             .fenced(true)
             .waitAtMost(Duration.ofMillis(between(random, 200, 4_000)))
-            .autoRefresh(!outlastsItsLease && random.nextInt(6) != 0)
+            .autoRefresh(!outlastsLease && random.nextInt(6) != 0)
             .finishOnCancel(random.nextInt(4) == 0);
     if (random.nextBoolean()) {
       options = options.retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofMillis(15)));
     }
     List<String> keys =
-        breakage == Breakage.DOOR || breakage == Breakage.EXPIRY
-            ? topology.keysInTurn().subList(0, 1)
+        bug == InjectedBug.DOOR || bug == InjectedBug.EXPIRY
+            ? topology.fifoKeys().subList(0, 1)
             : keys(random, topology);
     return new CallPlan(
-        way,
+        style,
         keys,
-        inMode(permits, options, keys, topology),
-        outlastsItsLease ? ttl.plusMillis(between(random, 20, 150)) : hold(random, joinsForLong),
-        !isForgotten && random.nextInt(6) == 0
+        withMode(permits, options, keys, topology),
+        outlastsLease ? ttl.plusMillis(between(random, 20, 150)) : hold(random, holdsLong),
+        !isReleasedLate && random.nextInt(6) == 0
             ? Optional.of(Duration.ofMillis(random.nextInt(250)))
             : Optional.empty());
   }
@@ -87,7 +90,7 @@ record CallPlan(
   /** Returns a call whose hold is short enough for the next waiter to park its attempt. */
   static CallPlan parking(Random random, String key, LockOptions options) {
     return new CallPlan(
-        Way.SCOPE,
+        Style.SCOPE,
         List.of(key),
         options.waitAtMost(Duration.ofMillis(between(random, 200, 4_000))),
         Duration.ofMillis(between(random, 10, 60)),
@@ -96,67 +99,67 @@ record CallPlan(
             : Optional.empty());
   }
 
-  /** How many may hold the keys at a time. */
-  private static int permits(Random random, ChaosTopology topology, Breakage breakage) {
-    if (breakage == Breakage.LIMIT) {
+  /** Returns the maximum number of concurrent holders. */
+  private static int permits(Random random, ChaosTopology topology, InjectedBug bug) {
+    if (bug == InjectedBug.LIMIT) {
       return PERMITS;
     }
-    int dice = random.nextInt(100);
-    if (breakage == Breakage.EXPIRY) {
-      return dice < 20 ? 1 : LockOptions.UNLIMITED;
+    int roll = random.nextInt(100);
+    if (bug == InjectedBug.EXPIRY) {
+      return roll < 20 ? 1 : LockOptions.UNLIMITED;
     }
-    if (dice < 60) {
+    if (roll < 60) {
       return 1;
     }
-    boolean isShared = dice < 85 || topology == ChaosTopology.QUORUM; // which has no permits
+    boolean isShared = roll < 85 || topology == ChaosTopology.QUORUM; // no semaphores
     return isShared ? LockOptions.UNLIMITED : PERMITS;
   }
 
   /**
-   * In the order of arrival if one of the keys is granted so, and without a fencing token where
-   * there is none.
+   * Makes an exclusive lock fair if one of its keys is a FIFO key, and enables fencing only where
+   * the mode supports it.
    */
-  private static LockOptions inMode(
+  private static LockOptions withMode(
       int permits, LockOptions options, List<String> keys, ChaosTopology topology) {
     boolean isFenced =
-        (permits == 1 && topology.keys().stream().anyMatch(together -> together.containsAll(keys)))
+        (permits == 1 && topology.keys().stream().anyMatch(sameSlot -> sameSlot.containsAll(keys)))
             || (permits == LockOptions.UNLIMITED
                 && keys.size() == 1
                 && topology != ChaosTopology.QUORUM);
-    boolean isFair = permits == 1 && !Collections.disjoint(keys, topology.keysInTurn());
+    boolean isFair = permits == 1 && !Collections.disjoint(keys, topology.fifoKeys());
     return options.permits(permits).fair(isFair).fenced(isFenced);
   }
 
-  private static Way wayOfOwners(Random random) {
-    return random.nextInt(3) == 0 ? Way.FORGOTTEN_HANDLE : Way.HANDLE;
+  private static Style unrefreshedHandleStyle(Random random) {
+    return random.nextInt(3) == 0 ? Style.LATE_RELEASED_HANDLE : Style.HANDLE;
   }
 
-  private static Way anyWay(Random random) {
-    int dice = random.nextInt(40);
-    if (dice < 18) {
-      return Way.SCOPE;
-    } else if (dice < 22) {
-      return Way.SCOPE_OF_MANY;
-    } else if (dice < 28) {
-      return Way.KEPT_HANDLE;
-    } else if (dice < 33) {
-      return Way.HANDLE;
+  private static Style randomStyle(Random random) {
+    int roll = random.nextInt(40);
+    if (roll < 18) {
+      return Style.SCOPE;
+    } else if (roll < 22) {
+      return Style.FLUX_SCOPE;
+    } else if (roll < 28) {
+      return Style.KEPT_ALIVE_HANDLE;
+    } else if (roll < 33) {
+      return Style.HANDLE;
     }
-    return dice < 38 ? Way.TRIED_HANDLE : Way.FORGOTTEN_HANDLE;
+    return roll < 38 ? Style.SINGLE_ATTEMPT_HANDLE : Style.LATE_RELEASED_HANDLE;
   }
 
-  private static Duration ttl(Random random, ChaosTopology topology, boolean outlastsIt) {
-    if (outlastsIt) {
+  private static Duration ttl(Random random, ChaosTopology topology, boolean outlastsLease) {
+    if (outlastsLease) {
       return Duration.ofMillis(between(random, 250, 500));
     }
     return switch (random.nextInt(6)) {
       case 0 -> topology.longestTtl();
-      case 1, 2 -> Duration.ofSeconds(2); // the shortest with which attempts are parked
+      case 1, 2 -> Duration.ofSeconds(2); // the shortest TTL that allows parking
       default -> Duration.ofMillis(between(random, 250, 1_200));
     };
   }
 
-  /** Mostly short; sometimes so long that many a lease has to be prolonged. */
+  /** Returns a hold time that is usually short, but sometimes long enough to need a refresh. */
   private static Duration hold(Random random, boolean isLong) {
     return Duration.ofMillis(
         isLong || random.nextInt(20) == 0 ? between(random, 200, 1_000) : random.nextInt(20));
@@ -164,28 +167,28 @@ record CallPlan(
 
   private static List<String> keys(Random random, ChaosTopology topology) {
     List<List<String>> all = topology.keys();
-    List<String> together = all.size() == 1 ? all.get(0) : all.get(random.nextInt(all.size()));
-    int first = random.nextInt(together.size());
+    List<String> sameSlot = all.size() == 1 ? all.get(0) : all.get(random.nextInt(all.size()));
+    int first = random.nextInt(sameSlot.size());
     if (random.nextInt(4) != 0) {
-      return List.of(together.get(first));
+      return List.of(sameSlot.get(first));
     }
     if (all.size() > 1 && random.nextBoolean()) {
-      return keysOfSeveralMasters(random, all);
+      return keysOnSeveralPrimaries(random, all);
     }
-    int second = (first + 1) % together.size();
-    return List.of(together.get(first), together.get(second));
+    int second = (first + 1) % sameSlot.size();
+    return List.of(sameSlot.get(first), sameSlot.get(second));
   }
 
-  /** Returns one key each of two or three masters, in any order. */
-  private static List<String> keysOfSeveralMasters(Random random, List<List<String>> all) {
-    List<List<String>> masters = new ArrayList<>(all);
-    Collections.shuffle(masters, random);
-    return masters.subList(0, between(random, 2, all.size())).stream()
-        .map(together -> together.get(random.nextInt(together.size())))
+  /** Returns one key from each of two or three primaries, in random order. */
+  private static List<String> keysOnSeveralPrimaries(Random random, List<List<String>> all) {
+    List<List<String>> primaries = new ArrayList<>(all);
+    Collections.shuffle(primaries, random);
+    return primaries.subList(0, between(random, 2, all.size())).stream()
+        .map(sameSlot -> sameSlot.get(random.nextInt(sameSlot.size())))
         .toList();
   }
 
-  private static int between(Random random, int least, int most) {
-    return least + random.nextInt(most - least + 1);
+  private static int between(Random random, int min, int max) {
+    return min + random.nextInt(max - min + 1);
   }
 }

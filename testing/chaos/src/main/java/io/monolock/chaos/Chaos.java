@@ -12,50 +12,50 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The command line: reads the options, runs the experiment, prints the result. */
+/** The command line: parses the options, runs the experiment and prints the result. */
 @Command(
     name = "chaos",
     description = {
-      "Lets client JVMs contend for locks on a Redis behind proxies, while servers, links and "
-          + "clients fail at random, and proves from what they wrote down that no guarantee was "
-          + "broken.",
+      "Runs client JVMs that contend for locks on Redis behind proxies while servers, links and "
+          + "clients fail at random, and checks their recorded history for guarantee "
+          + "violations.",
       ""
     },
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:no guarantee was broken",
-      "1:a guarantee was broken",
-      "2:an option is wrong",
-      "3:the run broke off"
+      "0:no guarantee was violated",
+      "1:a guarantee was violated",
+      "2:an option is invalid",
+      "3:the run was aborted"
     },
     sortOptions = false,
     sortSynopsis = false)
 @SuppressWarnings({"NullAway.Init", "UnusedVariable"}) // picocli sets the fields
 public final class Chaos implements Callable<Integer> {
 
-  static final int BROKEN = 1;
+  static final int VIOLATION_EXIT_CODE = 1;
 
   @Option(
       names = "--seconds",
       defaultValue = "60",
-      description = "How long the faults go on, 1 to 86400; default: ${DEFAULT-VALUE}.")
+      description = "Duration of the run, 1 to 86400; default: ${DEFAULT-VALUE}.")
   private int seconds;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "What all choices begin with; default: ${DEFAULT-VALUE}.")
+      description = "Seed for all random choices; default: ${DEFAULT-VALUE}.")
   private long seed;
 
   @Option(
       names = "--topology",
       defaultValue = "standalone",
       description = {
-        "Which kind of Redis: ${COMPLETION-CANDIDATES}; default: ${DEFAULT-VALUE}.",
+        "Redis topology: ${COMPLETION-CANDIDATES}; default: ${DEFAULT-VALUE}.",
         "standalone: one server.",
-        "replicated: a primary and a replica, which must have each grant.",
-        "sentinel: a master, two replicas, three sentinels.",
-        "cluster: three masters, each with a replica.",
+        "replicated: a primary and a replica, which must acknowledge each grant.",
+        "sentinel: a primary, two replicas, three sentinels.",
+        "cluster: three primaries, each with a replica.",
         "quorum: three independent servers."
       })
   private ChaosTopology topology;
@@ -63,36 +63,36 @@ public final class Chaos implements Callable<Integer> {
   @Option(
       names = "--clients",
       defaultValue = "3",
-      description = "How many client JVMs, 1 to 32; default: ${DEFAULT-VALUE}.")
+      description = "Number of client JVMs, 1 to 32; default: ${DEFAULT-VALUE}.")
   private int clients;
 
   @Option(
       names = "--workers",
       defaultValue = "8",
-      description = "How many workers in each, 1 to 256; default: ${DEFAULT-VALUE}.")
+      description = "Number of workers per client, 1 to 256; default: ${DEFAULT-VALUE}.")
   private int workers;
 
   @Option(
       names = "--break",
       defaultValue = "none",
       description = {
-        "Breaks the library, to show that the checker notices: ${COMPLETION-CANDIDATES}.",
-        "deadline: a lease counts from the answer, without drift.",
-        "token: a release deletes the keys even of another holder.",
-        "mark: locks that share a key do not mark it as held.",
-        "limit: one more holder gets a permit than there may be.",
-        "expiry: a key that is shared ends with the ttl of the holder that joined last.",
-        "door: waiters do not heed the queue.",
-        "place: a waiter that gives up keeps its place.",
-        "expiry and place only with --topology standalone."
+        "Injects a bug, to show that the checker detects it: ${COMPLETION-CANDIDATES}.",
+        "deadline: the deadline counts from the reply, with no safety margin.",
+        "token: a release does not check the owner token.",
+        "mark: shared locks do not mark their key as held.",
+        "limit: a semaphore grants one permit too many.",
+        "expiry: a shared key expires with the TTL of the holder that joined last.",
+        "door: waiters ignore the queue.",
+        "place: a waiter that gives up stays queued.",
+        "expiry and place require --topology standalone."
       })
-  private Breakage breakage;
+  private InjectedBug bug;
 
   @Option(
       names = "--wiped-votes",
       description = {
-        "Lets members of a quorum that were restarted, and may have forgotten their locks, vote at",
-        "once; to show why they must not."
+        "Lets restarted quorum members, which may have lost data, vote immediately,",
+        "to show why that is unsafe."
       })
   private boolean wipedVotes;
 
@@ -108,48 +108,46 @@ public final class Chaos implements Callable<Integer> {
   }
 
   static CommandLine commandLine() {
-    return CommandLineProgram.of(new Chaos(), "The run broke off");
+    return CommandLineProgram.of(new Chaos(), "The run was aborted");
   }
 
   @Override
   public Integer call() throws InterruptedException {
-    check("--seconds", seconds, 86_400);
-    check("--clients", clients, 32);
-    check("--workers", workers, 256);
+    checkRange("--seconds", seconds, 86_400);
+    checkRange("--clients", clients, 32);
+    checkRange("--workers", workers, 256);
     if (wipedVotes && topology != ChaosTopology.QUORUM) {
       throw new ParameterException(
           spec.commandLine(), "--wiped-votes needs --topology quorum, was " + lower(topology));
     }
-    boolean needsOneServer = breakage == Breakage.EXPIRY || breakage == Breakage.PLACE;
+    boolean needsOneServer = bug == InjectedBug.EXPIRY || bug == InjectedBug.PLACE;
     if (needsOneServer && topology != ChaosTopology.STANDALONE) {
       throw new ParameterException(
           spec.commandLine(),
-          "--break %s needs --topology standalone, was %s"
-              .formatted(lower(breakage), lower(topology)));
+          "--break %s needs --topology standalone, was %s".formatted(lower(bug), lower(topology)));
     }
     PrintWriter out = spec.commandLine().getOut();
     out.printf(
-        "Seconds: %d, seed: %d, topology: %s, clients: %d, workers in each: %d, broken: %s%s%n",
+        "Seconds: %d, seed: %d, topology: %s, clients: %d, workers per client: %d, injected bug: %s%s%n",
         seconds,
         seed,
         lower(topology),
         clients,
         workers,
-        lower(breakage),
+        lower(bug),
         wipedVotes ? ", wiped members vote" : "");
     out.flush();
     ChaosResult result =
         Experiment.run(
-            new ChaosSettings(topology, seconds, seed, clients, workers, breakage, wipedVotes),
-            out);
+            new ChaosSettings(topology, seconds, seed, clients, workers, bug, wipedVotes), out);
     new ChaosReport(out).print(result);
-    return result.findings().isViolation() ? BROKEN : 0;
+    return result.findings().hasViolations() ? VIOLATION_EXIT_CODE : 0;
   }
 
-  private void check(String option, int value, int most) {
-    if (value < 1 || value > most) {
+  private void checkRange(String option, int value, int max) {
+    if (value < 1 || value > max) {
       throw new ParameterException(
-          spec.commandLine(), option + " must be between 1 and " + most + ", was " + value);
+          spec.commandLine(), option + " must be between 1 and " + max + ", was " + value);
     }
   }
 

@@ -18,14 +18,14 @@ import java.util.stream.IntStream;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/** One client JVM: a locker and the workers that use it, until a line comes or the input ends. */
+/** A client JVM: a locker and its workers. Runs until it reads a line or its input ends. */
 public final class ChaosClient {
 
   private static final BufferedReader INPUT =
       new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
   private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
-  private final CountDownLatch over = new CountDownLatch(1);
+  private final CountDownLatch stopped = new CountDownLatch(1);
   private final Journal journal = Journal.open();
   private final Scheduler timer = Schedulers.newSingle("chaos-timer", true);
   private final HandleWatcher watcher = HandleWatcher.start(journal, timer);
@@ -35,9 +35,8 @@ public final class ChaosClient {
   /**
    * Runs the workers.
    *
-   * @param args the topology, the address of its servers, the number of this client, the seed, how
-   *     many workers, how the library is broken, and whether members of a quorum that forgot their
-   *     locks vote at once
+   * @param args the topology, the server address, the number of this client, the seed, the number
+   *     of workers, the injected bug, and whether quorum members that lost data vote immediately
    * @throws IOException if the input cannot be read
    * @throws InterruptedException never
    */
@@ -50,7 +49,7 @@ public final class ChaosClient {
             Integer.parseInt(args[2]),
             Long.parseLong(args[3]),
             Integer.parseInt(args[4]),
-            Breakage.valueOf(args[5]));
+            InjectedBug.valueOf(args[5]));
     System.exit(0);
   }
 
@@ -60,24 +59,24 @@ public final class ChaosClient {
       int number,
       long seed,
       int workers,
-      Breakage breakage)
+      InjectedBug bug)
       throws IOException, InterruptedException {
     LockStore store =
-        switch (breakage) {
+        switch (bug) {
           case NONE, DEADLINE -> client.store();
           case TOKEN -> ReleaseWithoutToken.of(client.store());
-          case MARK, LIMIT, EXPIRY, DOOR, PLACE -> BrokenSharing.of(client, breakage);
+          case MARK, LIMIT, EXPIRY, DOOR, PLACE -> BrokenSharingStore.of(client, bug);
         };
     ReactiveLocker locker =
-        ReactiveLocker.builder(CommandWatch.of(store, number, journal))
+        ReactiveLocker.builder(SlowCommandRecorder.of(store, number, journal))
             .timer(timer)
             .observer(new WaitingObserver(journal))
             .commandTimeout(commandTimeout(number))
             .build();
     List<Function<Random, CallPlan>> plans =
         new ArrayList<>(
-            Collections.nCopies(workers, random -> CallPlan.random(random, topology, breakage)));
-    if (topology.parks(breakage)) {
+            Collections.nCopies(workers, random -> CallPlan.random(random, topology, bug)));
+    if (topology.parksAttempts(bug)) {
       plans.add(random -> CallPlan.parking(random, ChaosTopology.FAIR_KEY, CallPlan.PARKING_FAIR));
       plans.add(
           random ->
@@ -93,16 +92,16 @@ public final class ChaosClient {
                             new Random(seed * 1_000_003 + number * 1_009L + worker),
                             locker,
                             plans.get(worker - 1),
-                            breakage,
+                            bug,
                             journal,
                             watcher,
-                            () -> over.getCount() == 0),
+                            () -> stopped.getCount() == 0),
                         "chaos-worker-" + worker))
             .toList();
     threads.forEach(Thread::start);
     awaitLine();
-    // while the workers still have calls under way
-    over.countDown();
+    // close while the workers still have calls in flight
+    stopped.countDown();
     RecordingSubscriber<Void> closer =
         new RecordingSubscriber<>(journal, number + "-close", "close", false);
     locker.close().subscribe(closer);

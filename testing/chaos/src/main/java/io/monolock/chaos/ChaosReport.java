@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Prints the figures, the faults and the violations of a run. */
+/** Prints the statistics, faults and violations of a run. */
 final class ChaosReport {
 
   private static final int MAX_VIOLATIONS_PER_RULE = 5;
@@ -32,7 +32,7 @@ final class ChaosReport {
     row("seconds", (long) result.seconds());
     row("calls", history.began().size());
     row("locks granted", history.held().stream().filter(HandleHeld::wasValid).count());
-    row("longest wait for one, ms", longestWait(history));
+    row("longest wait for a lock, ms", longestWait(history));
     row("cancelled", count(history, CallEnded.CANCELLED));
     row("losses signalled", count(history, LockLostException.class.getName()));
     row(
@@ -44,7 +44,7 @@ final class ChaosReport {
     out.println("Faults");
     result.faults().forEach((fault, count) -> row("  " + fault, count));
     out.println();
-    lossyFailOvers(result);
+    printLossyFailovers(result);
     List<Violation> violations = result.findings().violations();
     violations.stream()
         .collect(Collectors.groupingBy(Violation::rule, LinkedHashMap::new, Collectors.toList()))
@@ -53,37 +53,37 @@ final class ChaosReport {
         .flatMap(ofRule -> ofRule.stream().limit(MAX_VIOLATIONS_PER_RULE))
         .forEach(violation -> print(violation, result));
     if (violations.isEmpty()) {
-      out.println("No guarantee was broken.");
+      out.println("No guarantee was violated.");
     } else {
-      out.printf("A GUARANTEE WAS BROKEN, %d times seen.%n", violations.size());
+      out.printf("A GUARANTEE WAS VIOLATED, violations: %d.%n", violations.size());
     }
     out.flush();
   }
 
   /** Prints each finding that asynchronous replication excuses. */
-  private void lossyFailOvers(ChaosResult result) {
-    List<LossyFailOver> lossyFailOvers = result.lossyFailOvers();
-    if (!lossyFailOvers.isEmpty()) {
+  private void printLossyFailovers(ChaosResult result) {
+    List<LossyFailover> lossyFailovers = result.lossyFailovers();
+    if (!lossyFailovers.isEmpty()) {
       List<Findings.Excused> excused = result.findings().excused();
-      row("fail-overs that may have lost writes", lossyFailOvers.size());
+      row("failovers that may have lost writes", lossyFailovers.size());
       row(
-          "how long those took, ms",
-          lossyFailOvers.stream().mapToLong(LossyFailOver::millis).sum());
+          "total duration of those failovers, ms",
+          lossyFailovers.stream().mapToLong(LossyFailover::millis).sum());
       row("lost by asynchronous replication", excused.size());
       excused.forEach(
-          one ->
+          finding ->
               out.printf(
-                  "Lost by asynchronous replication: %s%s, as %s%n",
-                  one.violation().rule(),
-                  calls(one.violation()),
-                  one.failOver().text(result.start())));
+                  "Lost by asynchronous replication: %s%s, because %s%n",
+                  finding.violation().rule(),
+                  calls(finding.violation()),
+                  finding.failover().describe(result.start())));
       out.println();
     }
   }
 
   private static String calls(Violation violation) {
     List<String> calls = violation.events().stream().map(CallEvent::call).toList();
-    return calls.isEmpty() ? "" : ", were " + String.join(" and ", calls);
+    return calls.isEmpty() ? "" : ", calls " + String.join(" and ", calls);
   }
 
   private void print(Violation violation, ChaosResult result) {
@@ -91,11 +91,11 @@ final class ChaosReport {
     result
         .history()
         .withContext(violation.events())
-        .forEach(event -> out.println("  " + event.text(result.start())));
+        .forEach(event -> out.println("  " + event.describe(result.start())));
   }
 
-  private void row(String what, long count) {
-    out.printf(Locale.ROOT, "%-60s %,10d%n", what, count);
+  private void row(String label, long count) {
+    out.printf(Locale.ROOT, "%-60s %,10d%n", label, count);
   }
 
   private static long count(History history, String outcome) {

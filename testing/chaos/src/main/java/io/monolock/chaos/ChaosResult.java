@@ -10,7 +10,7 @@ import java.util.Map;
  * @param start when it began
  * @param history the events of all workers
  * @param findings the broken guarantees
- * @param lossyFailOvers the fail-overs that may have lost writes
+ * @param lossyFailovers the failovers that may have lost writes
  * @param faults how often each kind of fault was injected
  * @param seconds how long it lasted
  */
@@ -18,6 +18,6 @@ record ChaosResult(
     long start,
     History history,
     Findings findings,
-    List<LossyFailOver> lossyFailOvers,
+    List<LossyFailover> lossyFailovers,
     Map<String, Integer> faults,
     double seconds) {}

@@ -10,14 +10,14 @@ import java.util.List;
 interface ChaosServers extends AutoCloseable {
 
   /**
-   * Starts them.
+   * Starts the servers.
    *
    * @param settings the topology and the number of clients
    */
   static ChaosServers start(ChaosSettings settings) {
     return switch (settings.topology()) {
       case STANDALONE -> new StandaloneServer(settings.clients());
-      case REPLICATED -> new ReplicatedServer(settings.clients());
+      case REPLICATED -> new ReplicaPairServers(settings.clients());
       case SENTINEL -> SentinelServers.start();
       case CLUSTER -> ClusterServers.start();
       case QUORUM -> new QuorumServers(settings.clients(), settings.wipedVotes());
@@ -25,28 +25,26 @@ interface ChaosServers extends AutoCloseable {
   }
 
   /**
-   * The address for {@link ClientStore}.
+   * Returns the address to pass to {@link ClientStore}.
    *
-   * @param client the number of the client, 1 for the first
+   * @param client the number of the client, starting at 1
    */
   String addressFor(int client);
 
-  /** The proxies of all traffic. */
+  /** Returns the proxies through which all traffic passes. */
   List<NamedProxy> proxies();
 
-  /** The faults of the servers themselves. */
+  /** Returns the faults of the servers themselves. */
   List<Fault> faults();
 
-  /**
-   * Waits until all servers work. Proxies must be without faults, and the injector must have ended.
-   */
+  /** Waits until all servers are healthy. The injector must have stopped and reset the proxies. */
   default void settle() {}
 
-  /** The present keys. */
+  /** Returns the keys that currently exist. */
   List<String> keys();
 
-  /** The fail-overs so far that may have lost writes. */
-  default List<LossyFailOver> lossyFailOvers() {
+  /** Returns the failovers so far that may have lost writes. */
+  default List<LossyFailover> lossyFailovers() {
     return List.of();
   }
 

@@ -5,12 +5,12 @@ package io.monolock.chaos;
  * The settings of a run.
  *
  * @param topology the servers
- * @param seconds how long the faults go on
+ * @param seconds how long faults are injected
  * @param seed the seed of all random choices
- * @param clients how many JVMs
- * @param workers how many in each JVM
- * @param breakage how the library is broken
- * @param wipedVotes whether members of a quorum that forgot their locks vote at once
+ * @param clients the number of client JVMs
+ * @param workers the number of workers per client
+ * @param bug the bug to inject
+ * @param wipedVotes whether quorum members that lost data vote immediately
  */
 record ChaosSettings(
     ChaosTopology topology,
@@ -18,14 +18,14 @@ record ChaosSettings(
     long seed,
     int clients,
     int workers,
-    Breakage breakage,
+    InjectedBug bug,
     boolean wipedVotes) {
 
   /**
    * Whether the violation ends the run. An injected bug may break several rules in any order, so
    * such a run continues until the rule that it is meant to test has fired.
    */
-  boolean looksFor(Violation violation) {
-    return wipedVotes ? violation.rule().equals(Checker.EXCLUSION) : breakage.isShownBy(violation);
+  boolean endsRun(Violation violation) {
+    return wipedVotes ? violation.rule().equals(Checker.EXCLUSION) : bug.isDetectedBy(violation);
   }
 }

@@ -11,11 +11,11 @@ import java.util.stream.Stream;
 enum ChaosTopology {
   /** One server. */
   STANDALONE(Duration.ofMinutes(2)),
-  /** A primary and a replica that must have each grant. */
+  /** A primary and a replica that must acknowledge each grant. */
   REPLICATED(Duration.ofMinutes(2)),
-  /** A master with two replicas, watched by three sentinels. */
+  /** A primary with two replicas, monitored by three sentinels. */
   SENTINEL(Duration.ofSeconds(10)),
-  /** Three masters, each with a replica. */
+  /** Three primaries, each with a replica. */
   CLUSTER(Duration.ofSeconds(10)),
   /** Three independent servers. */
   QUORUM(Duration.ofSeconds(6));
@@ -31,16 +31,16 @@ enum ChaosTopology {
     this.longestTtl = longestTtl;
   }
 
-  /** Few keys, so that the workers contend. The keys of one list have one hash slot. */
+  /** Returns the keys, grouped by hash slot. There are few, so that the workers contend. */
   List<List<String>> keys() {
-    return this == CLUSTER ? Keys.OF_THREE_MASTERS : Keys.OF_ONE_SERVER;
+    return this == CLUSTER ? Keys.CLUSTERED : Keys.UNCLUSTERED;
   }
 
-  /** The keys for which all callers wait in the order of arrival; a quorum keeps none. */
-  List<String> keysInTurn() {
+  /** Returns the keys for which all callers wait in FIFO order. A quorum has none. */
+  List<String> fifoKeys() {
     return this == QUORUM
         ? List.of()
-        : keys().stream().map(together -> together.get(together.size() - 1)).toList();
+        : keys().stream().map(sameSlot -> sameSlot.get(sameSlot.size() - 1)).toList();
   }
 
   /** Returns every key that a run may lock. */
@@ -53,13 +53,13 @@ enum ChaosTopology {
    * Returns whether a run exercises parked attempts. They need a single server per grant, and the
    * broken stores do not cover them.
    */
-  boolean parks(Breakage breakage) {
-    return this != QUORUM && this != REPLICATED && breakage == Breakage.NONE;
+  boolean parksAttempts(InjectedBug bug) {
+    return this != QUORUM && this != REPLICATED && bug == InjectedBug.NONE;
   }
 
   /**
-   * The longest ttl of a lock: so long that a key that was left behind still exists at the end of
-   * the run. A server that has lost data may grant a lock twice until it has passed.
+   * Returns the longest TTL of any lock. It is long enough that a leaked key still exists at the
+   * end of the run. A server that has lost data may grant a lock twice within this time.
    */
   Duration longestTtl() {
     return longestTtl;
@@ -67,11 +67,11 @@ enum ChaosTopology {
 
   private static final class Keys {
 
-    static final List<List<String>> OF_ONE_SERVER =
+    static final List<List<String>> UNCLUSTERED =
         List.of(List.of("chaos:a", "chaos:b", "chaos:c", "chaos:d"));
 
-    /** The slots of a, b and c are in different thirds. */
-    static final List<List<String>> OF_THREE_MASTERS =
+    /** The hash tags a, b and c map to different thirds of the slot range. */
+    static final List<List<String>> CLUSTERED =
         List.of(
             List.of("chaos:{a}1", "chaos:{a}2"),
             List.of("chaos:{b}1", "chaos:{b}2"),

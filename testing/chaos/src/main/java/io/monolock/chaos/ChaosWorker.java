@@ -14,14 +14,14 @@ import reactor.core.publisher.Mono;
 /** Acquires and releases locks, one after the other, until the run is over. */
 final class ChaosWorker implements Runnable {
 
-  /** More than any call may take. */
+  /** Longer than any call may take. */
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final String name;
   private final Random random;
   private final ReactiveLocker locker;
   private final Function<Random, CallPlan> plans;
-  private final Breakage breakage;
+  private final InjectedBug bug;
   private final Journal journal;
   private final HandleWatcher watcher;
   private final BooleanSupplier isOver;
@@ -31,7 +31,7 @@ final class ChaosWorker implements Runnable {
       Random random,
       ReactiveLocker locker,
       Function<Random, CallPlan> plans,
-      Breakage breakage,
+      InjectedBug bug,
       Journal journal,
       HandleWatcher watcher,
       BooleanSupplier isOver) {
@@ -39,7 +39,7 @@ final class ChaosWorker implements Runnable {
     this.random = random;
     this.locker = locker;
     this.plans = plans;
-    this.breakage = breakage;
+    this.bug = bug;
     this.journal = journal;
     this.watcher = watcher;
     this.isOver = isOver;
@@ -51,7 +51,7 @@ final class ChaosWorker implements Runnable {
       for (int number = 1; !isOver.getAsBoolean(); number++) {
         CallPlan plan = plans.apply(random);
         String call = name + "-" + number;
-        if (plan.way().isScope()) {
+        if (plan.style().isScope()) {
           runInScope(call, plan);
         } else {
           runWithHandle(call, plan);
@@ -64,26 +64,26 @@ final class ChaosWorker implements Runnable {
   }
 
   private void runInScope(String call, CallPlan plan) throws InterruptedException {
-    boolean isMany = plan.way() == CallPlan.Way.SCOPE_OF_MANY;
+    boolean isMany = plan.style() == CallPlan.Style.FLUX_SCOPE;
     RecordingSubscriber<Long> caller = recorder(call, plan, isMany);
     if (isMany) {
       locker
-          .withLockMany(plan.keys(), plan.options(), lock -> manyUnder(lock, call, plan))
+          .withLockMany(plan.keys(), plan.options(), lock -> fluxBody(lock, call, plan))
           .subscribe(caller);
     } else {
       locker
-          .withLock(plan.keys(), plan.options(), lock -> oneUnder(lock, call, plan))
+          .withLock(plan.keys(), plan.options(), lock -> monoBody(lock, call, plan))
           .subscribe(caller);
     }
     awaitOrCancel(caller, plan);
   }
 
-  private Mono<Long> oneUnder(Lock lock, String call, CallPlan plan) {
+  private Mono<Long> monoBody(Lock lock, String call, CallPlan plan) {
     HandleWatch watch = watcher.watch(call, lock, plan.options(), true);
     return Mono.delay(plan.hold()).doOnTerminate(watch::end).doOnCancel(watch::end);
   }
 
-  private Flux<Long> manyUnder(Lock lock, String call, CallPlan plan) {
+  private Flux<Long> fluxBody(Lock lock, String call, CallPlan plan) {
     HandleWatch watch = watcher.watch(call, lock, plan.options(), true);
     return Flux.interval(plan.hold().dividedBy(3).plusMillis(1))
         .take(3)
@@ -93,7 +93,7 @@ final class ChaosWorker implements Runnable {
 
   private void runWithHandle(String call, CallPlan plan) throws InterruptedException {
     RecordingSubscriber<Lock> caller = recorder(call, plan, false);
-    handle(plan).subscribe(caller);
+    acquire(plan).subscribe(caller);
     awaitOrCancel(caller, plan);
     Lock lock = caller.take();
     if (lock == null) {
@@ -106,27 +106,27 @@ final class ChaosWorker implements Runnable {
     var unused = releaser.await(TIMEOUT);
   }
 
-  private Mono<Lock> handle(CallPlan plan) {
-    Mono<Lock> handle =
-        plan.way() == CallPlan.Way.TRIED_HANDLE
+  private Mono<Lock> acquire(CallPlan plan) {
+    Mono<Lock> acquire =
+        plan.style() == CallPlan.Style.SINGLE_ATTEMPT_HANDLE
             ? locker.tryAcquire(plan.keys(), plan.options())
             : locker.acquire(plan.keys(), plan.options());
-    return breakage == Breakage.DEADLINE
-        ? handle.map(lock -> LateDeadline.of(lock, plan.options().ttl()))
-        : handle;
+    return bug == InjectedBug.DEADLINE
+        ? acquire.map(lock -> LateDeadline.of(lock, plan.options().ttl()))
+        : acquire;
   }
 
   private void hold(Lock lock, String call, CallPlan plan) throws InterruptedException {
-    boolean isKept = plan.way() == CallPlan.Way.KEPT_HANDLE;
-    HandleWatch watch = watcher.watch(call, lock, plan.options(), isKept);
-    if (isKept) {
+    boolean isKeptAlive = plan.style() == CallPlan.Style.KEPT_ALIVE_HANDLE;
+    HandleWatch watch = watcher.watch(call, lock, plan.options(), isKeptAlive);
+    if (isKeptAlive) {
       var unused =
           Mono.delay(plan.hold())
               .or(lock.keepAlive())
               .doOnTerminate(watch::end)
               .onErrorComplete()
               .block(TIMEOUT);
-    } else if (plan.way() == CallPlan.Way.FORGOTTEN_HANDLE) {
+    } else if (plan.style() == CallPlan.Style.LATE_RELEASED_HANDLE) {
       Thread.sleep(plan.hold().toMillis());
     } else {
       long end = System.nanoTime() + plan.hold().toNanos();
@@ -143,13 +143,13 @@ final class ChaosWorker implements Runnable {
         call,
         "%s of %s, permits %s, for %s, held for %s, %srefreshed%s"
             .formatted(
-                plan.way(),
+                plan.style(),
                 plan.keys(),
                 plan.options().shared() ? "unlimited" : plan.options().permits(),
                 plan.options().ttl(),
                 plan.hold(),
                 plan.options().autoRefresh() ? "" : "not ",
-                plan.options().finishOnCancel() ? ", finished when cancelled" : ""),
+                plan.options().finishOnCancel() ? ", finishOnCancel" : ""),
         isMany);
   }
 

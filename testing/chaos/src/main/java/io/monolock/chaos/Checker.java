@@ -16,86 +16,81 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Reads the events of the workers and finds broken guarantees.
+ * Finds guarantee violations in the events that the workers recorded.
  *
  * <p>Only certain violations count. A handle is valid from when it was received until it was last
- * seen valid, so a frozen client claims no validity for that time unless its handle is still valid
- * afterwards. A violation that {@link #soFar} finds in a part of the history is one in all of it.
+ * seen valid, so a paused client claims no validity during the pause unless its handle is still
+ * valid afterwards. A violation that {@link #checkPartial} finds is also one in the full history.
  *
- * <p>Where replication is asynchronous, a fail-over may lose the last writes. One key may then have
- * two holders, and a released lock may still exist: that is excused, and counted, if there was such
- * a fail-over of its key at that time. So is one that shares the key and has the fencing token of
- * those that did so before. All else is a violation, other fencing tokens included.
+ * <p>With asynchronous replication, a failover may lose the latest writes. A key may then have two
+ * holders, a released lock may still exist, and a reader may get the stale fencing token of earlier
+ * readers. These findings are excused and counted if the key had such a failover at that time.
+ * Everything else is a violation, including other fencing token regressions.
  */
 final class Checker {
 
-  /**
-   * How long a body may run after its lock is lost, not counting the time in which its threads did
-   * not run.
-   */
+  /** How long a body may run after its lock is lost, excluding scheduling delays. */
   static final Duration NOTIFIED_WITHIN = Duration.ofMillis(100);
 
   static final String EXCLUSION =
-      "no two handles are valid at one instant on one key, unless both share it";
-  static final String LIMIT = "no more handles are valid than there are permits";
-  static final String TOKENS =
-      "fencing tokens increase in the order of grants, and are one for all that share";
-  static final String TURN =
-      "no caller that waits in the order of arrival is served after one that came later";
-  static final String NOTIFIED = "no lock is lost without its holder being notified";
+      "no two handles for a key are valid at the same time, unless both are shared";
+  static final String PERMIT_LIMIT = "no more handles are valid than there are permits";
+  static final String FENCING_TOKENS =
+      "fencing tokens increase in grant order, and concurrent readers have the same token";
+  static final String FIFO = "no caller that waits in FIFO order is overtaken";
+  static final String LOSS_NOTIFICATION = "no lock is lost without its holder being notified";
   static final String STAYS_INVALID = "a handle that was invalid never becomes valid again";
   static final String ONE_OUTCOME = "every caller gets exactly one outcome";
-  static final String NOTHING_LEFT = "no lock is left when all clients have closed";
-  static final String OWN_ERRORS = "every error is one of the library's own";
+  static final String NO_LEAKED_KEYS = "no lock is left when all clients have closed";
+  static final String ONLY_LOCK_ERRORS = "every error is a Monolock exception";
 
-  private final List<LossyFailOver> lossyFailOvers;
+  private final List<LossyFailover> lossyFailovers;
   private final Duration longestTtl;
   private final long firstFault;
 
   /**
    * Creates a checker.
    *
-   * @param lossyFailOvers the fail-overs that may have lost writes
-   * @param longestTtl the longest ttl of any lock
-   * @param firstFault when the first fault was injected: the order of arrival is kept as long as
-   *     nothing fails
+   * @param lossyFailovers the failovers that may have lost writes
+   * @param longestTtl the longest TTL of any lock
+   * @param firstFault when the first fault was injected; FIFO order is only checked before that
    */
-  Checker(List<LossyFailOver> lossyFailOvers, Duration longestTtl, long firstFault) {
-    this.lossyFailOvers = List.copyOf(lossyFailOvers);
+  Checker(List<LossyFailover> lossyFailovers, Duration longestTtl, long firstFault) {
+    this.lossyFailovers = List.copyOf(lossyFailovers);
     this.longestTtl = longestTtl;
     this.firstFault = firstFault;
   }
 
-  /** Checks a history while calls are still under way. */
-  Findings soFar(History history) {
+  /** Checks a history while calls are still in flight. */
+  Findings checkPartial(History history) {
     Findings.Builder found = new Findings.Builder();
-    holders(history, found);
-    tokens(history, found);
-    found.addAll(turns(history));
-    found.addAll(lateNotifications(history));
-    found.addAll(outcomes(history, false));
+    checkHolders(history, found);
+    checkFencingTokens(history, found);
+    found.addAll(fifoViolations(history));
+    found.addAll(lossViolations(history));
+    found.addAll(outcomeViolations(history, false));
     return found.build();
   }
 
   /**
-   * Checks a history when all calls should have ended.
+   * Checks a history after all calls should have ended.
    *
-   * @param keysLeft the keys that still exist, too early to have expired
-   * @param now when they were read
+   * @param keysLeft the keys that still exist and cannot have expired yet
+   * @param now when the keys were read
    */
-  Findings finished(History history, List<String> keysLeft, long now) {
+  Findings checkComplete(History history, List<String> keysLeft, long now) {
     Findings.Builder found = new Findings.Builder();
-    holders(history, found);
-    tokens(history, found);
-    found.addAll(turns(history));
-    found.addAll(lateNotifications(history));
-    found.addAll(outcomes(history, true));
-    left(keysLeft, now, found);
+    checkHolders(history, found);
+    checkFencingTokens(history, found);
+    found.addAll(fifoViolations(history));
+    found.addAll(lossViolations(history));
+    found.addAll(outcomeViolations(history, true));
+    checkLeakedKeys(keysLeft, now, found);
     return found.build();
   }
 
-  private void holders(History history, Findings.Builder found) {
-    inOrderOfGrants(history)
+  private void checkHolders(History history, Findings.Builder found) {
+    holdersByKey(history)
         .forEach(
             (key, holders) -> {
               List<HandleHeld> valid = new ArrayList<>();
@@ -103,80 +98,86 @@ final class Checker {
                 valid.removeIf(held -> held.validUntil() <= next.at());
                 for (HandleHeld held : valid) {
                   if (held.at() < next.validUntil()) {
-                    meet(key, held, next, found);
+                    checkOverlap(key, held, next, found);
                   }
                 }
-                limit(key, valid, next, found);
+                checkPermits(key, valid, next, found);
                 valid.add(next);
               }
             });
   }
 
-  /** Two hold a key at one time. */
-  private void meet(String key, HandleHeld held, HandleHeld next, Findings.Builder found) {
-    if (!held.sharesWith(next)) {
-      found.add(new Violation(EXCLUSION, List.of(held, next)), excuse(key, List.of(held), next));
-    } else if (held.fence() > 0 && next.fence() > 0 && held.fence() != next.fence()) {
-      found.add(new Violation(TOKENS, List.of(held, next)), excuse(key, List.of(held), next));
+  /** Checks two handles that held a key at the same time. */
+  private void checkOverlap(String key, HandleHeld held, HandleHeld next, Findings.Builder found) {
+    if (!held.mayOverlap(next)) {
+      found.add(
+          new Violation(EXCLUSION, List.of(held, next)), findExcuse(key, List.of(held), next));
+    } else if (held.fencingToken() > 0
+        && next.fencingToken() > 0
+        && held.fencingToken() != next.fencingToken()) {
+      found.add(
+          new Violation(FENCING_TOKENS, List.of(held, next)), findExcuse(key, List.of(held), next));
     }
   }
 
-  /** Those that held the key certainly before the next one asked, and when it was granted. */
-  private void limit(String key, List<HandleHeld> valid, HandleHeld next, Findings.Builder found) {
+  /** Counts only holders that held the key from before the next request until its grant. */
+  private void checkPermits(
+      String key, List<HandleHeld> valid, HandleHeld next, Findings.Builder found) {
     List<HandleHeld> before = valid.stream().filter(held -> held.at() < next.sent()).toList();
     if (next.permits() > 1 && before.size() >= next.permits()) {
       List<CallEvent> events = new ArrayList<>(before);
       events.add(next);
-      found.add(new Violation(LIMIT, events), excuse(key, before, next));
+      found.add(new Violation(PERMIT_LIMIT, events), findExcuse(key, before, next));
     }
   }
 
-  private Optional<LossyFailOver> excuse(String key, List<HandleHeld> before, HandleHeld next) {
-    return lossyFailOvers.stream()
-        .filter(failOver -> before.stream().anyMatch(held -> failOver.explains(key, held, next)))
+  private Optional<LossyFailover> findExcuse(String key, List<HandleHeld> before, HandleHeld next) {
+    return lossyFailovers.stream()
+        .filter(failover -> before.stream().anyMatch(held -> failover.explains(key, held, next)))
         .findFirst();
   }
 
-  /**
-   * A lock was granted before another one if it was received before the other one was requested.
-   */
-  private void tokens(History history, Findings.Builder found) {
-    for (Map.Entry<String, List<HandleHeld>> ofKey : inOrderOfGrants(history).entrySet()) {
+  /** A grant certainly precedes another if it was received before the other was requested. */
+  private void checkFencingTokens(History history, Findings.Builder found) {
+    for (Map.Entry<String, List<HandleHeld>> entry : holdersByKey(history).entrySet()) {
       List<HandleHeld> holders =
-          ofKey.getValue().stream().filter(held -> held.fence() > 0).toList();
+          entry.getValue().stream().filter(held -> held.fencingToken() > 0).toList();
       Deque<HandleHeld> received = new ArrayDeque<>(holders);
       HandleHeld highest = null;
-      List<HandleHeld> inOrderOfCommands = new ArrayList<>(holders);
-      inOrderOfCommands.sort(Comparator.comparingLong(HandleHeld::sent));
-      for (HandleHeld next : inOrderOfCommands) {
+      List<HandleHeld> bySendTime = new ArrayList<>(holders);
+      bySendTime.sort(Comparator.comparingLong(HandleHeld::sent));
+      for (HandleHeld next : bySendTime) {
         while (!received.isEmpty() && received.element().at() < next.sent()) {
           HandleHeld earlier = received.remove();
-          highest = highest == null || earlier.fence() > highest.fence() ? earlier : highest;
+          highest =
+              highest == null || earlier.fencingToken() > highest.fencingToken()
+                  ? earlier
+                  : highest;
         }
         if (highest != null
-            && (next.fence() < highest.fence()
-                || (next.fence() == highest.fence() && !next.sharesWith(highest)))) {
-          // one that shares gets the number of the others, who may not know what was forgotten
+            && (next.fencingToken() < highest.fencingToken()
+                || (next.fencingToken() == highest.fencingToken() && !next.mayOverlap(highest)))) {
+          // a reader gets the token of the current readers, which may predate the lost writes
           found.add(
-              new Violation(TOKENS, List.of(highest, next)),
+              new Violation(FENCING_TOKENS, List.of(highest, next)),
               next.permits() > 1
-                  ? excuse(ofKey.getKey(), List.of(highest), next)
+                  ? findExcuse(entry.getKey(), List.of(highest), next)
                   : Optional.empty());
         }
       }
     }
   }
 
-  private List<Violation> turns(History history) {
-    TurnCheck check = new TurnCheck(history);
-    return inOrderOfGrants(history).values().stream()
+  private List<Violation> fifoViolations(History history) {
+    FifoCheck check = new FifoCheck(history);
+    return holdersByKey(history).values().stream()
         .map(all -> all.stream().filter(held -> held.at() < firstFault).toList())
         .flatMap(holders -> check.check(holders).stream())
         .toList();
   }
 
-  /** For each key the handles that certainly held it, in the order in which they were received. */
-  private static Map<String, List<HandleHeld>> inOrderOfGrants(History history) {
+  /** Returns the handles that certainly held each key, in the order they were received. */
+  private static Map<String, List<HandleHeld>> holdersByKey(History history) {
     Map<String, List<HandleHeld>> byKey = new HashMap<>();
     for (HandleHeld held : history.held()) {
       if (held.wasValid()) {
@@ -187,33 +188,34 @@ final class Checker {
     return byKey;
   }
 
-  private static List<Violation> lateNotifications(History history) {
+  private static List<Violation> lossViolations(History history) {
     List<Violation> found = new ArrayList<>();
     for (HandleHeld held : history.held()) {
       if (held.revived()) {
         found.add(new Violation(STAYS_INVALID, List.of(held)));
       }
-      if (held.listens()
+      if (held.expectsNotification()
           && held.invalidSince() != HandleHeld.NEVER
-          && held.notified() - held.invalidSince() - held.late() > NOTIFIED_WITHIN.toNanos()) {
-        found.add(new Violation(NOTIFIED, List.of(held)));
+          && held.notified() - held.invalidSince() - held.schedulingDelay()
+              > NOTIFIED_WITHIN.toNanos()) {
+        found.add(new Violation(LOSS_NOTIFICATION, List.of(held)));
       }
     }
     return found;
   }
 
-  private static List<Violation> outcomes(History history, boolean isFinished) {
+  private static List<Violation> outcomeViolations(History history, boolean isFinished) {
     Map<String, List<CallEnded>> byCall = new HashMap<>();
     List<Violation> found = new ArrayList<>();
     for (CallEnded ended : history.ended()) {
       byCall.computeIfAbsent(ended.call(), any -> new ArrayList<>()).add(ended);
-      if (isForeign(ended.outcome())) {
-        found.add(new Violation(OWN_ERRORS, List.of(ended)));
+      if (isForeignError(ended.outcome())) {
+        found.add(new Violation(ONLY_LOCK_ERRORS, List.of(ended)));
       }
     }
     for (CallBegan began : history.began()) {
       List<CallEnded> ended = byCall.getOrDefault(began.call(), List.of());
-      // a signal may be under way when the caller cancels
+      // a signal may be in flight when the caller cancels
       long signals =
           ended.stream().filter(end -> !end.outcome().equals(CallEnded.CANCELLED)).count();
       if (signals > 1 || (isFinished && ended.isEmpty())) {
@@ -225,22 +227,22 @@ final class Checker {
     return found;
   }
 
-  private void left(List<String> keys, long now, Findings.Builder found) {
+  private void checkLeakedKeys(List<String> keys, long now, Findings.Builder found) {
     for (String key : keys) {
       found.add(
-          new Violation(NOTHING_LEFT + ", was " + key, List.of()),
-          lossyFailOvers.stream()
-              .filter(failOver -> failOver.explainsKeyLeft(lockOf(key), now, longestTtl))
+          new Violation(NO_LEAKED_KEYS + ", was " + key, List.of()),
+          lossyFailovers.stream()
+              .filter(failover -> failover.explainsLeakedKey(lockKeyOf(key), now, longestTtl))
               .findFirst());
     }
   }
 
-  /** The key of the lock to which a key of the server belongs. */
-  static String lockOf(String key) {
+  /** Returns the lock key for a Redis key, which may be an auxiliary key. */
+  static String lockKeyOf(String key) {
     return key.replaceFirst(":(shared|about|queue(:.+)?)$", "");
   }
 
-  private static boolean isForeign(String outcome) {
+  private static boolean isForeignError(String outcome) {
     return outcome.contains(".")
         && !outcome.startsWith(LockException.class.getPackageName() + ".Lock");
   }

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 record ClientStore(LockStore store, AbstractRedisClient client) {
 
-  /** Less than a third of the time that any client has for a command. */
+  /** Less than a third of the shortest command timeout of any client. */
   private static final Duration MEMBER_TIMEOUT = Duration.ofMillis(200);
 
   private static final Duration REPLICATION_TIMEOUT = Duration.ofMillis(200);
@@ -29,18 +29,18 @@ record ClientStore(LockStore store, AbstractRedisClient client) {
   /**
    * Creates a store.
    *
-   * @param address one URI, or several with commas between them
+   * @param address one URI, or several separated by commas
    */
   static ClientStore of(ChaosTopology topology, String address, boolean wipedVotes) {
     return switch (topology) {
-      case STANDALONE, SENTINEL -> ofOne(uri(address));
+      case STANDALONE, SENTINEL -> ofSingleUri(uri(address));
       case REPLICATED -> ofReplicated(uris(address));
       case CLUSTER -> ofCluster(uris(address));
       case QUORUM -> ofQuorum(uris(address), wipedVotes);
     };
   }
 
-  private static ClientStore ofOne(RedisURI uri) {
+  private static ClientStore ofSingleUri(RedisURI uri) {
     RedisClient client = RedisClient.create(uri);
     return new ClientStore(RedisLockStore.create(client, uri), client);
   }
@@ -79,7 +79,7 @@ record ClientStore(LockStore store, AbstractRedisClient client) {
     return uri;
   }
 
-  /** Ends the Lettuce client. */
+  /** Shuts down the Lettuce client. */
   void shutDown() {
     client.shutdownAsync(0, 2, TimeUnit.SECONDS).join();
   }

@@ -12,15 +12,15 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Three masters and their replicas. */
-final class ClusterServers extends ReplicatedServers {
+/** A cluster of three primaries and their replicas. */
+final class ClusterServers extends AsyncReplicatedServers {
 
   private static final List<List<String>> KEYS = ChaosTopology.CLUSTER.keys();
 
   private final RedisCluster cluster;
 
   private ClusterServers(RedisCluster cluster) {
-    super(cluster.nodes(), proxiesOf("node", cluster.nodes()).toList(), keysMasteredIn(cluster));
+    super(cluster.nodes(), proxiesOf("node", cluster.nodes()).toList(), ownedKeysIn(cluster));
     this.cluster = cluster;
   }
 
@@ -28,8 +28,8 @@ final class ClusterServers extends ReplicatedServers {
     return new ClusterServers(RedisCluster.startBehindProxies(durable()));
   }
 
-  /** By the node's own view; others may have newer ones. */
-  private static Function<ServerNode, Set<String>> keysMasteredIn(RedisCluster cluster) {
+  /** Uses each node's own view, which may be stale. */
+  private static Function<ServerNode, Set<String>> ownedKeysIn(RedisCluster cluster) {
     Map<String, Integer> slots =
         ChaosTopology.CLUSTER.allKeys().stream()
             .collect(Collectors.toUnmodifiableMap(key -> key, cluster::slotOf));
@@ -50,7 +50,7 @@ final class ClusterServers extends ReplicatedServers {
   @Override
   public List<Fault> faults() {
     return List.of(
-        this::killMaster,
+        this::killPrimary,
         this::failOver,
         this::takeOver,
         this::pauseNode,
@@ -58,39 +58,39 @@ final class ClusterServers extends ReplicatedServers {
         this::flushScripts);
   }
 
-  private void killMaster(FaultInjector injector, int number, Duration time) {
+  private void killPrimary(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      Duration away = time.multipliedBy(4);
-      injector.begins("kill a master, restart it", "", away);
-      operate(
+      Duration downtime = time.multipliedBy(4);
+      injector.reportStart("kill a primary, restart it", "", downtime);
+      startOperation(
           injector,
           () -> {
-            ServerNode master = anyMaster(number);
-            master.server().kill();
-            restartAfter(away, master);
+            ServerNode primary = pickPrimary(number);
+            primary.server().kill();
+            restartAfter(downtime, primary);
           });
     }
   }
 
   private void failOver(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      injector.happens("fail over in order");
-      operate(
+      injector.report("graceful failover");
+      startOperation(
           injector,
           () -> {
-            ServerNode replica = replicaOf(anyMaster(number));
-            changeInOrder(replica, () -> cluster.failOver(replica));
+            ServerNode replica = replicaOf(pickPrimary(number));
+            changeGracefully(replica, () -> cluster.failOver(replica));
           });
     }
   }
 
   private void takeOver(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      injector.happens("take over");
-      operate(
+      injector.report("forced takeover");
+      startOperation(
           injector,
           () -> {
-            cluster.takeOver(replicaOf(anyMaster(number)));
+            cluster.takeOver(replicaOf(pickPrimary(number)));
             awaitSettled();
           });
     }
@@ -98,51 +98,52 @@ final class ClusterServers extends ReplicatedServers {
 
   private void pauseNode(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      Duration away = time.multipliedBy(3);
-      injector.begins("pause a node", " " + (number + 1), away);
-      operate(injector, () -> pauseFor(away, cluster.nodes().get(number)));
+      Duration downtime = time.multipliedBy(3);
+      injector.reportStart("pause a node", " " + (number + 1), downtime);
+      startOperation(injector, () -> pauseFor(downtime, cluster.nodes().get(number)));
     }
   }
 
   private void migrateSlot(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
       List<String> keys = KEYS.get(number % KEYS.size());
-      injector.begins("migrate a slot", " with " + keys, time);
-      operate(injector, () -> migrate(keys.get(0), number, time));
+      injector.reportStart("migrate a slot", " with " + keys, time);
+      startOperation(injector, () -> migrate(keys.get(0), number, time));
     }
   }
 
   private void migrate(String key, int number, Duration time) {
     ServerNode source = cluster.ownerOf(key);
-    List<ServerNode> others = masters().stream().filter(master -> !master.equals(source)).toList();
+    List<ServerNode> others =
+        primaries().stream().filter(primary -> !primary.equals(source)).toList();
     ServerNode target = others.get(number % others.size());
     SlotMigration migration = cluster.beginMigration(cluster.slotOf(key), target);
     try {
-      ServerOperation.pass(time.dividedBy(2));
+      ServerOperation.sleep(time.dividedBy(2));
       migration.moveKey(key);
-      ServerOperation.pass(time.dividedBy(2));
-      changeInOrder(target, migration::finish);
+      ServerOperation.sleep(time.dividedBy(2));
+      changeGracefully(target, migration::finish);
     } finally {
-      // a migration that failed must not stay open
+      // do not leave a failed migration open
       for (ServerNode node : List.of(source, target)) {
         var unused = node.server().command("CLUSTER", "SETSLOT", "" + migration.slot(), "STABLE");
       }
     }
   }
 
-  private ServerNode anyMaster(int number) {
-    List<ServerNode> masters = masters();
-    return masters.get(number % masters.size());
+  private ServerNode pickPrimary(int number) {
+    List<ServerNode> primaries = primaries();
+    return primaries.get(number % primaries.size());
   }
 
-  private ServerNode replicaOf(ServerNode master) {
-    return cluster.replicasOf(master).stream()
+  private ServerNode replicaOf(ServerNode primary) {
+    return cluster.replicasOf(primary).stream()
         .findFirst()
-        .orElseThrow(() -> new IllegalStateException(master + " has no replica now"));
+        .orElseThrow(() -> new IllegalStateException(primary + " has no replica now"));
   }
 
   @Override
-  List<ServerNode> masters() {
+  List<ServerNode> primaries() {
     return cluster.masters();
   }
 

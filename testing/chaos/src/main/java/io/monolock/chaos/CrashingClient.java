@@ -13,10 +13,10 @@ import reactor.core.publisher.Mono;
 public final class CrashingClient {
 
   /** The exit code of the crash. */
-  static final int CRASHED = 42;
+  static final int CRASH_EXIT_CODE = 42;
 
   /** Long enough for the attempt to reach the server. */
-  private static final Duration PARKED_FOR = Duration.ofMillis(5);
+  private static final Duration CRASH_DELAY = Duration.ofMillis(5);
 
   private CrashingClient() {}
 
@@ -43,11 +43,11 @@ public final class CrashingClient {
     if (!operation.equals("park")) {
       return command;
     }
-    Mono<Object> crash = Mono.delay(PARKED_FOR).then(Mono.fromRunnable(CrashingClient::halt));
+    Mono<Object> crash = Mono.delay(CRASH_DELAY).then(Mono.fromRunnable(CrashingClient::halt));
     return Mono.firstWithSignal(command, crash);
   }
 
   private static void halt() {
-    Runtime.getRuntime().halt(CRASHED);
+    Runtime.getRuntime().halt(CRASH_EXIT_CODE);
   }
 }

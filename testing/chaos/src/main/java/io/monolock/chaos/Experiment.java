@@ -12,22 +12,20 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/**
- * One run: starts servers and clients, injects faults, ends all in order, and checks the history.
- */
+/** One run: starts servers and clients, injects faults, shuts down, and checks the history. */
 final class Experiment implements AutoCloseable {
 
-  /** The time without faults before the clients are closed, in which they reconnect. */
-  private static final long CALM_MILLIS = 2_500;
+  /** The fault-free time before the clients are closed, which lets them reconnect. */
+  private static final long RECOVERY_MILLIS = 2_500;
 
-  private static final Duration LONGEST_STARTUP = Duration.ofSeconds(60);
-  private static final Duration LONGEST_PEACE = Duration.ofSeconds(10);
+  private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration MAX_FAULT_FREE_TIME = Duration.ofSeconds(10);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
-  /** A queue in which a place was left by a command that was lost ends after 6 s. */
-  private static final Duration KEYS_GONE_WITHIN = Duration.ofSeconds(7);
+  /** A queue with a stale entry from a lost command expires after 6 s. */
+  private static final Duration KEY_CLEANUP_TIMEOUT = Duration.ofSeconds(7);
 
-  private static final long CLIENTS_END_WITHIN_SECONDS = 90;
+  private static final long SHUTDOWN_TIMEOUT_SECONDS = 90;
 
   private final ChaosSettings settings;
   private final PrintWriter out;
@@ -58,23 +56,23 @@ final class Experiment implements AutoCloseable {
     FaultInjector injector = new FaultInjector(servers, clients, settings.seed(), out);
     awaitFirstLock();
     RunProgress progress = new RunProgress();
-    leaveInPeace(progress);
-    if (progress.isOver() || !settings.topology().parks(settings.breakage())) {
+    runWithoutFaults(progress);
+    if (progress.isOver() || !settings.topology().parksAttempts(settings.bug())) {
       injector.run(progress::isOver);
     } else {
       injectWithCrashingClient(injector, progress);
     }
     Findings findings = progress.findings;
-    if (!progress.isDecided) {
+    if (!progress.foundViolation) {
       servers.settle();
-      Thread.sleep(CALM_MILLIS);
-      findings = endAndCheck();
+      Thread.sleep(RECOVERY_MILLIS);
+      findings = shutDownAndCheck();
     }
     return new ChaosResult(
         start,
         history,
         findings,
-        servers.lossyFailOvers(),
+        servers.lossyFailovers(),
         injector.counts(),
         (System.nanoTime() - start) / 1e9);
   }
@@ -89,10 +87,10 @@ final class Experiment implements AutoCloseable {
               "" + number,
               "" + settings.seed(),
               "" + settings.workers(),
-              settings.breakage().name(),
+              settings.bug().name(),
               "" + settings.wipedVotes());
       clients.add(client);
-      journals.add(CompletableFuture.runAsync(() -> read(client), readers));
+      journals.add(CompletableFuture.runAsync(() -> readJournal(client), readers));
     }
   }
 
@@ -101,45 +99,46 @@ final class Experiment implements AutoCloseable {
     try (ClientJvm client =
         ClientJvm.start(CrashingClient.class, settings.topology().name(), servers.addressFor(1))) {
       injector.run(progress::isOver);
-      if (!client.isRunning() && client.awaitEnd() == CrashingClient.CRASHED) {
-        injector.happens("crash with an attempt parked");
+      if (!client.isRunning() && client.awaitEnd() == CrashingClient.CRASH_EXIT_CODE) {
+        injector.report("crash with an attempt parked");
       }
     }
   }
 
-  private void read(ClientJvm client) {
-    Duration longest = Duration.ofSeconds(settings.seconds() + 2 * CLIENTS_END_WITHIN_SECONDS);
-    for (String line = client.readLine(longest);
+  private void readJournal(ClientJvm client) {
+    Duration timeout = Duration.ofSeconds(settings.seconds() + 2 * SHUTDOWN_TIMEOUT_SECONDS);
+    for (String line = client.readLine(timeout);
         !Journal.isEnd(line);
-        line = client.readLine(longest)) {
+        line = client.readLine(timeout)) {
       history.add(CallEvent.parse(line));
     }
   }
 
-  private Findings endAndCheck() throws InterruptedException {
+  private Findings shutDownAndCheck() throws InterruptedException {
     clients.forEach(client -> client.send("close"));
-    long healed = System.nanoTime();
+    long shutdownStart = System.nanoTime();
     CompletableFuture<Void> ended =
         CompletableFuture.allOf(journals.toArray(CompletableFuture<?>[]::new));
-    ended.orTimeout(CLIENTS_END_WITHIN_SECONDS, TimeUnit.SECONDS).join();
+    ended.orTimeout(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
     List<String> left = keysLeft();
-    out.printf("Clients ended in %d ms%n", Duration.ofNanos(System.nanoTime() - healed).toMillis());
-    return checker().finished(history, left, System.nanoTime());
+    out.printf(
+        "Clients ended in %d ms%n", Duration.ofNanos(System.nanoTime() - shutdownStart).toMillis());
+    return checker().checkComplete(history, left, System.nanoTime());
   }
 
   /** The run's time starts here, so that slowly starting clients do not use it up. */
   private void awaitFirstLock() throws InterruptedException {
     while (history.held().isEmpty()
         && journals.stream().noneMatch(CompletableFuture::isDone)
-        && System.nanoTime() - start < LONGEST_STARTUP.toNanos()) {
+        && System.nanoTime() - start < STARTUP_TIMEOUT.toNanos()) {
       Thread.sleep(5);
     }
   }
 
-  /** At first nothing fails for a while, and callers are served in the order of arrival. */
-  private void leaveInPeace(RunProgress progress) throws InterruptedException {
+  /** Starts with a fault-free phase, in which FIFO order is checked. */
+  private void runWithoutFaults(RunProgress progress) throws InterruptedException {
 
-    long end = System.nanoTime() + LONGEST_PEACE.toNanos();
+    long end = System.nanoTime() + MAX_FAULT_FREE_TIME.toNanos();
     while (!progress.isOver() && System.nanoTime() - end < 0) {
       Thread.sleep(5);
     }
@@ -147,22 +146,22 @@ final class Experiment implements AutoCloseable {
   }
 
   private Checker checker() {
-    return new Checker(servers.lossyFailOvers(), settings.topology().longestTtl(), firstFault);
+    return new Checker(servers.lossyFailovers(), settings.topology().longestTtl(), firstFault);
   }
 
   private List<String> keysLeft() throws InterruptedException {
-    long end = System.nanoTime() + KEYS_GONE_WITHIN.toNanos();
-    List<String> left = locks();
+    long end = System.nanoTime() + KEY_CLEANUP_TIMEOUT.toNanos();
+    List<String> left = existingLockKeys();
     while (!left.isEmpty() && System.nanoTime() - end < 0) {
       Thread.sleep(20);
-      left = locks();
+      left = existingLockKeys();
     }
     return left;
   }
 
-  private List<String> locks() {
+  private List<String> existingLockKeys() {
     Set<String> locked = settings.topology().allKeys();
-    return servers.keys().stream().filter(key -> locked.contains(Checker.lockOf(key))).toList();
+    return servers.keys().stream().filter(key -> locked.contains(Checker.lockKeyOf(key))).toList();
   }
 
   @Override
@@ -178,18 +177,20 @@ final class Experiment implements AutoCloseable {
     private final long end = System.nanoTime() + Duration.ofSeconds(settings.seconds()).toNanos();
     private long nextCheck = start + CHECK_INTERVAL.toNanos();
     private Findings findings = Findings.NONE;
-    private boolean isDecided;
+    private boolean foundViolation;
 
     boolean isOver() {
       long now = System.nanoTime();
-      if (!isDecided && now - nextCheck > 0) {
-        findings = checker().soFar(history);
-        isDecided = findings.violations().stream().anyMatch(settings::looksFor);
-        // the longer a check takes, the rarer
+      if (!foundViolation && now - nextCheck > 0) {
+        findings = checker().checkPartial(history);
+        foundViolation = findings.violations().stream().anyMatch(settings::endsRun);
+        // slow checks run less often
         long took = System.nanoTime() - now;
         nextCheck = System.nanoTime() + CHECK_INTERVAL.toNanos() + 20 * took;
       }
-      return isDecided || now - end > 0 || journals.stream().anyMatch(CompletableFuture::isDone);
+      return foundViolation
+          || now - end > 0
+          || journals.stream().anyMatch(CompletableFuture::isDone);
     }
   }
 }

@@ -27,8 +27,8 @@ final class FaultInjector {
   private final PrintWriter out;
   private final long start = System.nanoTime();
   private final Map<String, Integer> counts = new TreeMap<>();
-  private final PriorityQueue<Ending> endings =
-      new PriorityQueue<>(Comparator.comparingLong(Ending::at));
+  private final PriorityQueue<ScheduledHeal> scheduledHeals =
+      new PriorityQueue<>(Comparator.comparingLong(ScheduledHeal::at));
   private final Deque<Fault> shuffled = new ArrayDeque<>();
 
   FaultInjector(ChaosServers servers, List<ClientJvm> clients, long seed, PrintWriter out) {
@@ -38,85 +38,87 @@ final class FaultInjector {
     this.out = out;
     faults.addAll(servers.faults());
     faults.addAll(NetworkFaults.of(proxies));
-    faults.add(FaultInjector::stopClient);
+    faults.add(FaultInjector::pauseClient);
   }
 
-  private record Ending(long at, Runnable heal) {}
+  private record ScheduledHeal(long at, Runnable heal) {}
 
   /** Injects faults until the run is over, then ends all of them. */
   void run(BooleanSupplier isOver) throws InterruptedException {
     while (!isOver.getAsBoolean()) {
-      nextFault().begin(this, random.nextInt(proxies.size()), millis(50, 1_200));
-      long next = System.nanoTime() + millis(150, 900).toNanos();
+      nextFault().begin(this, random.nextInt(proxies.size()), randomMillis(50, 1_200));
+      long next = System.nanoTime() + randomMillis(150, 900).toNanos();
       while (!isOver.getAsBoolean() && System.nanoTime() - next < 0) {
         heal(System.nanoTime());
         Thread.sleep(5);
       }
     }
-    endAll();
+    healAll();
   }
 
   /** Ends all faults of clients and connections. */
-  void endAll() {
+  void healAll() {
     heal(Long.MAX_VALUE);
     proxies.forEach(proxy -> proxy.proxy().reset());
-    say("all faults end");
+    log("all faults end");
   }
 
-  /** How often each kind of fault was injected. */
+  /** Returns how often each kind of fault was injected. */
   Map<String, Integer> counts() {
     return counts;
   }
 
-  /** Reports a fault without duration. */
-  void happens(String what) {
-    happens(what, what);
+  /** Reports an instantaneous fault. */
+  void report(String description) {
+    report(description, description);
   }
 
   /**
-   * Reports a fault without duration.
+   * Reports an instantaneous fault.
    *
-   * @param kind the kind that it counts as
+   * @param kind the name under which it is counted
    */
-  void happens(String kind, String what) {
+  void report(String kind, String description) {
     counts.merge(kind, 1, Integer::sum);
-    say(what);
+    log(description);
   }
 
   /** Reports a fault with a duration. */
-  void begins(String what, String target, Duration time) {
-    happens(what, what + target + ", for " + time.toMillis() + " ms");
+  void reportStart(String description, String target, Duration time) {
+    report(description, description + target + ", for " + time.toMillis() + " ms");
   }
 
-  void endsAfter(Duration time, Runnable heal) {
-    endings.add(new Ending(System.nanoTime() + time.toNanos(), heal));
+  void healAfter(Duration time, Runnable heal) {
+    scheduledHeals.add(new ScheduledHeal(System.nanoTime() + time.toNanos(), heal));
   }
 
-  Duration millis(int least, int most) {
-    return Duration.ofMillis(least + random.nextInt(most - least + 1));
+  Duration randomMillis(int min, int max) {
+    return Duration.ofMillis(min + random.nextInt(max - min + 1));
   }
 
-  void say(String what) {
-    out.printf(Locale.ROOT, "%7.2f s  %s%n", (System.nanoTime() - start) / 1e9, what);
+  void log(String description) {
+    out.printf(Locale.ROOT, "%7.2f s  %s%n", (System.nanoTime() - start) / 1e9, description);
     out.flush();
   }
 
-  private void stopClient(int number, Duration time) {
-    int which = number % clients.size();
-    begins("stop a client", " " + (which + 1), time);
-    ClientJvm client = clients.get(which);
+  private void pauseClient(int number, Duration time) {
+    int index = number % clients.size();
+    reportStart("pause a client", " " + (index + 1), time);
+    ClientJvm client = clients.get(index);
     client.pause();
-    endsAfter(time, client::resume);
+    healAfter(time, client::resume);
   }
 
   private void heal(long now) {
-    for (Ending next = endings.peek(); next != null && next.at() < now; next = endings.peek()) {
-      endings.remove();
+    for (ScheduledHeal next = scheduledHeals.peek();
+        next != null && next.at() < now;
+        next = scheduledHeals.peek()) {
+      scheduledHeals.remove();
       next.heal().run();
     }
   }
 
-  /** Each fault is used once before one is used again. */
+  /** Uses every fault once before repeating any. */
   private Fault nextFault() {
     if (shuffled.isEmpty()) {
       List<Fault> all = new ArrayList<>(faults);

@@ -8,22 +8,22 @@ import java.util.Optional;
 /**
  * The findings of a checker.
  *
- * @param violations the broken guarantees
- * @param excused observations that a fail-over explains
+ * @param violations the violated guarantees
+ * @param excused observations that a failover explains
  */
 record Findings(List<Violation> violations, List<Excused> excused) {
 
   static final Findings NONE = new Findings(List.of(), List.of());
 
   /**
-   * An observation that would be a violation without a fail-over that lost writes.
+   * An observation that would be a violation without a failover that lost writes.
    *
    * @param violation the violation
-   * @param failOver the fail-over
+   * @param failover the failover
    */
-  record Excused(Violation violation, LossyFailOver failOver) {}
+  record Excused(Violation violation, LossyFailover failover) {}
 
-  boolean isViolation() {
+  boolean hasViolations() {
     return !violations.isEmpty();
   }
 
@@ -39,10 +39,10 @@ record Findings(List<Violation> violations, List<Excused> excused) {
     /**
      * Adds a violation, or excuses it.
      *
-     * @param failOver the fail-over that explains it, if there is one
+     * @param failover the failover that explains it, if there is one
      */
-    void add(Violation violation, Optional<LossyFailOver> failOver) {
-      failOver.ifPresentOrElse(
+    void add(Violation violation, Optional<LossyFailover> failover) {
+      failover.ifPresentOrElse(
           excuse -> excused.add(new Excused(violation, excuse)), () -> violations.add(violation));
     }
 

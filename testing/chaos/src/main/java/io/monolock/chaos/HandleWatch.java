@@ -14,25 +14,30 @@ final class HandleWatch {
   private final String call;
   private final Lock lock;
   private final LockOptions options;
-  private final boolean listens;
+  private final boolean expectsNotification;
   private final long receivedAt = System.nanoTime();
   private final long sentAt;
   private long validUntil = HandleHeld.NEVER;
   private long invalidSince = HandleHeld.NEVER;
-  private List<Long> lateBefore = List.of();
+  private List<Long> delaysBefore = List.of();
   private boolean revived;
   private boolean hasEnded;
 
-  HandleWatch(HandleWatcher watcher, String call, Lock lock, LockOptions options, boolean listens) {
+  HandleWatch(
+      HandleWatcher watcher,
+      String call,
+      Lock lock,
+      LockOptions options,
+      boolean expectsNotification) {
     this.watcher = watcher;
     this.call = call;
     this.lock = lock;
     this.options = options;
-    this.listens = listens;
+    this.expectsNotification = expectsNotification;
     this.sentAt = receivedAt - sinceSent(lock, options.ttl());
   }
 
-  /** A lease counts from when its command was sent, less 1 % of the ttl and 2 ms. */
+  /** The deadline is the send time plus the TTL, minus a safety margin of 1% and 2 ms. */
   private static long sinceSent(Lock lock, Duration ttl) {
     long lease = ttl.toNanos() - ttl.toNanos() / 100 - 2_000_000;
     return Math.max(0, lease - lock.remaining().toNanos());
@@ -47,7 +52,7 @@ final class HandleWatch {
       validUntil = before;
       revived |= invalidSince != HandleHeld.NEVER;
     } else if (invalidSince == HandleHeld.NEVER) {
-      lateBefore = watcher.lateness(); // first, as this JVM may be stopped between the two
+      delaysBefore = watcher.delays(); // first, because the JVM may be paused in between
       invalidSince = System.nanoTime();
     }
   }
@@ -64,7 +69,7 @@ final class HandleWatch {
     }
     long now = System.nanoTime();
     hasEnded = true;
-    watcher.ended(
+    watcher.onWatchEnded(
         this,
         new HandleHeld(
             receivedAt,
@@ -77,8 +82,8 @@ final class HandleWatch {
             validUntil,
             invalidSince,
             now,
-            watcher.latenessSince(lateBefore),
-            listens,
+            watcher.delaySince(delaysBefore),
+            expectsNotification,
             revived));
   }
 }

@@ -15,16 +15,16 @@ import java.util.stream.LongStream;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/** Polls all handles of this JVM every millisecond, and measures how late its threads run. */
+/** Polls all handles of this JVM every millisecond, and measures scheduling delays. */
 final class HandleWatcher {
 
-  private static final long PERIOD = 1_000_000;
-  private static final long BEAT = 5_000_000;
+  private static final long POLL_INTERVAL_NANOS = 1_000_000;
+  private static final long HEARTBEAT_INTERVAL_NANOS = 5_000_000;
 
   private final Journal journal;
   private final Set<HandleWatch> watches = ConcurrentHashMap.newKeySet();
   private final List<Heartbeat> heartbeats = new CopyOnWriteArrayList<>();
-  private final Heartbeat polls = new Heartbeat(PERIOD);
+  private final Heartbeat polls = new Heartbeat(POLL_INTERVAL_NANOS);
 
   private HandleWatcher(Journal journal) {
     this.journal = journal;
@@ -32,7 +32,7 @@ final class HandleWatcher {
   }
 
   /**
-   * Begins to poll.
+   * Starts polling.
    *
    * @param timer the timer of the locker
    */
@@ -42,7 +42,7 @@ final class HandleWatcher {
     thread.setDaemon(true);
     thread.start();
     watcher.addHeartbeat(timer.createWorker());
-    // the library signals on these threads; workers are assigned to threads in turn
+    // the library signals on these threads; workers are assigned to them round-robin
     for (int i = 0; i < Schedulers.DEFAULT_POOL_SIZE; i++) {
       watcher.addHeartbeat(Schedulers.parallel().createWorker());
     }
@@ -50,50 +50,52 @@ final class HandleWatcher {
   }
 
   private void addHeartbeat(Scheduler.Worker worker) {
-    Heartbeat heartbeat = new Heartbeat(BEAT);
+    Heartbeat heartbeat = new Heartbeat(HEARTBEAT_INTERVAL_NANOS);
     heartbeats.add(heartbeat);
-    var unused = worker.schedulePeriodically(heartbeat::beat, 0, BEAT, TimeUnit.NANOSECONDS);
+    var unused =
+        worker.schedulePeriodically(
+            heartbeat::beat, 0, HEARTBEAT_INTERVAL_NANOS, TimeUnit.NANOSECONDS);
   }
 
   /**
-   * Begins to watch a handle.
+   * Starts watching a handle.
    *
-   * @param options of its lock
-   * @param listens whether its body is notified of a loss
+   * @param options the options of its lock
+   * @param expectsNotification whether its body must be notified of a loss
    */
-  HandleWatch watch(String call, Lock lock, LockOptions options, boolean listens) {
-    HandleWatch watch = new HandleWatch(this, call, lock, options, listens);
+  HandleWatch watch(String call, Lock lock, LockOptions options, boolean expectsNotification) {
+    HandleWatch watch = new HandleWatch(this, call, lock, options, expectsNotification);
     watch.poll();
     watches.add(watch);
     return watch;
   }
 
-  void ended(HandleWatch watch, CallEvent.HandleHeld held) {
+  void onWatchEnded(HandleWatch watch, CallEvent.HandleHeld held) {
     watches.remove(watch);
     journal.add(held);
   }
 
-  /** The accumulated delay of each thread of this JVM. */
-  List<Long> lateness() {
-    return heartbeats.stream().map(Heartbeat::lateness).toList();
+  /** Returns the accumulated scheduling delay of each monitored thread. */
+  List<Long> delays() {
+    return heartbeats.stream().map(Heartbeat::delay).toList();
   }
 
   /**
-   * By how much a loss may be told too late as threads have not run since then: it passes two of
-   * them, the timer and one of the users', and each may be late.
+   * Returns by how much scheduling delays may have postponed a loss notification. It passes through
+   * two threads, the timer and a callback thread, so this is the sum of the two largest delays.
    */
-  long latenessSince(List<Long> before) {
-    List<Long> now = lateness();
-    LongStream later =
+  long delaySince(List<Long> before) {
+    List<Long> now = delays();
+    LongStream increases =
         IntStream.range(0, before.size()).mapToLong(i -> now.get(i) - before.get(i)).sorted();
-    return later.skip(Math.max(0, before.size() - 2)).sum();
+    return increases.skip(Math.max(0, before.size() - 2)).sum();
   }
 
   private void pollForever() {
     while (true) {
       polls.beat();
       watches.forEach(HandleWatch::poll);
-      LockSupport.parkNanos(PERIOD);
+      LockSupport.parkNanos(POLL_INTERVAL_NANOS);
     }
   }
 
@@ -101,7 +103,7 @@ final class HandleWatcher {
   private static final class Heartbeat {
 
     private final long interval;
-    private final AtomicLong late = new AtomicLong();
+    private final AtomicLong totalDelay = new AtomicLong();
     private volatile long lastBeat = System.nanoTime();
 
     Heartbeat(long interval) {
@@ -110,15 +112,15 @@ final class HandleWatcher {
 
     void beat() {
       long now = System.nanoTime();
-      late.addAndGet(lateness(now));
+      totalDelay.addAndGet(delay(now));
       lastBeat = now;
     }
 
-    long lateness() {
-      return late.get() + lateness(System.nanoTime());
+    long delay() {
+      return totalDelay.get() + delay(System.nanoTime());
     }
 
-    private long lateness(long now) {
+    private long delay(long now) {
       return Math.max(0, now - lastBeat - 2 * interval);
     }
   }

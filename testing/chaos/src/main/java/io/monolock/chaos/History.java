@@ -41,7 +41,7 @@ final class History {
     } else if (event instanceof CallEnded e) {
       ended.add(e);
     } else if (event instanceof HandleHeld e) {
-      held.add(spansSlots(e) ? sentWhenItBegan(e) : e);
+      held.add(spansSlots(e) ? withSentAtCallStart(e) : e);
     } else if (event instanceof CommandWasSlow e) {
       slow.add(e);
     } else if (event instanceof AttemptWasUnparked e) {
@@ -61,10 +61,10 @@ final class History {
    * The deadline of a lock across slots counts from its renewal after the last grant, so it does
    * not tell when the earlier slots were granted. That may have been at any time during the call.
    */
-  private HandleHeld sentWhenItBegan(HandleHeld handle) {
+  private HandleHeld withSentAtCallStart(HandleHeld handle) {
     long sent =
         began.stream()
-            .filter(one -> one.call().equals(handle.call()))
+            .filter(event -> event.call().equals(handle.call()))
             .mapToLong(CallBegan::at)
             .findAny()
             .orElse(handle.sent());
@@ -74,17 +74,17 @@ final class History {
         handle.call(),
         handle.keys(),
         handle.permits(),
-        handle.inTurn(),
-        handle.fence(),
+        handle.fifo(),
+        handle.fencingToken(),
         handle.validUntil(),
         handle.invalidSince(),
         handle.notified(),
-        handle.late(),
-        handle.listens(),
+        handle.schedulingDelay(),
+        handle.expectsNotification(),
         handle.revived());
   }
 
-  /** Adds all other events of the same calls. */
+  /** Returns the events together with all other events of the same calls. */
   synchronized List<CallEvent> withContext(List<CallEvent> events) {
     Set<CallEvent> all = new LinkedHashSet<>(events);
     Set<String> calls = events.stream().map(CallEvent::call).collect(Collectors.toSet());

@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 /** Writes events to the standard output without blocking the threads that add them. */
 final class Journal {
 
-  private static final long INTERVAL = 20_000_000;
+  private static final long FLUSH_INTERVAL_NANOS = 20_000_000;
   private static final String END = "end";
 
   private final Queue<String> lines = new ConcurrentLinkedQueue<>();
@@ -24,7 +24,7 @@ final class Journal {
       new BufferedWriter(
           new OutputStreamWriter(new FileOutputStream(FileDescriptor.out), StandardCharsets.UTF_8));
 
-  /** Begins to write, in a thread of its own. */
+  /** Creates a journal and starts its writer thread. */
   static Journal open() {
     Journal journal = new Journal();
     Thread writer = new Thread(journal::writeAll, "chaos-journal");
@@ -39,7 +39,7 @@ final class Journal {
   }
 
   void add(CallEvent event) {
-    lines.add(event.line());
+    lines.add(event.toLine());
   }
 
   /** Writes the last line. */
@@ -54,7 +54,7 @@ final class Journal {
           output.write(line + "\n");
         }
         output.flush();
-        LockSupport.parkNanos(INTERVAL);
+        LockSupport.parkNanos(FLUSH_INTERVAL_NANOS);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -9,9 +9,7 @@ import java.lang.reflect.Proxy;
 import java.time.Duration;
 import reactor.core.publisher.Mono;
 
-/**
- * Wrong on purpose: a handle that counts its lease from the answer, and leaves no room for drift.
- */
+/** A deliberately broken handle whose deadline counts from the reply and has no safety margin. */
 final class LateDeadline implements InvocationHandler {
 
   private final Lock lock;
@@ -23,7 +21,7 @@ final class LateDeadline implements InvocationHandler {
     this.deadline = System.nanoTime() + ttl.toNanos();
   }
 
-  /** Wraps a handle whose answer has just arrived. */
+  /** Wraps a handle that has just been granted. */
   static Lock of(Lock lock, Duration ttl) {
     return (Lock)
         Proxy.newProxyInstance(

@@ -7,6 +7,6 @@ import io.monolock.test.FaultProxy;
  * A proxy between clients and a server, or between servers.
  *
  * @param proxy the proxy
- * @param name the client or server behind it in messages
+ * @param name how messages refer to the client or server behind it
  */
 record NamedProxy(FaultProxy proxy, String name) {}

@@ -5,7 +5,7 @@ import io.monolock.test.FaultProxy;
 import java.time.Duration;
 import java.util.List;
 
-/** The faults of proxies. */
+/** The network faults, which are injected through proxies. */
 final class NetworkFaults {
 
   private static final int ACCEPT_ATTEMPTS = 20;
@@ -16,7 +16,7 @@ final class NetworkFaults {
     this.proxies = proxies;
   }
 
-  /** All faults of these proxies. */
+  /** Returns all faults of these proxies. */
   static List<Fault> of(List<NamedProxy> proxies) {
     NetworkFaults faults = new NetworkFaults(proxies);
     return List.of(
@@ -27,28 +27,28 @@ final class NetworkFaults {
         faults::delayReplies,
         faults::dropReplies,
         faults::dropRequests,
-        faults::swallowAll);
+        faults::dropAllTraffic);
   }
 
   private void cut(FaultInjector injector, int number, Duration time) {
-    injector.happens("cut a link", "cut the link" + owner(number));
+    injector.report("cut a link", "cut the link" + targetText(number));
     proxy(number).cut();
   }
 
   private void cutAll(FaultInjector injector, int number, Duration time) {
-    injector.happens("cut all links");
+    injector.report("cut all links");
     proxies.forEach(named -> named.proxy().cut());
   }
 
   private void refuse(FaultInjector injector, int number, Duration time) {
-    injector.begins("cut a link, refuse", owner(number), time);
+    injector.reportStart("cut a link, refuse connections", targetText(number), time);
     FaultProxy proxy = proxy(number);
     proxy.refuse();
     proxy.cut();
-    injector.endsAfter(time, () -> accept(injector, proxy, ACCEPT_ATTEMPTS));
+    injector.healAfter(time, () -> accept(injector, proxy, ACCEPT_ATTEMPTS));
   }
 
-  /** Another process may have got the port meanwhile, and soon releases it. */
+  /** Retries, because another process may have taken the port briefly. */
   private static void accept(FaultInjector injector, FaultProxy proxy, int attempts) {
     try {
       proxy.accept();
@@ -56,51 +56,51 @@ final class NetworkFaults {
       if (attempts == 1) {
         throw e;
       }
-      injector.endsAfter(Duration.ofMillis(100), () -> accept(injector, proxy, attempts - 1));
+      injector.healAfter(Duration.ofMillis(100), () -> accept(injector, proxy, attempts - 1));
     }
   }
 
   private void delayRequests(FaultInjector injector, int number, Duration time) {
-    Duration delay = injector.millis(10, 400);
-    injector.begins("delay requests", by(number, delay), time);
+    Duration delay = injector.randomMillis(10, 400);
+    injector.reportStart("delay requests", delayText(number, delay), time);
     proxy(number).delayRequests(delay);
-    injector.endsAfter(time, () -> proxy(number).delayRequests(Duration.ZERO));
+    injector.healAfter(time, () -> proxy(number).delayRequests(Duration.ZERO));
   }
 
   private void delayReplies(FaultInjector injector, int number, Duration time) {
-    Duration delay = injector.millis(10, 400);
-    injector.begins("delay replies", by(number, delay), time);
+    Duration delay = injector.randomMillis(10, 400);
+    injector.reportStart("delay replies", delayText(number, delay), time);
     proxy(number).delayReplies(delay);
-    injector.endsAfter(time, () -> proxy(number).delayReplies(Duration.ZERO));
+    injector.healAfter(time, () -> proxy(number).delayReplies(Duration.ZERO));
   }
 
   private void dropReplies(FaultInjector injector, int number, Duration time) {
-    injector.begins("drop replies", owner(number), time);
+    injector.reportStart("drop replies", targetText(number), time);
     proxy(number).dropReplies(true);
-    injector.endsAfter(time, () -> proxy(number).dropReplies(false));
+    injector.healAfter(time, () -> proxy(number).dropReplies(false));
   }
 
   private void dropRequests(FaultInjector injector, int number, Duration time) {
-    injector.begins("drop requests", owner(number), time);
+    injector.reportStart("drop requests", targetText(number), time);
     proxy(number).dropRequests(true);
-    injector.endsAfter(time, () -> proxy(number).dropRequests(false));
+    injector.healAfter(time, () -> proxy(number).dropRequests(false));
   }
 
-  private void swallowAll(FaultInjector injector, int number, Duration time) {
-    injector.begins("swallow all traffic", owner(number), time);
+  private void dropAllTraffic(FaultInjector injector, int number, Duration time) {
+    injector.reportStart("drop all traffic", targetText(number), time);
     proxy(number).blackHole(true);
-    injector.endsAfter(time, () -> proxy(number).blackHole(false));
+    injector.healAfter(time, () -> proxy(number).blackHole(false));
   }
 
   private FaultProxy proxy(int number) {
     return proxies.get(number).proxy();
   }
 
-  private String owner(int number) {
+  private String targetText(int number) {
     return " of " + proxies.get(number).name();
   }
 
-  private String by(int number, Duration delay) {
-    return owner(number) + " by " + delay.toMillis() + " ms";
+  private String delayText(int number, Duration delay) {
+    return targetText(number) + " by " + delay.toMillis() + " ms";
   }
 }

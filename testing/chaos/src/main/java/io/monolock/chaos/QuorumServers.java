@@ -20,35 +20,35 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Three servers, and a proxy from each client to each of them. At most one server at a time has
- * lost its data: the next one may lose them when the former votes again, as a quorum tolerates no
- * more.
+ * Three servers, with a proxy from each client to each server. A quorum tolerates data loss on only
+ * one member, so the next member may lose data only after the previous one votes again.
  */
 final class QuorumServers implements ChaosServers {
 
   private static final int MEMBERS = 3;
   private static final int ATTEMPTS = 20;
 
-  /** A member determines since when it has its data when it is first asked; clocks differ, too. */
-  private static final Duration ASKED_WITHIN = Duration.ofSeconds(1);
+  /** A member determines the age of its data on its first request. Also covers clock skew. */
+  private static final Duration FIRST_REQUEST_MARGIN = Duration.ofSeconds(1);
 
-  /** For a client to be granted a lock and hold it for some time. */
-  private static final Duration LONG_ENOUGH = Duration.ofMillis(400);
+  /** Long enough for a client to acquire a lock and hold it for a while. */
+  private static final Duration ACQUIRE_AND_HOLD_TIME = Duration.ofMillis(400);
 
   private final RedisMasters members =
       RedisMasters.start(
           MEMBERS, RedisServer.builder().config("appendonly", "yes").config("appendfsync", "no"));
   private final List<NamedProxy> proxies = new ArrayList<>();
-  private final Set<ServerNode> away = new HashSet<>();
+  private final Set<ServerNode> unavailable = new HashSet<>();
 
-  /** Until a member that has lost its data votes again. */
-  private final Duration rest;
+  /** How long a member that has lost data does not vote. */
+  private final Duration quarantine;
 
-  private long mayForgetAt = System.nanoTime();
+  private long nextDataLossAt = System.nanoTime();
 
   QuorumServers(int clients, boolean wipedVotes) {
     Duration longest = ChaosTopology.QUORUM.longestTtl();
-    this.rest = wipedVotes ? Duration.ZERO : longest.plus(longest.dividedBy(50)).plus(ASKED_WITHIN);
+    this.quarantine =
+        wipedVotes ? Duration.ZERO : longest.plus(longest.dividedBy(50)).plus(FIRST_REQUEST_MARGIN);
     declareNew(longest);
     for (int client = 1; client <= clients; client++) {
       for (int member = 1; member <= MEMBERS; member++) {
@@ -87,39 +87,40 @@ final class QuorumServers implements ChaosServers {
   @Override
   public List<Fault> faults() {
     List<Fault> faults =
-        new ArrayList<>(List.of(this::restart, this::empty, this::pause, this::flushScripts));
-    // it stresses most, and may come often if no rest is needed
-    faults.addAll(Collections.nCopies(rest.isZero() ? 6 : 2, this::emptyWhileAnotherIsUnreachable));
+        new ArrayList<>(List.of(this::restart, this::wipe, this::pause, this::flushScripts));
+    // the hardest fault; inject it more often if there is no quarantine to wait for
+    faults.addAll(
+        Collections.nCopies(quarantine.isZero() ? 6 : 2, this::wipeWhileAnotherIsUnreachable));
     return faults;
   }
 
   private void restart(FaultInjector injector, int number, Duration time) {
     ServerNode member = memberAt(number);
-    if (mayForget()) {
-      injector.begins("kill a member, restart it", " " + nameAt(number), time);
+    if (mayLoseData()) {
+      injector.reportStart("kill a member, restart it", " " + nameAt(number), time);
       member.server().kill();
-      away.add(member);
-      injector.endsAfter(time, () -> isBack(member, member.server()::restart));
+      unavailable.add(member);
+      injector.healAfter(time, () -> bringBack(member, member.server()::restart));
     }
   }
 
-  private void empty(FaultInjector injector, int number, Duration time) {
+  private void wipe(FaultInjector injector, int number, Duration time) {
     ServerNode member = memberAt(number);
-    if (mayForget()) {
-      injector.begins("kill a member, restart it empty", " " + nameAt(number), time);
+    if (mayLoseData()) {
+      injector.reportStart("kill a member, restart it empty", " " + nameAt(number), time);
       member.server().kill();
-      away.add(member);
-      injector.endsAfter(time, () -> isBack(member, member.server()::restartEmpty));
+      unavailable.add(member);
+      injector.healAfter(time, () -> bringBack(member, member.server()::restartEmpty));
     }
   }
 
-  /** Only two members then have the grants of most clients, and one of them loses them. */
-  private void emptyWhileAnotherIsUnreachable(FaultInjector injector, int number, Duration time) {
+  /** Most clients' grants then reach only two members, and one of those loses its data. */
+  private void wipeWhileAnotherIsUnreachable(FaultInjector injector, int number, Duration time) {
     ServerNode member = memberAt(number + 1);
-    if (mayForget()) {
-      Duration before = LONG_ENOUGH.plus(time.dividedBy(4));
-      injector.begins(
-          "drop requests to a member, empty another one",
+    if (mayLoseData()) {
+      Duration before = ACQUIRE_AND_HOLD_TIME.plus(time.dividedBy(4));
+      injector.reportStart(
+          "drop requests to a member, wipe another member",
           " %s except those of client %d, %s"
               .formatted(nameAt(number), number / MEMBERS + 1, nameAt(number + 1)),
           before);
@@ -129,46 +130,46 @@ final class QuorumServers implements ChaosServers {
               .mapToObj(i -> proxies.get(i).proxy())
               .toList();
       proxiesOfOthers.forEach(proxy -> proxy.dropRequests(true));
-      away.add(member);
-      injector.endsAfter(before, () -> isBack(member, member.server()::restartEmpty));
-      injector.endsAfter(
-          before.plus(LONG_ENOUGH),
+      unavailable.add(member);
+      injector.healAfter(before, () -> bringBack(member, member.server()::restartEmpty));
+      injector.healAfter(
+          before.plus(ACQUIRE_AND_HOLD_TIME),
           () -> proxiesOfOthers.forEach(proxy -> proxy.dropRequests(false)));
     }
   }
 
   private void pause(FaultInjector injector, int number, Duration time) {
     ServerNode member = memberAt(number);
-    if (away.isEmpty()) {
-      injector.begins("pause a member", " " + nameAt(number), time);
+    if (unavailable.isEmpty()) {
+      injector.reportStart("pause a member", " " + nameAt(number), time);
       member.server().pause();
-      away.add(member);
-      injector.endsAfter(
+      unavailable.add(member);
+      injector.healAfter(
           time,
           () -> {
             member.server().resume();
-            away.remove(member);
+            unavailable.remove(member);
           });
     }
   }
 
   private void flushScripts(FaultInjector injector, int number, Duration time) {
-    if (away.isEmpty()) {
-      injector.happens("flush scripts");
+    if (unavailable.isEmpty()) {
+      injector.report("flush scripts");
       for (ServerNode member : members.nodes()) {
         var unused = member.server().command("SCRIPT", "FLUSH");
       }
     }
   }
 
-  private boolean mayForget() {
-    return away.isEmpty() && System.nanoTime() - mayForgetAt > 0;
+  private boolean mayLoseData() {
+    return unavailable.isEmpty() && System.nanoTime() - nextDataLossAt > 0;
   }
 
-  private void isBack(ServerNode member, Runnable restart) {
+  private void bringBack(ServerNode member, Runnable restart) {
     restart.run();
-    away.remove(member);
-    mayForgetAt = System.nanoTime() + rest.toNanos();
+    unavailable.remove(member);
+    nextDataLossAt = System.nanoTime() + quarantine.toNanos();
   }
 
   private ServerNode memberAt(int number) {

@@ -25,11 +25,11 @@ final class RecordingSubscriber<T> implements CoreSubscriber<T> {
   private final AtomicInteger values = new AtomicInteger();
   private volatile @Nullable Subscription subscription;
 
-  RecordingSubscriber(Journal journal, String call, String what, boolean isMany) {
+  RecordingSubscriber(Journal journal, String call, String description, boolean isMany) {
     this.journal = journal;
     this.call = call;
     this.isMany = isMany;
-    journal.add(new CallEvent.CallBegan(System.nanoTime(), call, what));
+    journal.add(new CallEvent.CallBegan(System.nanoTime(), call, description));
   }
 
   @Override
@@ -61,16 +61,16 @@ final class RecordingSubscriber<T> implements CoreSubscriber<T> {
     ended(name(error));
   }
 
-  /** Waits for the outcome; false if there is none in that time. */
+  /** Waits for the outcome, and returns false on timeout. */
   boolean await(Duration time) throws InterruptedException {
     return end.await(time.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   void cancel() {
-    Subscription present = subscription;
-    if (present != null) {
+    Subscription current = subscription;
+    if (current != null) {
       journal.add(new CallEnded(System.nanoTime(), call, CallEnded.CANCELLED));
-      present.cancel();
+      current.cancel();
       end.countDown();
     }
   }

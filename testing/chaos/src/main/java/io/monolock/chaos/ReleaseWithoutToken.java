@@ -11,8 +11,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * Wrong on purpose: a store whose release deletes the keys even of another holder; it hands over by
- * a release and an acquisition.
+ * A deliberately broken store whose release deletes the keys without checking the owner token. It
+ * implements a handoff as a release followed by an acquisition.
  */
 final class ReleaseWithoutToken implements InvocationHandler {
 
@@ -33,13 +33,13 @@ final class ReleaseWithoutToken implements InvocationHandler {
   @Override
   public Object invoke(Object proxy, Method method, Object[] args) throws Throwable {
     return switch (method.getName()) {
-      case "release" -> released((LockKeys) args[0]);
+      case "release" -> forceRelease((LockKeys) args[0]);
       case "transfer" -> InvocationHandler.invokeDefault(proxy, method, args);
       default -> invoke(method, args);
     };
   }
 
-  private Mono<Boolean> released(LockKeys keys) {
+  private Mono<Boolean> forceRelease(LockKeys keys) {
     return Flux.fromIterable(keys.asList()).concatMap(store::forceRelease).then(Mono.just(true));
   }
 

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** A master, two replicas and three sentinels. */
-final class SentinelServers extends ReplicatedServers {
+/** A primary, two replicas and three sentinels. */
+final class SentinelServers extends AsyncReplicatedServers {
 
   /** One polling interval of the clients, and a margin for a busy machine. */
   private static final Duration TIME_TO_SWITCH = Duration.ofSeconds(3);
@@ -26,7 +26,7 @@ final class SentinelServers extends ReplicatedServers {
                 proxiesOf("server", sentinels.nodes()),
                 proxiesOf("sentinel", sentinels.sentinels()))
             .toList(),
-        SentinelServers::keysMastered);
+        SentinelServers::ownedKeys);
     this.sentinels = sentinels;
   }
 
@@ -34,8 +34,8 @@ final class SentinelServers extends ReplicatedServers {
     return new SentinelServers(RedisSentinels.startBehindProxies(durable()));
   }
 
-  /** All keys or none. */
-  static Set<String> keysMastered(ServerNode node) {
+  /** Returns all keys if the node is a primary, otherwise none. */
+  static Set<String> ownedKeys(ServerNode node) {
     return node.server().command("ROLE") instanceof List<?> role && "master".equals(role.get(0))
         ? ChaosTopology.SENTINEL.allKeys()
         : Set.of();
@@ -49,7 +49,7 @@ final class SentinelServers extends ReplicatedServers {
   @Override
   public List<Fault> faults() {
     return List.of(
-        this::killMaster,
+        this::killPrimary,
         this::failOver,
         this::plannedFailover,
         this::pauseNode,
@@ -57,24 +57,24 @@ final class SentinelServers extends ReplicatedServers {
         this::flushScripts);
   }
 
-  private void killMaster(FaultInjector injector, int number, Duration time) {
+  private void killPrimary(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      Duration away = time.multipliedBy(4);
-      injector.begins("kill the master, restart it", "", away);
-      operate(injector, () -> restartAfter(away, sentinels.killMaster()));
+      Duration downtime = time.multipliedBy(4);
+      injector.reportStart("kill the primary, restart it", "", downtime);
+      startOperation(injector, () -> restartAfter(downtime, sentinels.killMaster()));
     }
   }
 
   /** Sentinels do not wait until the replica has all writes. */
   private void failOver(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      injector.happens("fail over");
-      operate(injector, sentinels::failOver);
+      injector.report("failover");
+      startOperation(injector, sentinels::failOver);
     }
   }
 
   /**
-   * Fails over at Redis's default timers, which leave the former master writable. No other fault
+   * Fails over with Redis's default timers, which leave the former primary writable. No other fault
    * runs meanwhile, so every client must switch promptly and the checker excuses nothing after
    * that.
    */
@@ -82,19 +82,19 @@ final class SentinelServers extends ReplicatedServers {
     if (System.nanoTime() - nextPlannedFailover < 0) {
       return;
     }
-    injector.endAll();
+    injector.healAll();
     settle();
-    injector.happens("planned failover at default timers");
+    injector.report("planned failover at default timers");
     ServerNode former = sentinels.beginPlannedFailover();
-    ServerOperation.pass(TIME_TO_SWITCH);
-    expectClientsOnNewMaster();
+    ServerOperation.sleep(TIME_TO_SWITCH);
+    expectClientsOnNewPrimary();
     disconnectHalfOfTheClients(former);
     awaitSettled();
     recover();
     nextPlannedFailover = System.nanoTime() + BETWEEN_PLANNED_FAILOVERS.toNanos();
   }
 
-  /** Splits any clients that have stayed on the former master between both masters. */
+  /** Splits any clients that have stayed on the former primary between both primaries. */
   private static void disconnectHalfOfTheClients(ServerNode former) {
     List<String> ids =
         String.valueOf(former.server().commandAsString("CLIENT", "LIST"))
@@ -109,30 +109,30 @@ final class SentinelServers extends ReplicatedServers {
 
   private void pauseNode(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      int which = number % sentinels.nodes().size();
-      Duration away = time.multipliedBy(3);
-      injector.begins("pause a server", " " + (which + 1), away);
-      operate(injector, () -> pauseFor(away, sentinels.nodes().get(which)));
+      int index = number % sentinels.nodes().size();
+      Duration downtime = time.multipliedBy(3);
+      injector.reportStart("pause a server", " " + (index + 1), downtime);
+      startOperation(injector, () -> pauseFor(downtime, sentinels.nodes().get(index)));
     }
   }
 
   private void killSentinel(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      int which = number % sentinels.sentinels().size();
-      injector.begins("kill a sentinel, restart it", " " + (which + 1), time);
-      operate(
+      int index = number % sentinels.sentinels().size();
+      injector.reportStart("kill a sentinel, restart it", " " + (index + 1), time);
+      startOperation(
           injector,
           () -> {
-            ServerNode sentinel = sentinels.sentinels().get(which);
+            ServerNode sentinel = sentinels.sentinels().get(index);
             sentinel.server().kill();
-            ServerOperation.pass(time);
+            ServerOperation.sleep(time);
             sentinels.restart(sentinel);
           });
     }
   }
 
   @Override
-  List<ServerNode> masters() {
+  List<ServerNode> primaries() {
     return List.of(sentinels.master());
   }
 

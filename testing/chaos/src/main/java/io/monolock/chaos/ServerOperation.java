@@ -5,19 +5,19 @@ import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 
-/** A fault of servers that takes long and runs in a thread of its own, one at a time. */
+/** Runs long server faults on a separate thread, one at a time. */
 final class ServerOperation {
 
   private volatile Thread worker = new Thread();
 
-  /** Whether an operation is under way. */
-  boolean isUnderWay() {
+  /** Returns whether an operation is running. */
+  boolean isRunning() {
     return worker.isAlive();
   }
 
   /**
-   * Begins an operation; none must be under way. If it fails because of other faults, it is given
-   * up.
+   * Starts an operation. No other operation may be running. The operation is abandoned if another
+   * fault makes it fail.
    */
   void begin(FaultInjector injector, Runnable steps) {
     Thread worker =
@@ -26,7 +26,7 @@ final class ServerOperation {
               try {
                 steps.run();
               } catch (RedisException | IllegalStateException e) {
-                injector.say("given up: " + e.getMessage());
+                injector.log("operation abandoned: " + e.getMessage());
               }
             },
             "chaos-operation");
@@ -35,7 +35,7 @@ final class ServerOperation {
     worker.start();
   }
 
-  /** Waits until no operation is under way. */
+  /** Waits until no operation is running. */
   void await() {
     try {
       worker.join();
@@ -44,8 +44,8 @@ final class ServerOperation {
     }
   }
 
-  /** Waits within an operation. */
-  static void pass(Duration time) {
+  /** Sleeps within an operation. */
+  static void sleep(Duration time) {
     long end = System.nanoTime() + time.toNanos();
     while (System.nanoTime() - end < 0) {
       LockSupport.parkNanos(end - System.nanoTime());

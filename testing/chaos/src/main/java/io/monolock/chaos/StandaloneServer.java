@@ -8,12 +8,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** One server that stores each write, and a proxy for each client. */
+/** One server that persists every write, with a proxy for each client. */
 final class StandaloneServer implements ChaosServers {
 
   private final RedisServer server = RedisServer.builder().persistent().start();
   private final List<NamedProxy> proxies;
-  private boolean isAway;
+  private boolean isUnavailable;
 
   StandaloneServer(int clients) {
     this.proxies =
@@ -38,34 +38,34 @@ final class StandaloneServer implements ChaosServers {
   }
 
   private void kill(FaultInjector injector, int number, Duration time) {
-    if (!isAway) {
-      injector.begins("kill the server, restart it", "", time);
+    if (!isUnavailable) {
+      injector.reportStart("kill the server, restart it", "", time);
       server.kill();
-      isAwayFor(injector, time, server::restart);
+      markUnavailableFor(injector, time, server::restart);
     }
   }
 
   private void pause(FaultInjector injector, int number, Duration time) {
-    if (!isAway) {
-      injector.begins("pause the server", "", time);
+    if (!isUnavailable) {
+      injector.reportStart("pause the server", "", time);
       server.pause();
-      isAwayFor(injector, time, server::resume);
+      markUnavailableFor(injector, time, server::resume);
     }
   }
 
-  private void isAwayFor(FaultInjector injector, Duration time, Runnable heal) {
-    isAway = true;
-    injector.endsAfter(
+  private void markUnavailableFor(FaultInjector injector, Duration time, Runnable heal) {
+    isUnavailable = true;
+    injector.healAfter(
         time,
         () -> {
           heal.run();
-          isAway = false;
+          isUnavailable = false;
         });
   }
 
   private void flushScripts(FaultInjector injector, int number, Duration time) {
-    if (!isAway) {
-      injector.happens("flush scripts");
+    if (!isUnavailable) {
+      injector.report("flush scripts");
       var unused = server.command("SCRIPT", "FLUSH");
     }
   }

@@ -5,10 +5,10 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * A broken guarantee.
+ * A violated guarantee.
  *
  * @param rule the guarantee
- * @param events the events that break it
+ * @param events the events that violate it
  */
 record Violation(String rule, List<CallEvent> events) {
 

@@ -12,7 +12,7 @@ import reactor.util.context.ContextView;
 /** Records which calls have to wait. */
 final class WaitingObserver implements LockObserver {
 
-  /** Where the Context of a caller has the id of its call. */
+  /** The key of the call id in a caller's {@code Context}. */
   static final Object CALL = WaitingObserver.class;
 
   private final Journal journal;

@@ -33,7 +33,7 @@ class CallEventTest {
 
   @ParameterizedTest
   @MethodSource("events")
-  void isReadAsItWasWritten(CallEvent event) {
-    assertThat(CallEvent.parse(event.line())).isEqualTo(event);
+  void eventRoundTripsThroughJournalLine(CallEvent event) {
+    assertThat(CallEvent.parse(event.toLine())).isEqualTo(event);
   }
 }

@@ -15,15 +15,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
-/**
- * Runs of the program; the long one that must pass takes {@code -Dchaos.seconds}, 60 by default.
- */
+/** Runs the program. {@code -Dchaos.seconds} sets the length of the long run, 60 by default. */
 class ChaosTest {
 
   private static final String SEED = System.getProperty("chaos.seed", "1");
 
-  /** A run ends when a guarantee is broken, so that it takes that long only on a slow machine. */
-  private static final String PATIENTLY = "--seconds=150";
+  /** A run ends at the first violation, so only a slow machine needs this long. */
+  private static final String LONG_RUN = "--seconds=150";
 
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();
@@ -38,34 +36,38 @@ class ChaosTest {
   @Test
   @Tag("thorough")
   @Timeout(value = 100_000, threadMode = Timeout.ThreadMode.SAME_THREAD)
-  void noGuaranteeIsBroken() {
-    assertNoGuaranteeIsBroken("--seconds=" + System.getProperty("chaos.seconds", "60"));
+  void longRunViolatesNoGuarantee() {
+    assertNoViolation("--seconds=" + System.getProperty("chaos.seconds", "60"));
     assertThat(out.toString()).contains("parked attempts granted", "crash with an attempt parked");
   }
 
   @Test
-  void noGuaranteeIsBrokenInSomeSeconds() {
-    assertNoGuaranteeIsBroken("--seconds=3");
+  void shortRunViolatesNoGuarantee() {
+    assertNoViolation("--seconds=3");
   }
 
-  private void assertNoGuaranteeIsBroken(String... options) {
+  private void assertNoViolation(String... options) {
     int exitCode =
         run(Stream.concat(Stream.of(options), Stream.of("--seed=" + SEED)).toArray(String[]::new));
     assertThat(exitCode).as("%s%s", out, err).isZero();
-    assertThat(out.toString()).endsWith("No guarantee was broken.%n".formatted());
+    assertThat(out.toString()).endsWith("No guarantee was violated.%n".formatted());
   }
 
   @Test
   @Tag("thorough")
-  void aDeadlineThatCountsFromTheAnswerIsCaught() {
-    assertThat(run(PATIENTLY, "--break=deadline")).as("%s%s", out, err).isEqualTo(Chaos.BROKEN);
+  void deadlineCountedFromReplyIsDetected() {
+    assertThat(run(LONG_RUN, "--break=deadline"))
+        .as("%s%s", out, err)
+        .isEqualTo(Chaos.VIOLATION_EXIT_CODE);
     assertThat(out.toString()).contains("Violated: " + Checker.EXCLUSION);
   }
 
   @Test
   @Tag("thorough")
-  void aReleaseWithoutTheTokenIsCaught() {
-    assertThat(run(PATIENTLY, "--break=token")).as("%s%s", out, err).isEqualTo(Chaos.BROKEN);
+  void releaseWithoutOwnerTokenIsDetected() {
+    assertThat(run(LONG_RUN, "--break=token"))
+        .as("%s%s", out, err)
+        .isEqualTo(Chaos.VIOLATION_EXIT_CODE);
     assertThat(out.toString()).contains("Violated: " + Checker.EXCLUSION);
   }
 
@@ -77,22 +79,26 @@ class ChaosTest {
     "door, no caller that waits"
   })
   @Tag("thorough")
-  void sharingInAWrongWayIsCaught(String breakage, String rules) {
-    assertThat(run(PATIENTLY, "--break=" + breakage)).as("%s%s", out, err).isEqualTo(Chaos.BROKEN);
+  void sharingAndQueueBugsAreDetected(String bug, String rules) {
+    assertThat(run(LONG_RUN, "--break=" + bug))
+        .as("%s%s", out, err)
+        .isEqualTo(Chaos.VIOLATION_EXIT_CODE);
     assertThat(out.toString()).containsPattern("Violated: (" + rules + ")");
   }
 
-  /** Which shows only when all have ended. */
+  /** This bug only shows after all clients have closed. */
   @Test
   @Tag("thorough")
-  void aPlaceThatIsNotLeftIsCaught() {
-    assertThat(run("--seconds=5", "--break=place")).as("%s%s", out, err).isEqualTo(Chaos.BROKEN);
-    assertThat(out.toString()).contains("Violated: " + Checker.NOTHING_LEFT, ":queue");
+  void leakedQueueEntryIsDetected() {
+    assertThat(run("--seconds=5", "--break=place"))
+        .as("%s%s", out, err)
+        .isEqualTo(Chaos.VIOLATION_EXIT_CODE);
+    assertThat(out.toString()).contains("Violated: " + Checker.NO_LEAKED_KEYS, ":queue");
   }
 
   @Test
   @Tag("thorough")
-  void noGuaranteeIsBrokenByAPlannedSentinelFailover() {
+  void plannedSentinelFailoverViolatesNoGuarantee() {
     // This seed starts with the planned failover.
     assertThat(run("--seconds=15", "--topology=sentinel", "--seed=1"))
         .as("%s%s", out, err)
@@ -100,40 +106,40 @@ class ChaosTest {
     assertThat(out.toString()).contains("planned failover at default timers");
   }
 
-  /** Longer runs are made by hand. */
+  /** Longer runs are started manually. */
   @ParameterizedTest
   @EnumSource(
       value = ChaosTopology.class,
       names = {"STANDALONE", "SENTINEL"},
       mode = EnumSource.Mode.EXCLUDE)
   @Tag("thorough")
-  void noGuaranteeIsBrokenOnServersThatFailOver(ChaosTopology topology) {
-    assertNoGuaranteeIsBroken("--seconds=3", "--topology=" + topology);
+  void replicatedClusterAndQuorumRunsViolateNoGuarantee(ChaosTopology topology) {
+    assertNoViolation("--seconds=3", "--topology=" + topology);
   }
 
   @Test
   @Tag("thorough")
-  void membersOfAQuorumThatVoteThoughTheyHaveForgottenAreCaught() {
-    assertThat(run(PATIENTLY, "--topology=quorum", "--wiped-votes"))
+  void quorumMemberVotingAfterDataLossIsDetected() {
+    assertThat(run(LONG_RUN, "--topology=quorum", "--wiped-votes"))
         .as("%s%s", out, err)
-        .isEqualTo(Chaos.BROKEN);
+        .isEqualTo(Chaos.VIOLATION_EXIT_CODE);
     assertThat(out.toString()).contains("Violated: " + Checker.EXCLUSION);
   }
 
   @Test
-  void wipedMembersWithoutAQuorumAreRefused() {
+  void wipedVotesOptionRequiresQuorumTopology() {
     assertThat(run("--wiped-votes")).isEqualTo(CommandLineProgram.WRONG_OPTION);
     assertThat(err.toString()).startsWith("--wiped-votes needs --topology quorum, was standalone");
   }
 
   @Test
-  void anotherTopologyIsRefused() {
+  void unknownTopologyIsRejected() {
     assertThat(run("--topology=ring")).isEqualTo(CommandLineProgram.WRONG_OPTION);
     assertThat(err.toString()).contains("--topology").contains("STANDALONE");
   }
 
   @Test
-  void anOptionOutOfRangeIsRefused() {
+  void outOfRangeOptionIsRejected() {
     assertThat(run("--clients=0")).isEqualTo(CommandLineProgram.WRONG_OPTION);
     assertThat(err.toString()).startsWith("--clients must be between 1 and 32, was 0");
   }

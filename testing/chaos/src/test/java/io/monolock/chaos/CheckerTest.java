@@ -12,14 +12,15 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Histories made by hand, for each rule one that keeps it and one that breaks it. */
+/** Checks each rule against a synthetic history that satisfies it and one that violates it. */
 class CheckerTest {
 
   private static final String LOST = "io.monolock.LockLostException EXPIRED";
   private static final Duration TTL = Duration.ofNanos(100);
-  private static final long LIMIT = Checker.NOTIFIED_WITHIN.toNanos();
+  private static final long NOTIFICATION_LIMIT = Checker.NOTIFIED_WITHIN.toNanos();
 
-  private static HandleHeld held(String call, long fence, long from, long until, String... keys) {
+  private static HandleHeld held(
+      String call, long fencingToken, long from, long until, String... keys) {
     return new HandleHeld(
         from,
         from,
@@ -27,7 +28,7 @@ class CheckerTest {
         List.of(keys),
         1,
         false,
-        fence,
+        fencingToken,
         until,
         HandleHeld.NEVER,
         until,
@@ -36,76 +37,92 @@ class CheckerTest {
         false);
   }
 
-  private static HandleHeld lost(long invalidSince, long notified, long late, boolean listens) {
+  private static HandleHeld lost(
+      long invalidSince, long notified, long late, boolean expectsNotification) {
     return new HandleHeld(
-        0, 0, "x", List.of("a"), 1, false, 1, 5, invalidSince, notified, late, listens, false);
+        0,
+        0,
+        "x",
+        List.of("a"),
+        1,
+        false,
+        1,
+        5,
+        invalidSince,
+        notified,
+        late,
+        expectsNotification,
+        false);
   }
 
-  private static List<String> brokenRules(CallEvent... events) {
-    return rules(finished(History.of(events), List.of()));
+  private static List<String> violatedRules(CallEvent... events) {
+    return rules(checkComplete(History.of(events), List.of()));
   }
 
   private static List<String> rules(List<Violation> violations) {
     return violations.stream().map(Violation::rule).toList();
   }
 
-  private static List<Violation> finished(History history, List<String> keysLeft) {
-    return new Checker(List.of(), TTL, Long.MAX_VALUE).finished(history, keysLeft, 0).violations();
+  private static List<Violation> checkComplete(History history, List<String> keysLeft) {
+    return new Checker(List.of(), TTL, Long.MAX_VALUE)
+        .checkComplete(history, keysLeft, 0)
+        .violations();
   }
 
-  private static List<Violation> soFar(History history) {
-    return new Checker(List.of(), TTL, Long.MAX_VALUE).soFar(history).violations();
-  }
-
-  @Test
-  void holdersOneAfterTheOtherAreRight() {
-    assertThat(brokenRules(held("x", 1, 0, 10, "a"), held("y", 2, 10, 20, "a"))).isEmpty();
+  private static List<Violation> checkPartial(History history) {
+    return new Checker(List.of(), TTL, Long.MAX_VALUE).checkPartial(history).violations();
   }
 
   @Test
-  void holdersOfDifferentKeysAreRight() {
-    assertThat(brokenRules(held("x", 1, 0, 10, "a"), held("y", 1, 5, 20, "b"))).isEmpty();
+  void consecutiveHoldersAreAllowed() {
+    assertThat(violatedRules(held("x", 1, 0, 10, "a"), held("y", 2, 10, 20, "a"))).isEmpty();
   }
 
   @Test
-  void twoHoldersAtOnceAreAViolation() {
+  void concurrentHoldersOfDifferentKeysAreAllowed() {
+    assertThat(violatedRules(held("x", 1, 0, 10, "a"), held("y", 1, 5, 20, "b"))).isEmpty();
+  }
+
+  @Test
+  void overlappingHoldersViolateExclusion() {
     HandleHeld first = held("x", 1, 0, 10, "a");
     HandleHeld second = held("y", 2, 9, 20, "a");
-    assertThat(soFar(History.of(second, first)))
+    assertThat(checkPartial(History.of(second, first)))
         .containsExactly(new Violation(Checker.EXCLUSION, List.of(first, second)));
   }
 
   @Test
-  void aHolderOfTwoKeysExcludesThoseOfEach() {
-    assertThat(brokenRules(held("x", 1, 0, 10, "a", "b"), held("y", 2, 5, 6, "b")))
+  void multiKeyHolderExcludesHoldersOfEachKey() {
+    assertThat(violatedRules(held("x", 1, 0, 10, "a", "b"), held("y", 2, 5, 6, "b")))
         .containsExactly(Checker.EXCLUSION);
   }
 
   @Test
-  void aLongHolderIsComparedWithAllThatComeLater() {
+  void longHolderIsComparedWithAllLaterHolders() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 held("x", 1, 0, 100, "a"), held("y", 2, 10, 20, "a"), held("z", 3, 30, 40, "a")))
         .containsExactly(Checker.EXCLUSION, Checker.EXCLUSION);
   }
 
   @Test
-  void aHandleThatNeverWasValidExcludesNoOther() {
+  void handleThatWasNeverValidIsIgnored() {
     HandleHeld never =
         new HandleHeld(
             5, 5, "x", List.of("a"), 1, false, 9, HandleHeld.NEVER, 5, 6, 0, true, false);
-    assertThat(brokenRules(never, held("y", 2, 0, 10, "a"))).isEmpty();
+    assertThat(violatedRules(never, held("y", 2, 0, 10, "a"))).isEmpty();
   }
 
   @Test
-  void aFencingTokenThatDoesNotIncreaseIsAViolation() {
-    assertThat(brokenRules(held("x", 2, 0, 10, "a"), held("y", 2, 10, 20, "a")))
-        .containsExactly(Checker.TOKENS);
-    assertThat(brokenRules(held("x", 2, 0, 10, "a", "b"), held("y", 1, 10, 20, "b")))
-        .containsExactly(Checker.TOKENS);
+  void nonIncreasingFencingTokenIsViolation() {
+    assertThat(violatedRules(held("x", 2, 0, 10, "a"), held("y", 2, 10, 20, "a")))
+        .containsExactly(Checker.FENCING_TOKENS);
+    assertThat(violatedRules(held("x", 2, 0, 10, "a", "b"), held("y", 1, 10, 20, "b")))
+        .containsExactly(Checker.FENCING_TOKENS);
   }
 
-  private static HandleHeld sharing(int permits, String call, long fence, long from, long until) {
+  private static HandleHeld sharedHolder(
+      int permits, String call, long fencingToken, long from, long until) {
     return new HandleHeld(
         from,
         from,
@@ -113,7 +130,7 @@ class CheckerTest {
         List.of("a"),
         permits,
         permits > 1,
-        fence,
+        fencingToken,
         until,
         HandleHeld.NEVER,
         until,
@@ -122,190 +139,198 @@ class CheckerTest {
         false);
   }
 
-  private static final long WAY = TurnCheck.UNDER_WAY;
+  private static final long ROUND_TRIP = FifoCheck.ROUND_TRIP_NANOS;
 
-  /** One waits, and another one that came later gets one of the permits before it. */
-  private static CallEvent[] overtaking(String latecomer, long came) {
+  /** Returns a history in which a later caller gets a permit before a waiting caller. */
+  private static CallEvent[] overtaking(String latecomer, long arrivedAt) {
     return new CallEvent[] {
       new CallBegan(0, "1-1", "any"),
       new CallWaits(1, "1-1"),
-      new CallBegan(came, latecomer, "any"),
-      sharing(3, latecomer, 0, 3 * WAY, 4 * WAY),
-      sharing(3, "1-1", 0, 5 * WAY, 6 * WAY),
-      new CallEnded(6 * WAY, "1-1", CallEnded.VALUE),
-      new CallEnded(6 * WAY, latecomer, CallEnded.VALUE)
+      new CallBegan(arrivedAt, latecomer, "any"),
+      sharedHolder(3, latecomer, 0, 3 * ROUND_TRIP, 4 * ROUND_TRIP),
+      sharedHolder(3, "1-1", 0, 5 * ROUND_TRIP, 6 * ROUND_TRIP),
+      new CallEnded(6 * ROUND_TRIP, "1-1", CallEnded.VALUE),
+      new CallEnded(6 * ROUND_TRIP, latecomer, CallEnded.VALUE)
     };
   }
 
   @Test
-  void aCallerThatIsServedAfterOneThatCameLaterIsAViolation() {
-    assertThat(brokenRules(overtaking("2-1", 2 * WAY))).containsExactly(Checker.TURN);
+  void overtakingWaiterViolatesFifoOrder() {
+    assertThat(violatedRules(overtaking("2-1", 2 * ROUND_TRIP))).containsExactly(Checker.FIFO);
   }
 
   @Test
-  void oneThatCameWithinTheWayOfACommandMayBeServedBefore() {
-    assertThat(brokenRules(overtaking("2-1", WAY))).isEmpty();
+  void callerArrivingWithinRoundTripMayOvertake() {
+    assertThat(violatedRules(overtaking("2-1", ROUND_TRIP))).isEmpty();
   }
 
   @Test
-  void latecomerMayInheritOnlyTheTurnOfAnOlderCallerThatHasJustGivenUpOnItsKeys() {
-    String keys = sharing(3, "2-1", 0, 0, 0).keys().toString();
+  void latecomerInheritsPositionOnlyFromLocalCallerThatJustGaveUpOnSameKeys() {
+    String keys = sharedHolder(3, "2-1", 0, 0, 0).keys().toString();
 
-    assertThat(rulesIfOneGivesUp("2-0", 0, keys, 3 * WAY - 1)).isEmpty();
-    assertThat(rulesIfOneGivesUp("3-0", 0, keys, 3 * WAY - 1)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneGivesUp("2-0", 0, "[other]", 3 * WAY - 1)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneGivesUp("2-0", 0, keys, WAY)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneGivesUp("2-0", 2 * WAY - 1, keys, 3 * WAY - 1))
-        .containsExactly(Checker.TURN);
+    assertThat(rulesIfCallerGivesUp("2-0", 0, keys, 3 * ROUND_TRIP - 1)).isEmpty();
+    assertThat(rulesIfCallerGivesUp("3-0", 0, keys, 3 * ROUND_TRIP - 1))
+        .containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerGivesUp("2-0", 0, "[other]", 3 * ROUND_TRIP - 1))
+        .containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerGivesUp("2-0", 0, keys, ROUND_TRIP)).containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerGivesUp("2-0", 2 * ROUND_TRIP - 1, keys, 3 * ROUND_TRIP - 1))
+        .containsExactly(Checker.FIFO);
   }
 
-  private static List<String> rulesIfOneGivesUp(String call, long began, String keys, long ended) {
-    History history = History.of(overtaking("2-1", 2 * WAY));
+  private static List<String> rulesIfCallerGivesUp(
+      String call, long began, String keys, long ended) {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
     history.add(new CallBegan(began, call, "SCOPE of " + keys));
     history.add(new CallEnded(ended, call, "cancelled"));
-    return soFar(history).stream().map(Violation::rule).toList();
+    return checkPartial(history).stream().map(Violation::rule).toList();
   }
 
   @Test
-  void theOrderOfArrivalCountsOnlyAsLongAsNothingFails() {
-    History history = History.of(overtaking("2-1", 2 * WAY));
-    assertThat(new Checker(List.of(), TTL, 5 * WAY).soFar(history).violations()).isEmpty();
+  void fifoOrderIsNotCheckedAfterFirstFault() {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
+    assertThat(new Checker(List.of(), TTL, 5 * ROUND_TRIP).checkPartial(history).violations())
+        .isEmpty();
   }
 
   @Test
-  void aCallerMayBeOvertakenWhileACommandOfItsClientIsSlow() {
-    History history = History.of(overtaking("2-1", 2 * WAY));
-    history.add(new CommandWasSlow(3 * WAY, "2-command", WAY));
-    assertThat(soFar(history)).hasSize(1);
-    history.add(new CommandWasSlow(3 * WAY, "1-command", WAY));
-    assertThat(soFar(history)).isEmpty();
+  void callerMayBeOvertakenWhileItsClientHasSlowCommand() {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
+    history.add(new CommandWasSlow(3 * ROUND_TRIP, "2-command", ROUND_TRIP));
+    assertThat(checkPartial(history)).hasSize(1);
+    history.add(new CommandWasSlow(3 * ROUND_TRIP, "1-command", ROUND_TRIP));
+    assertThat(checkPartial(history)).isEmpty();
   }
 
   @Test
-  void aCallerCountsOnceThoseBeforeItInItsClientAreServed() {
-    History history = History.of(overtaking("2-1", 2 * WAY));
+  void callerCountsAsQueuedOnlyAfterEarlierLocalCallersAreServed() {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
     history.add(new CallBegan(-1, "1-0", "any"));
-    history.add(sharing(3, "1-0", 0, 2 * WAY + 1, 3 * WAY));
-    assertThat(soFar(history)).isEmpty();
+    history.add(sharedHolder(3, "1-0", 0, 2 * ROUND_TRIP + 1, 3 * ROUND_TRIP));
+    assertThat(checkPartial(history)).isEmpty();
   }
 
   @Test
   void earlierCallerAcrossSlotsDelaysOnlyLaterCallersOfItsClientForItsKeys() {
-    assertThat(rulesIfOneWaits("1-0", "[a, {b}1]", 7 * WAY)).isEmpty();
-    assertThat(rulesIfOneWaits("1-0", "[a, {b}1]", WAY)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneWaits("2-0", "[a, {b}1]", 7 * WAY)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneWaits("1-0", "[c, {b}1]", 7 * WAY)).containsExactly(Checker.TURN);
-    assertThat(rulesIfOneWaits("1-0", "[a, c]", 7 * WAY)).containsExactly(Checker.TURN);
+    assertThat(rulesIfCallerWaits("1-0", "[a, {b}1]", 7 * ROUND_TRIP)).isEmpty();
+    assertThat(rulesIfCallerWaits("1-0", "[a, {b}1]", ROUND_TRIP)).containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerWaits("2-0", "[a, {b}1]", 7 * ROUND_TRIP))
+        .containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerWaits("1-0", "[c, {b}1]", 7 * ROUND_TRIP))
+        .containsExactly(Checker.FIFO);
+    assertThat(rulesIfCallerWaits("1-0", "[a, c]", 7 * ROUND_TRIP)).containsExactly(Checker.FIFO);
   }
 
   @Test
-  void latecomerMayInheritTheTurnOfACallerAcrossSlots() {
-    assertThat(rulesIfOneGivesUp("2-0", 0, "[{b}1, a]", 3 * WAY - 1)).isEmpty();
-    assertThat(rulesIfOneGivesUp("2-0", 0, "[c, a]", 3 * WAY - 1)).containsExactly(Checker.TURN);
+  void latecomerMayInheritPositionOfCallerAcrossSlots() {
+    assertThat(rulesIfCallerGivesUp("2-0", 0, "[{b}1, a]", 3 * ROUND_TRIP - 1)).isEmpty();
+    assertThat(rulesIfCallerGivesUp("2-0", 0, "[c, a]", 3 * ROUND_TRIP - 1))
+        .containsExactly(Checker.FIFO);
   }
 
-  private static List<String> rulesIfOneWaits(String call, String keys, long servedAt) {
-    History history = History.of(overtaking("2-1", 2 * WAY));
+  private static List<String> rulesIfCallerWaits(String call, String keys, long servedAt) {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
     history.add(new CallBegan(-1, call, "SCOPE of " + keys));
     history.add(held(call, 0, servedAt, servedAt + 1, "{b}1"));
-    return rules(soFar(history));
+    return rules(checkPartial(history));
   }
 
-  private static HandleHeld reader(String call, long fence, long from, long until) {
-    return sharing(Integer.MAX_VALUE, call, fence, from, until);
-  }
-
-  @Test
-  void thoseThatShareHoldAKeyTogether() {
-    assertThat(brokenRules(reader("x", 1, 0, 10), reader("y", 1, 5, 20))).isEmpty();
-    assertThat(brokenRules(reader("x", 1, 0, 10), sharing(2, "y", 0, 5, 20))).isEmpty();
+  private static HandleHeld reader(String call, long fencingToken, long from, long until) {
+    return sharedHolder(Integer.MAX_VALUE, call, fencingToken, from, until);
   }
 
   @Test
-  void anExclusiveHolderBesideOneThatSharesIsAViolation() {
-    assertThat(brokenRules(reader("x", 1, 0, 10), held("y", 2, 5, 20, "a")))
+  void readerMayOverlapWithReaderOrPermitHolder() {
+    assertThat(violatedRules(reader("x", 1, 0, 10), reader("y", 1, 5, 20))).isEmpty();
+    assertThat(violatedRules(reader("x", 1, 0, 10), sharedHolder(2, "y", 0, 5, 20))).isEmpty();
+  }
+
+  @Test
+  void writerOverlappingReaderViolatesExclusion() {
+    assertThat(violatedRules(reader("x", 1, 0, 10), held("y", 2, 5, 20, "a")))
         .containsExactly(Checker.EXCLUSION);
-    assertThat(brokenRules(held("x", 1, 0, 10, "a"), reader("y", 2, 5, 20)))
+    assertThat(violatedRules(held("x", 1, 0, 10, "a"), reader("y", 2, 5, 20)))
         .containsExactly(Checker.EXCLUSION);
   }
 
   @Test
-  void onePermitTooManyIsAViolation() {
-    HandleHeld first = sharing(2, "x", 0, 0, 30);
-    HandleHeld second = sharing(2, "y", 0, 5, 20);
-    assertThat(brokenRules(first, second, sharing(2, "z", 0, 20, 30))).isEmpty();
-    assertThat(brokenRules(first, second, sharing(2, "z", 0, 19, 30)))
-        .containsExactly(Checker.LIMIT);
-    assertThat(brokenRules(first, second, sharing(3, "z", 0, 19, 30))).isEmpty();
-    assertThat(brokenRules(first, second, reader("z", 0, 19, 30))).isEmpty();
+  void exceedingPermitsIsViolation() {
+    HandleHeld first = sharedHolder(2, "x", 0, 0, 30);
+    HandleHeld second = sharedHolder(2, "y", 0, 5, 20);
+    assertThat(violatedRules(first, second, sharedHolder(2, "z", 0, 20, 30))).isEmpty();
+    assertThat(violatedRules(first, second, sharedHolder(2, "z", 0, 19, 30)))
+        .containsExactly(Checker.PERMIT_LIMIT);
+    assertThat(violatedRules(first, second, sharedHolder(3, "z", 0, 19, 30))).isEmpty();
+    assertThat(violatedRules(first, second, reader("z", 0, 19, 30))).isEmpty();
   }
 
   @Test
-  void allThatShareAtOneTimeHaveOneFencingToken() {
-    assertThat(brokenRules(reader("x", 1, 0, 10), reader("y", 2, 5, 20)))
-        .containsExactly(Checker.TOKENS);
-    assertThat(brokenRules(reader("x", 1, 0, 10), reader("y", 2, 10, 20))).isEmpty();
-    assertThat(brokenRules(reader("x", 2, 0, 10), held("y", 2, 10, 20, "a")))
-        .containsExactly(Checker.TOKENS);
+  void fencingTokenIsSharedByConcurrentReadersButNotByNextWriter() {
+    assertThat(violatedRules(reader("x", 1, 0, 10), reader("y", 2, 5, 20)))
+        .containsExactly(Checker.FENCING_TOKENS);
+    assertThat(violatedRules(reader("x", 1, 0, 10), reader("y", 2, 10, 20))).isEmpty();
+    assertThat(violatedRules(reader("x", 2, 0, 10), held("y", 2, 10, 20, "a")))
+        .containsExactly(Checker.FENCING_TOKENS);
   }
 
   @Test
-  void aGrantWhoseAnswerCameLateMayBeTheOlderOne() {
+  void grantWithDelayedReplyMayHaveLowerFencingToken() {
     HandleHeld late =
         new HandleHeld(
             12, 1, "x", List.of("a"), 1, false, 1, 13, HandleHeld.NEVER, 13, 0, true, false);
-    assertThat(brokenRules(held("y", 2, 5, 11, "a"), late)).isEmpty();
+    assertThat(violatedRules(held("y", 2, 5, 11, "a"), late)).isEmpty();
   }
 
   @Test
-  void aFencingTokenIsComparedWithTheHighestOfAllBefore() {
+  void fencingTokenIsComparedWithHighestEarlierToken() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 held("x", 5, 0, 10, "a"), held("y", 2, 10, 20, "a"), held("z", 3, 20, 30, "a")))
-        .containsExactly(Checker.TOKENS, Checker.TOKENS);
+        .containsExactly(Checker.FENCING_TOKENS, Checker.FENCING_TOKENS);
   }
 
   @Test
-  void aLossThatIsNotifiedInTimeIsRight() {
-    assertThat(brokenRules(lost(10, 10 + LIMIT, 0, true))).isEmpty();
+  void timelyLossNotificationIsAllowed() {
+    assertThat(violatedRules(lost(10, 10 + NOTIFICATION_LIMIT, 0, true))).isEmpty();
   }
 
   @Test
-  void aLossThatIsNotifiedLateIsAViolation() {
-    assertThat(brokenRules(lost(10, 11 + LIMIT, 0, true))).containsExactly(Checker.NOTIFIED);
+  void lateLossNotificationIsViolation() {
+    assertThat(violatedRules(lost(10, 11 + NOTIFICATION_LIMIT, 0, true)))
+        .containsExactly(Checker.LOSS_NOTIFICATION);
   }
 
   @Test
-  void theTimeInWhichNoThreadRanDoesNotCount() {
+  void schedulingDelayDoesNotCountAgainstLossNotification() {
     long frozen = Duration.ofSeconds(1).toNanos();
-    assertThat(brokenRules(lost(10, 10 + LIMIT + frozen, frozen, true))).isEmpty();
+    assertThat(violatedRules(lost(10, 10 + NOTIFICATION_LIMIT + frozen, frozen, true))).isEmpty();
   }
 
   @Test
-  void aHolderThatPollsItsHandleNeedsNoNotification() {
-    assertThat(brokenRules(lost(10, 11 + LIMIT, 0, false))).isEmpty();
+  void pollingHolderNeedsNoLossNotification() {
+    assertThat(violatedRules(lost(10, 11 + NOTIFICATION_LIMIT, 0, false))).isEmpty();
   }
 
   @Test
-  void aHandleThatBecomesValidAgainIsAViolation() {
+  void handleBecomingValidAgainIsViolation() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 new HandleHeld(0, 0, "x", List.of("a"), 1, false, 1, 5, 3, 6, 0, true, true)))
         .containsExactly(Checker.STAYS_INVALID);
   }
 
   @Test
-  void oneOutcomeIsRight() {
-    assertThat(brokenRules(new CallBegan(0, "x", "any"), new CallEnded(1, "x", LOST))).isEmpty();
+  void singleOutcomeIsAllowed() {
+    assertThat(violatedRules(new CallBegan(0, "x", "any"), new CallEnded(1, "x", LOST))).isEmpty();
     assertThat(
-            brokenRules(new CallBegan(0, "x", "any"), new CallEnded(1, "x", CallEnded.CANCELLED)))
+            violatedRules(new CallBegan(0, "x", "any"), new CallEnded(1, "x", CallEnded.CANCELLED)))
         .isEmpty();
   }
 
   @Test
-  void aSignalThatWasUnderWayWhenItsCallerCancelledIsRight() {
+  void signalInFlightDuringCancellationIsAllowed() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 new CallBegan(0, "x", "any"),
                 new CallEnded(1, "x", CallEnded.CANCELLED),
                 new CallEnded(2, "x", CallEnded.VALUE)))
@@ -313,9 +338,9 @@ class CheckerTest {
   }
 
   @Test
-  void twoOutcomesAreAViolation() {
+  void secondOutcomeIsViolation() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 new CallBegan(0, "x", "any"),
                 new CallEnded(1, "x", CallEnded.VALUE),
                 new CallEnded(2, "x", LOST)))
@@ -323,46 +348,46 @@ class CheckerTest {
   }
 
   @Test
-  void noOutcomeIsAViolationOnlyWhenAllShouldHaveEnded() {
+  void missingOutcomeIsViolationOnlyInCompleteHistory() {
     History history = History.of(new CallBegan(0, "x", "any"));
-    assertThat(soFar(history)).isEmpty();
-    assertThat(finished(history, List.of()))
+    assertThat(checkPartial(history)).isEmpty();
+    assertThat(checkComplete(history, List.of()))
         .extracting(Violation::rule)
         .containsExactly(Checker.ONE_OUTCOME);
   }
 
   @Test
-  void aKeyThatIsLeftIsAViolation() {
-    assertThat(finished(History.of(), List.of("a")))
+  void leakedKeyIsViolation() {
+    assertThat(checkComplete(History.of(), List.of("a")))
         .extracting(Violation::rule)
-        .containsExactly(Checker.NOTHING_LEFT + ", was a");
+        .containsExactly(Checker.NO_LEAKED_KEYS + ", was a");
   }
 
   @Test
-  void anErrorOfAnotherLibraryIsAViolation() {
+  void errorOtherThanLockExceptionIsViolation() {
     assertThat(
-            brokenRules(
+            violatedRules(
                 new CallBegan(0, "x", "any"),
                 new CallEnded(1, "x", "java.util.concurrent.CancellationException")))
-        .containsExactly(Checker.OWN_ERRORS);
+        .containsExactly(Checker.ONLY_LOCK_ERRORS);
     assertThat(
-            brokenRules(
+            violatedRules(
                 new CallBegan(0, "x", "any"),
                 new CallEnded(1, "x", "io.monolock.store.StoreFailure")))
-        .containsExactly(Checker.OWN_ERRORS);
+        .containsExactly(Checker.ONLY_LOCK_ERRORS);
   }
 
   @Test
-  void lockAcrossSlotsMayHaveHadAKeySinceItsCallBegan() {
-    assertThat(brokenByPermitAfterTwoReaders("{a}1", "{b}1")).isEmpty();
-    assertThat(brokenByPermitAfterTwoReaders("{a}1", "{a}2")).containsExactly(Checker.LIMIT);
+  void lockAcrossSlotsMayHaveHeldKeySinceCallBegan() {
+    assertThat(rulesForPermitAfterTwoReaders("{a}1", "{b}1")).isEmpty();
+    assertThat(rulesForPermitAfterTwoReaders("{a}1", "{a}2")).containsExactly(Checker.PERMIT_LIMIT);
   }
 
-  private static List<String> brokenByPermitAfterTwoReaders(String key, String otherKey) {
+  private static List<String> rulesForPermitAfterTwoReaders(String key, String otherKey) {
     long never = HandleHeld.NEVER;
     int unlimited = Integer.MAX_VALUE;
     return rules(
-        soFar(
+        checkPartial(
             History.of(
                 new CallEvent.CallBegan(0, "z", "a permit"),
                 new HandleHeld(

@@ -10,17 +10,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A primary and its replica, which must have a grant before it counts, and two proxies for each
- * client. Both servers store each write, and roles change in order, so that nothing is lost. Faults
- * of servers run one at a time.
+ * A primary and a replica that must acknowledge each grant, with two proxies per client. Both
+ * servers persist every write and failovers are graceful, so no data is lost. Server faults run one
+ * at a time.
  */
-final class ReplicatedServer implements ChaosServers {
+final class ReplicaPairServers implements ChaosServers {
 
   private final ReplicaPair pair = ReplicaPair.start(RedisServer.builder().persistent());
   private final List<List<NamedProxy>> proxies = new ArrayList<>();
   private final ServerOperation operation = new ServerOperation();
 
-  ReplicatedServer(int clients) {
+  ReplicaPairServers(int clients) {
     for (int client = 1; client <= clients; client++) {
       proxies.add(
           List.of(
@@ -54,62 +54,63 @@ final class ReplicatedServer implements ChaosServers {
   }
 
   private void killPrimary(FaultInjector injector, int number, Duration time) {
-    operate(
+    startIfIdle(
         injector,
         "kill the primary, restart it",
         time,
         () -> {
           pair.primary().kill();
-          ServerOperation.pass(time);
+          ServerOperation.sleep(time);
           pair.primary().restart();
           pair.awaitInSync();
         });
   }
 
   private void pausePrimary(FaultInjector injector, int number, Duration time) {
-    operate(injector, "pause the primary", time, () -> pause(pair.primary(), time));
+    startIfIdle(injector, "pause the primary", time, () -> pause(pair.primary(), time));
   }
 
   private void pauseReplica(FaultInjector injector, int number, Duration time) {
-    operate(injector, "pause the replica", time, () -> pause(pair.replica(), time));
+    startIfIdle(injector, "pause the replica", time, () -> pause(pair.replica(), time));
   }
 
   private void pause(RedisServer server, Duration time) {
     server.pause();
-    ServerOperation.pass(time);
+    ServerOperation.sleep(time);
     server.resume();
     pair.awaitInSync();
   }
 
   private void cutReplication(FaultInjector injector, int number, Duration time) {
-    operate(
+    startIfIdle(
         injector,
         "cut the replication",
         time,
         () -> {
           pair.cutReplication();
-          ServerOperation.pass(time);
+          ServerOperation.sleep(time);
           pair.mendReplication();
         });
   }
 
   private void failOver(FaultInjector injector, int number, Duration time) {
-    if (!operation.isUnderWay()) {
-      injector.happens("fail over in order");
+    if (!operation.isRunning()) {
+      injector.report("graceful failover");
       operation.begin(injector, pair::failOver);
     }
   }
 
   private void flushScripts(FaultInjector injector, int number, Duration time) {
-    if (!operation.isUnderWay()) {
-      injector.happens("flush scripts");
+    if (!operation.isRunning()) {
+      injector.report("flush scripts");
       var unused = pair.primary().command("SCRIPT", "FLUSH");
     }
   }
 
-  private void operate(FaultInjector injector, String what, Duration time, Runnable steps) {
-    if (!operation.isUnderWay()) {
-      injector.begins(what, "", time);
+  private void startIfIdle(
+      FaultInjector injector, String description, Duration time, Runnable steps) {
+    if (!operation.isRunning()) {
+      injector.reportStart(description, "", time);
       operation.begin(injector, steps);
     }
   }

@@ -26,12 +26,12 @@ import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** One of the three masters of a cluster dies while callers contend for locks on all of them. */
-class MasterLossTest {
+/** Kills one of a cluster's three primaries while callers contend for locks on all of them. */
+class PrimaryLossTest {
 
   private static final List<String> KEYS =
       IntStream.range(0, 18).mapToObj(i -> "key:" + i).toList();
-  private static final int CALLERS_OF_EACH_KEY = 3;
+  private static final int CALLERS_PER_KEY = 3;
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofSeconds(5)).fenced(true).waitAtMost(Duration.ofMinutes(1));
   private static final Duration WINDOW = Duration.ofSeconds(1);
@@ -44,7 +44,7 @@ class MasterLossTest {
 
   @Test
   @Tag("thorough")
-  void allCallersEndNoLockIsGrantedTwiceAndTheThroughputIsBack() throws InterruptedException {
+  void clusterRecoversWithoutDoubleGrantsOrStuckCallers() throws InterruptedException {
     KEYS.forEach(key -> grants.put(key, new AtomicLong()));
     try (RedisCluster cluster = RedisCluster.start()) {
       List<RedisClusterClient> clients = List.of(client(cluster), client(cluster));
@@ -76,16 +76,18 @@ class MasterLossTest {
     return RedisClusterClient.create(cluster.uris().stream().map(RedisURI::create).toList());
   }
 
-  /** Completes when all callers have ended, each of them with the value of its body. */
+  /** Completes when all callers have ended. Every call must emit the value of its body. */
   private Mono<Void> callAll(List<ReactiveLocker> lockers) {
     List<Mono<Void>> callers = new ArrayList<>();
     for (ReactiveLocker locker : lockers) {
       for (String key : KEYS) {
-        for (int i = 0; i < CALLERS_OF_EACH_KEY; i++) {
+        for (int i = 0; i < CALLERS_PER_KEY; i++) {
           callers.add(
               locker
                   .withLock(List.of(key), OPTIONS, lock -> body(key, lock))
-                  .switchIfEmpty(Mono.error(() -> new AssertionError("a body must have a value")))
+                  .switchIfEmpty(
+                      Mono.error(
+                          () -> new AssertionError("withLock must emit the value of its body")))
                   .repeat(() -> !isOver)
                   .then());
         }
@@ -115,10 +117,12 @@ class MasterLossTest {
     }
   }
 
-  private void awaitThroughput(long least) throws InterruptedException {
+  private void awaitThroughput(long minimum) throws InterruptedException {
     long end = System.nanoTime() + TIMEOUT.toNanos();
-    for (long now = grantsIn(WINDOW); now < least; now = grantsIn(WINDOW)) {
-      assertThat(System.nanoTime()).as("%d grants, must be %d", now, least).isLessThan(end);
+    for (long now = grantsIn(WINDOW); now < minimum; now = grantsIn(WINDOW)) {
+      assertThat(System.nanoTime())
+          .as("%d grants, expected at least %d", now, minimum)
+          .isLessThan(end);
     }
   }
 

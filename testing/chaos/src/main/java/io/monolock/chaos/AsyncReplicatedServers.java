@@ -13,30 +13,30 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Masters with replicas, each behind a proxy. Servers keep their data when they are killed, so that
- * only a fail-over loses writes. Faults of servers that take long run one at a time.
+ * Primaries with replicas, each behind a proxy. Killed servers keep their data, so only a failover
+ * loses writes. Long-running server faults run one at a time.
  */
-abstract class ReplicatedServers implements ChaosServers {
+abstract class AsyncReplicatedServers implements ChaosServers {
 
   private final List<ServerNode> nodes;
   private final List<NamedProxy> proxies;
-  private final FailOvers failOvers;
+  private final FailoverMonitor failoverMonitor;
   private final ServerOperation operation = new ServerOperation();
 
   /**
-   * Observes servers.
+   * Starts monitoring the servers for failovers.
    *
-   * @param nodes all masters and replicas
-   * @param proxies the proxies of these and of other servers
-   * @param keysMastered the keys of which a node takes itself for the master
+   * @param nodes all primaries and replicas
+   * @param proxies the proxies of these nodes and of any other servers
+   * @param ownedKeys returns the keys for which a node considers itself the primary
    */
-  ReplicatedServers(
+  AsyncReplicatedServers(
       List<ServerNode> nodes,
       List<NamedProxy> proxies,
-      Function<ServerNode, Set<String>> keysMastered) {
+      Function<ServerNode, Set<String>> ownedKeys) {
     this.nodes = nodes;
     this.proxies = proxies;
-    this.failOvers = FailOvers.observe(nodes, keysMastered);
+    this.failoverMonitor = FailoverMonitor.start(nodes, ownedKeys);
   }
 
   /** The settings of each server. */
@@ -49,8 +49,8 @@ abstract class ReplicatedServers implements ChaosServers {
         .mapToObj(i -> new NamedProxy(nodes.get(i).proxy(), kind + " " + (i + 1)));
   }
 
-  /** The present masters. */
-  abstract List<ServerNode> masters();
+  /** Returns the current primaries. */
+  abstract List<ServerNode> primaries();
 
   abstract void awaitSettled();
 
@@ -58,40 +58,40 @@ abstract class ReplicatedServers implements ChaosServers {
   abstract void recover();
 
   final boolean isIdle() {
-    return !operation.isUnderWay();
+    return !operation.isRunning();
   }
 
-  /** Begins an operation; none must be under way. */
-  final void operate(FaultInjector injector, Runnable steps) {
+  /** Starts an operation. No other operation may be running. */
+  final void startOperation(FaultInjector injector, Runnable steps) {
     operation.begin(injector, steps);
   }
 
   final void restartAfter(Duration time, ServerNode killed) {
-    ServerOperation.pass(time);
+    ServerOperation.sleep(time);
     killed.server().restart();
     awaitSettled();
   }
 
   final void pauseFor(Duration time, ServerNode node) {
     node.server().pause();
-    ServerOperation.pass(time);
+    ServerOperation.sleep(time);
     node.server().resume();
     awaitSettled();
   }
 
-  /** Makes a node the master of keys in a way that loses nothing. */
-  final void changeInOrder(ServerNode node, Runnable change) {
-    failOvers.orderly(node, change);
+  /** Runs a change that makes a node the primary of keys without losing writes. */
+  final void changeGracefully(ServerNode node, Runnable change) {
+    failoverMonitor.runGracefully(node, change);
   }
 
   /** From now on, the current failover excuses no violation between newly requested locks. */
-  final void expectClientsOnNewMaster() {
-    failOvers.endNow();
+  final void expectClientsOnNewPrimary() {
+    failoverMonitor.endNow();
   }
 
   final void flushScripts(FaultInjector injector, int number, Duration time) {
     if (isIdle()) {
-      injector.happens("flush scripts");
+      injector.report("flush scripts");
       for (ServerNode node : nodes) {
         var unused = node.server().command("SCRIPT", "FLUSH");
       }
@@ -107,27 +107,27 @@ abstract class ReplicatedServers implements ChaosServers {
   public final void settle() {
     operation.await();
     recover();
-    failOvers.awaitEnd();
+    failoverMonitor.awaitEnd();
   }
 
   @Override
   public final List<String> keys() {
     try {
-      return masters().stream()
-          .flatMap(master -> KeyScanner.of(master.server()).matching("*").stream())
+      return primaries().stream()
+          .flatMap(primary -> KeyScanner.of(primary.server()).matching("*").stream())
           .toList();
     } catch (RedisException e) {
-      throw new IllegalStateException("All masters must answer", e);
+      throw new IllegalStateException("All primaries must be reachable", e);
     }
   }
 
   @Override
-  public final List<LossyFailOver> lossyFailOvers() {
-    return failOvers.lossy();
+  public final List<LossyFailover> lossyFailovers() {
+    return failoverMonitor.lossy();
   }
 
   @Override
   public void close() {
-    failOvers.close();
+    failoverMonitor.close();
   }
 }

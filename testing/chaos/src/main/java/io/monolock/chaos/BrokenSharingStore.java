@@ -20,39 +20,37 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/**
- * Wrong on purpose: a store whose keys have several holders or a queue, but not in the right way.
- */
-final class BrokenSharing implements InvocationHandler {
+/** A deliberately broken store that injects bugs into shared locks, semaphores and queues. */
+final class BrokenSharingStore implements InvocationHandler {
 
   private final LockStore store;
   private final Mono<RedisReactiveCommands<String, String>> commands;
-  private final Breakage breakage;
+  private final InjectedBug bug;
 
-  /** The store in a mode with several holders, null for the store itself. */
+  /** The store's view for a shared or fair mode, or null if this wraps the store itself. */
   private final @Nullable LockStore view;
 
-  private BrokenSharing(
+  private BrokenSharingStore(
       LockStore store,
       Mono<RedisReactiveCommands<String, String>> commands,
-      Breakage breakage,
+      InjectedBug bug,
       @Nullable LockStore view) {
     this.store = store;
     this.commands = commands;
-    this.breakage = breakage;
+    this.bug = bug;
     this.view = view;
   }
 
-  static LockStore of(ClientStore client, Breakage breakage) {
+  static LockStore of(ClientStore client, InjectedBug bug) {
     Mono<RedisReactiveCommands<String, String>> commands =
         Mono.fromCallable(() -> ((RedisClient) client.client()).connect().reactive())
             .retry()
             .subscribeOn(Schedulers.boundedElastic())
             .cache();
-    return proxy(new BrokenSharing(client.store(), commands, breakage, null));
+    return proxy(new BrokenSharingStore(client.store(), commands, bug, null));
   }
 
-  private static LockStore proxy(BrokenSharing broken) {
+  private static LockStore proxy(BrokenSharingStore broken) {
     return (LockStore)
         Proxy.newProxyInstance(
             LockStore.class.getClassLoader(), new Class<?>[] {LockStore.class}, broken);
@@ -66,72 +64,75 @@ final class BrokenSharing implements InvocationHandler {
     if (view == null) {
       return invoke(store, method, args);
     }
-    if (breakage == Breakage.DOOR && args != null && args[args.length - 1] instanceof Turn) {
+    if (bug == InjectedBug.DOOR && args != null && args[args.length - 1] instanceof Turn) {
       Class<?>[] types = Arrays.copyOf(method.getParameterTypes(), args.length - 1);
       return invoke(
           view,
           LockStore.class.getMethod(method.getName(), types),
           Arrays.copyOf(args, args.length - 1));
     }
-    if (breakage == Breakage.PLACE && method.getName().equals("leave")) {
-      return keepPlace((LockKeys) args[0]);
+    if (bug == InjectedBug.PLACE && method.getName().equals("leave")) {
+      return keepQueueEntry((LockKeys) args[0]);
     }
-    if (breakage == Breakage.MARK && args != null && args[0] instanceof LockKeys keys) {
-      args[0] = elsewhere(keys);
+    if (bug == InjectedBug.MARK && args != null && args[0] instanceof LockKeys keys) {
+      args[0] = redirected(keys);
     }
-    Object answer = invoke(view, method, args);
-    if (breakage != Breakage.EXPIRY) {
-      return answer;
+    Object result = invoke(view, method, args);
+    if (bug != InjectedBug.EXPIRY) {
+      return result;
     }
     return switch (method.getName()) {
-      case "acquire" -> expiring((Mono<?>) answer, (LockKeys) args[0], (Duration) args[3]);
-      case "release" -> stillExpiring((Mono<?>) answer, (LockKeys) args[0]);
-      default -> answer;
+      case "acquire" ->
+          overwriteTtlAfterGrant((Mono<?>) result, (LockKeys) args[0], (Duration) args[3]);
+      case "release" -> keepTtlAfterRelease((Mono<?>) result, (LockKeys) args[0]);
+      default -> result;
     };
   }
 
   private LockStore in(Mode mode) {
-    boolean breaksQueue = breakage == Breakage.DOOR || breakage == Breakage.PLACE;
+    boolean breaksQueue = bug == InjectedBug.DOOR || bug == InjectedBug.PLACE;
     if (mode.permits() == 1 && !(breaksQueue && mode.fair())) {
       return store.in(mode);
     }
-    boolean isCounted = mode.permits() < Mode.UNLIMITED;
-    int more = breakage == Breakage.LIMIT && isCounted ? 1 : 0;
-    LockStore shared = store.in(new Mode(mode.permits() + more, mode.fair()));
-    return proxy(new BrokenSharing(store, commands, breakage, shared));
+    boolean isSemaphore = mode.permits() < Mode.UNLIMITED;
+    int extraPermits = bug == InjectedBug.LIMIT && isSemaphore ? 1 : 0;
+    LockStore shared = store.in(new Mode(mode.permits() + extraPermits, mode.fair()));
+    return proxy(new BrokenSharingStore(store, commands, bug, shared));
   }
 
-  private Mono<Void> keepPlace(LockKeys keys) {
+  private Mono<Void> keepQueueEntry(LockKeys keys) {
     return commands.flatMap(
-        to ->
+        redis ->
             Flux.fromIterable(keys.asList())
-                .concatMap(key -> to.expire(key + ":queue", Duration.ofHours(1)))
+                .concatMap(key -> redis.expire(key + ":queue", Duration.ofHours(1)))
                 .then());
   }
 
-  private static LockKeys elsewhere(LockKeys keys) {
+  private static LockKeys redirected(LockKeys keys) {
     return LockKeys.of(
         keys.asList().stream().map(key -> key + ":elsewhere").collect(Collectors.toSet()));
   }
 
-  private Mono<?> expiring(Mono<?> grant, LockKeys keys, Duration ttl) {
+  private Mono<?> overwriteTtlAfterGrant(Mono<?> grant, LockKeys keys, Duration ttl) {
     return grant.delayUntil(
-        one ->
-            one instanceof Grant.Granted
+        reply ->
+            reply instanceof Grant.Granted
                 ? Flux.fromIterable(keys.asList()).concatMap(key -> expire(key, ttl.toMillis()))
                 : Mono.empty());
   }
 
-  /** A release does not mend it. */
-  private Mono<?> stillExpiring(Mono<?> release, LockKeys keys) {
+  /** Keeps the wrong TTL, which the release would otherwise correct. */
+  private Mono<?> keepTtlAfterRelease(Mono<?> release, LockKeys keys) {
     String key = keys.asList().get(0);
     return commands
-        .flatMap(to -> to.pttl(key))
-        .flatMap(left -> release.delayUntil(done -> left > 0 ? expire(key, left) : Mono.empty()));
+        .flatMap(redis -> redis.pttl(key))
+        .flatMap(
+            ttlMillis ->
+                release.delayUntil(done -> ttlMillis > 0 ? expire(key, ttlMillis) : Mono.empty()));
   }
 
   private Mono<Boolean> expire(String key, long millis) {
-    return commands.flatMap(to -> to.pexpire(key, millis));
+    return commands.flatMap(redis -> redis.pexpire(key, millis));
   }
 
   private static Object invoke(LockStore store, Method method, Object[] args) throws Throwable {
