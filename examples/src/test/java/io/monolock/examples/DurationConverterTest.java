@@ -25,20 +25,20 @@ class DurationConverterTest {
     "PT1.5S, 1500",
     "pt1m, 60000"
   })
-  void readsShortAndIsoForms(String text, long millis) {
+  void parsesShortAndIsoFormats(String text, long millis) {
     assertThat(converter.convert(text)).isEqualTo(Duration.ofMillis(millis));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "5", "ms", "-5ms", "5 ms", "1.5s", "9999999999s", "two seconds"})
-  void refusesWhatIsNoDuration(String text) {
+  void rejectsInvalidDuration(String text) {
     assertThatExceptionOfType(TypeConversionException.class)
         .isThrownBy(() -> converter.convert(text))
         .withMessage("'%s' is not a duration such as 500ms, 2s or PT0.5S", text);
   }
 
   @Test
-  void keepsTheLargestNumberThatItReads() {
+  void parsesLargestSupportedNumber() {
     assertThat(converter.convert("999999999m")).isEqualTo(Duration.ofMinutes(999_999_999));
   }
 }

@@ -11,7 +11,7 @@ class LedgerTest {
   private final Ledger ledger = new Ledger(3);
 
   @Test
-  void everySaleOfATakenSeatCounts() {
+  void countsEveryRepeatedSaleOfSeat() {
     ledger.sold(3);
     ledger.sold(2);
     ledger.sold(3);
@@ -32,7 +32,7 @@ class LedgerTest {
   }
 
   @Test
-  void countsSalesOfManyThreads() {
+  void countsConcurrentSales() {
     IntStream.range(0, 3_000).parallel().forEach(i -> ledger.sold(1 + i % 3));
 
     assertThat(ledger.seatsSold()).isEqualTo(3_000);
@@ -49,7 +49,7 @@ class LedgerTest {
   }
 
   @Test
-  void oneRepeatedFencingTokenIsNoIncrease() {
+  void repeatedFencingTokenIsNotIncreasing() {
     ledger.sold(3, 7);
     ledger.sold(2, 7);
     ledger.sold(1, 8);
@@ -58,7 +58,7 @@ class LedgerTest {
   }
 
   @Test
-  void oneFencingTokenThatFallsIsNoIncrease() {
+  void decreasingFencingTokenIsNotIncreasing() {
     ledger.sold(3, 7);
     ledger.sold(2, 6);
     ledger.sold(1, 8);
@@ -67,7 +67,7 @@ class LedgerTest {
   }
 
   @Test
-  void aSaleWithoutFencingTokenIsNoIncrease() {
+  void missingFencingTokenIsNotIncreasing() {
     ledger.sold(3, 7);
     ledger.sold(2);
 

@@ -24,7 +24,7 @@ class LockStatisticsTest {
   }
 
   @Test
-  void countsWaitsInMicroseconds() {
+  void reportsWaitPercentilesWithMicrosecondPrecision() {
     for (int i = 1; i <= 100; i++) {
       statistics.acquired(i, KEYS, Duration.ofNanos(i * 1_000L), 1);
     }

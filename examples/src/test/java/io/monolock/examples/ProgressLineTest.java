@@ -21,7 +21,7 @@ class ProgressLineTest {
   private final Sinks.Many<Integer> printed = Sinks.many().replay().all();
 
   @Test
-  void printsALineASecondAndOneAtTheEnd() {
+  void printsLineEverySecondAndOnCompletion() {
     long start = System.nanoTime();
 
     run(false, untilLine(1));
@@ -32,7 +32,7 @@ class ProgressLineTest {
   }
 
   @Test
-  void rewritesTheLineAndEndsIt() {
+  void rewritesLineInPlaceAndEndsWithNewline() {
     run(true, untilLine(2));
 
     assertThat(calls).hasValueGreaterThan(1);
@@ -44,7 +44,7 @@ class ProgressLineTest {
   }
 
   @Test
-  void leavesTheLineWhenTheWorkFails() {
+  void printsNewlineWhenWorkFails() {
     assertThatIllegalStateException()
         .isThrownBy(() -> run(true, Mono.error(new IllegalStateException("broken"))))
         .withMessage("broken");

@@ -8,16 +8,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What the command line prints without a Redis server. */
+/** Checks the command line's output in cases that need no running Redis server. */
 class QuickstartTest {
 
   @Test
   void helpShowsEveryOptionAndItsDefault() {
-    Screen screen = Screen.of("--help");
+    RunResult result = RunResult.of("--help");
 
-    assertThat(screen.exitCode()).isZero();
-    assertThat(screen.err()).isEmpty();
-    assertThat(screen.out())
+    assertThat(result.exitCode()).isZero();
+    assertThat(result.err()).isEmpty();
+    assertThat(result.out())
         .contains("--redis=URI", "--seats=N", "--instances=N", "--buyers=N", "--ttl=TIME")
         .contains("--hold=TIME", "default 500.", "default 4.", "default 32.", "default 2s.")
         .contains("Exit codes:")
@@ -36,12 +36,12 @@ class QuickstartTest {
         "--tickets=5     | Unknown option: '--tickets=5'",
         "rest            | Unmatched argument at index 0: 'rest'"
       })
-  void wrongOptionsAreOneLine(String option, String message) {
-    Screen screen = Screen.of(option);
+  void invalidOptionPrintsOneLineError(String option, String message) {
+    RunResult result = RunResult.of(option);
 
-    assertThat(screen.exitCode()).isEqualTo(2);
-    assertThat(screen.out()).isEmpty();
-    assertThat(screen.err().lines())
+    assertThat(result.exitCode()).isEqualTo(2);
+    assertThat(result.out()).isEmpty();
+    assertThat(result.err().lines())
         .singleElement()
         .asString()
         .startsWith(message)
@@ -50,25 +50,25 @@ class QuickstartTest {
 
   @Test
   void invalidUriDoesNotRevealItsPassword() {
-    Screen screen = Screen.of("--redis=http://user:secret@x");
+    RunResult result = RunResult.of("--redis=http://user:secret@x");
 
-    assertThat(screen.err()).contains("--redis").doesNotContain("secret");
+    assertThat(result.err()).contains("--redis").doesNotContain("secret");
   }
 
   @Test
-  void anUnreachableRedisIsOneLine() {
+  void unreachableRedisPrintsOneLineErrorWithoutPassword() {
     RedisServer stopped = RedisServer.start();
     stopped.close();
     String address = stopped.host() + ":" + stopped.port();
 
-    Screen screen = Screen.of("--redis=redis://user:secret@" + address);
+    RunResult result = RunResult.of("--redis=redis://user:secret@" + address);
 
-    assertThat(screen.exitCode()).isEqualTo(2);
-    assertThat(screen.err().lines())
+    assertThat(result.exitCode()).isEqualTo(2);
+    assertThat(result.err().lines())
         .singleElement()
         .asString()
         .startsWith("Cannot reach Redis at redis://")
         .endsWith("@" + address + ": Connection refused");
-    assertThat(screen.err() + screen.out()).doesNotContain("secret");
+    assertThat(result.err() + result.out()).doesNotContain("secret");
   }
 }

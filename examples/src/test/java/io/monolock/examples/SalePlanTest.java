@@ -13,7 +13,7 @@ class SalePlanTest {
   private static final Duration HOLD = Duration.ofMillis(1);
 
   @Test
-  void asksForAFencedLockWithItsTtl() {
+  void lockOptionsAreFencedAndUsePlanTtl() {
     SalePlan plan = new SalePlan(500, 4, 32, TTL, HOLD);
 
     assertThat(plan.lockOptions().ttl()).isEqualTo(TTL);
@@ -21,7 +21,7 @@ class SalePlanTest {
   }
 
   @Test
-  void waitsForEverySaleBeforeItsOwn() {
+  void waitLimitCoversAllEarlierSales() {
     SalePlan slow = new SalePlan(500, 4, 32, TTL, Duration.ofSeconds(1));
 
     assertThat(slow.lockOptions().waitAtMost()).isGreaterThan(Duration.ofSeconds(500));
@@ -29,7 +29,7 @@ class SalePlanTest {
   }
 
   @Test
-  void refusesNumbersThatMakeNoShow() {
+  void rejectsOutOfRangeCounts() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new SalePlan(0, 4, 32, TTL, HOLD))
         .withMessage("seats must be between 1 and 100000, was 0");
@@ -42,7 +42,7 @@ class SalePlanTest {
   }
 
   @Test
-  void refusesTimesThatMakeNoShow() {
+  void rejectsOutOfRangeDurations() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new SalePlan(500, 4, 32, Duration.ofMillis(9), HOLD))
         .withMessageStartingWith("ttl must be between");

@@ -14,7 +14,7 @@ class SalesReportTest {
   private final LockStatistics locks = new LockStatistics();
 
   @Test
-  void showsAllFigures() {
+  void showsAllStatistics() {
     for (int i = 0; i < 1_234; i++) {
       unguarded.sold(1);
     }
@@ -46,7 +46,7 @@ class SalesReportTest {
   }
 
   @Test
-  void saysWhenTheLockHasFailed() {
+  void reportsMutualExclusionFailure() {
     locked.sold(2, 11);
     locked.sold(2, 10);
 

@@ -29,20 +29,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplicationAotProcessor;
 
-/** The shop as it goes into a native image: with the code that Spring wrote instead of looking. */
+/** Runs the shop with Spring's AOT-generated code, as a native image does. */
 @Tag("thorough")
 class AotShopTest {
 
-  private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final Pattern OPEN = Pattern.compile("The shop is open at (\\S+)");
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
+  private static final Pattern STARTED_MESSAGE = Pattern.compile("The shop is open at (\\S+)");
 
   @TempDir private Path folder;
 
   @Test
-  void sellsUnderLocks() throws Exception {
+  void aotProcessedShopSellsSeatsAndRespectsLocks() throws Exception {
     try (RedisServer redis = RedisServer.start()) {
       String settings = "--spring.data.redis.url=" + redis.uri();
-      process(settings);
+      runAotProcessor(settings);
       compile();
 
       Process shop =
@@ -53,15 +53,15 @@ class AotShopTest {
               settings,
               "--server.port=0");
       try {
-        String address = address();
+        String address = awaitAddress();
         assertThat(log()).contains("Starting AOT-processed TicketShop");
         for (String boxOffice : List.of("annotated", "functional", "suspend")) {
-          assertThat(status(address + "/" + boxOffice + "/hamlet/ann")).isEqualTo(200);
+          assertThat(postAndGetStatus(address + "/" + boxOffice + "/hamlet/ann")).isEqualTo(200);
         }
         redis.command(
             "SET", "ticket-shop:lock:show:taken", "a-token-of-another-process", "PX", "60000");
         for (String boxOffice : List.of("annotated", "functional")) {
-          assertThat(status(address + "/" + boxOffice + "/taken/ann")).isEqualTo(423);
+          assertThat(postAndGetStatus(address + "/" + boxOffice + "/taken/ann")).isEqualTo(423);
         }
       } finally {
         shop.destroyForcibly().waitFor();
@@ -69,8 +69,8 @@ class AotShopTest {
     }
   }
 
-  /** As the goal process-aot of Spring Boot's plugin does. */
-  private void process(String settings) throws Exception {
+  /** Does the same as the {@code runAotProcessor-aot} goal of the Spring Boot plugin. */
+  private void runAotProcessor(String settings) throws Exception {
     Process processor =
         java(
             List.of(),
@@ -83,7 +83,7 @@ class AotShopTest {
             "io.monolock",
             "monolock-ticket-shop",
             settings);
-    assertThat(processor.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+    assertThat(processor.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     assertThat(processor.exitValue()).as(log()).isZero();
   }
 
@@ -121,18 +121,18 @@ class AotShopTest {
     }
   }
 
-  private String address() {
+  private String awaitAddress() {
     return await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(
             () -> {
-              Matcher open = OPEN.matcher(log());
+              Matcher open = STARTED_MESSAGE.matcher(log());
               return open.find() ? open.group(1) : "";
             },
             address -> !address.isEmpty());
   }
 
-  private static int status(String address) throws Exception {
+  private static int postAndGetStatus(String address) throws Exception {
     return HttpClient.newHttpClient()
         .send(
             HttpRequest.newBuilder(URI.create(address)).POST(BodyPublishers.noBody()).build(),

@@ -27,15 +27,15 @@ import org.springframework.http.ResponseEntity;
 import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Mono;
 
-/** The shop over real HTTP, with buyers of whom some hang up. */
+/** Tests the shop over real HTTP, with some buyers that disconnect early. */
 @SpringBootTest(
     webEnvironment = WebEnvironment.RANDOM_PORT,
     properties = {"monolock.wait-at-most=30s", "monolock.command-timeout=30s"})
 class TicketShopTest {
 
-  private static final Duration LIMIT = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final int BUYERS = 200;
-  private static final double HURRIED = 0.3;
+  private static final double DISCONNECT_RATIO = 0.3;
 
   @Autowired private RedisServer redis;
   @Autowired private Shop settings;
@@ -47,61 +47,63 @@ class TicketShopTest {
 
   private static Seats.Sales sales(WebClient shop, String show) {
     return Objects.requireNonNull(
-        shop.get().uri("/sales/" + show).retrieve().bodyToMono(Seats.Sales.class).block(LIMIT));
+        shop.get().uri("/sales/" + show).retrieve().bodyToMono(Seats.Sales.class).block(TIMEOUT));
   }
 
-  /** How many visits ended in which way. */
-  private static Map<Visit.End, Long> ends(List<Visit> visits) {
+  /** Counts the visits by outcome. */
+  private static Map<Visit.End, Long> countOutcomes(List<Visit> visits) {
     return visits.stream().collect(Collectors.groupingBy(Visit::end, Collectors.counting()));
   }
 
   private void awaitFree(String show) {
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> redis.commandAsLong("EXISTS", "ticket-shop:lock:show:" + show) == 0);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"annotated", "functional", "suspend"})
-  void buyersThatPartlyHangUpAreSoldNoSeatTwiceAndLeaveNoKey(String boxOffice) {
+  void disconnectingBuyersCauseNoDoubleSaleOrLeakedLock(String boxOffice) {
     String show = "crowded-" + boxOffice;
 
     List<Visit> visits =
         Objects.requireNonNull(
-            new Buyers(List.of(shop()), BUYERS, HURRIED).buy(boxOffice, show).block(LIMIT));
+            new Buyers(List.of(shop()), BUYERS, DISCONNECT_RATIO)
+                .buy(boxOffice, show)
+                .block(TIMEOUT));
 
     assertThat(visits).hasSize(BUYERS);
-    assertThat(ends(visits))
+    assertThat(countOutcomes(visits))
         .containsKeys(Visit.End.SERVED, Visit.End.LEFT)
         .doesNotContainKey(Visit.End.FAILED);
     awaitFree(show);
     Seats.Sales sales = sales(shop(), show);
-    long served = ends(visits).get(Visit.End.SERVED);
+    long served = countOutcomes(visits).get(Visit.End.SERVED);
     assertThat(sales.soldTwice()).isZero();
     assertThat(sales.sold()).isBetween(served, (long) settings.seats());
   }
 
   @Test
-  void withoutALockSeatsAreSoldTwice() {
-    new Buyers(List.of(shop()), BUYERS, 0).buy("unlocked", "crowded").block(LIMIT);
+  void seatsAreSoldTwiceWithoutLock() {
+    new Buyers(List.of(shop()), BUYERS, 0).buy("unlocked", "crowded").block(TIMEOUT);
 
     assertThat(sales(shop(), "crowded").soldTwice()).isPositive();
   }
 
   @Test
-  void aRefusedBuyerLearnsWhenToComeBack() {
-    try (ConfigurableApplicationContext impatient = anotherInstance("0s")) {
+  void refusedBuyerGets423WithRetryAfterAndNoLockDetails() {
+    try (ConfigurableApplicationContext nonWaiting = anotherInstance("0s")) {
       for (String boxOffice : List.of("annotated", "functional", "suspend")) {
         redis.command(
             "SET", "ticket-shop:lock:show:taken", "a-token-of-another-process", "PX", "600000");
 
-        ResponseEntity<String> answer = refused(client(impatient), boxOffice);
+        ResponseEntity<String> response = requestLockedShow(client(nonWaiting), boxOffice);
 
-        assertThat(answer.getStatusCode()).isEqualTo(HttpStatus.LOCKED);
-        assertThat(answer.getHeaders().getFirst(HttpHeaders.RETRY_AFTER))
+        assertThat(response.getStatusCode()).isEqualTo(HttpStatus.LOCKED);
+        assertThat(response.getHeaders().getFirst(HttpHeaders.RETRY_AFTER))
             .matches(
                 seconds -> Integer.parseInt(seconds) >= 540 && Integer.parseInt(seconds) <= 600);
-        assertThat(answer.getBody()).doesNotContain("show:taken", "a-token");
+        assertThat(response.getBody()).doesNotContain("show:taken", "a-token");
       }
     }
   }
@@ -120,40 +122,42 @@ class TicketShopTest {
         "http://localhost:" + instance.getEnvironment().getProperty("local.server.port"));
   }
 
-  private ResponseEntity<String> refused(WebClient shop, String boxOffice) {
+  private ResponseEntity<String> requestLockedShow(WebClient shop, String boxOffice) {
     return Objects.requireNonNull(
         shop.post()
             .uri("/" + boxOffice + "/taken/ann")
             .retrieve()
-            .onStatus(status -> true, answer -> Mono.empty())
+            .onStatus(status -> true, response -> Mono.empty())
             .toEntity(String.class)
-            .block(LIMIT));
+            .block(TIMEOUT));
   }
 
   @Test
   @Tag("thorough")
-  void twoInstancesSellTheSameSeatsOnce() {
+  void twoInstancesSellNoSeatTwice() {
     try (ConfigurableApplicationContext other = anotherInstance("500ms")) {
-      WebClient there = client(other);
+      WebClient otherShop = client(other);
 
       List<Visit> visits =
           Objects.requireNonNull(
-              new Buyers(List.of(shop(), there), BUYERS, HURRIED)
+              new Buyers(List.of(shop(), otherShop), BUYERS, DISCONNECT_RATIO)
                   .buy("annotated", "shared")
-                  .block(LIMIT));
+                  .block(TIMEOUT));
 
-      assertThat(ends(visits)).containsKey(Visit.End.SERVED).doesNotContainKey(Visit.End.FAILED);
+      assertThat(countOutcomes(visits))
+          .containsKey(Visit.End.SERVED)
+          .doesNotContainKey(Visit.End.FAILED);
       awaitFree("shared");
-      assertThat(sales(there, "shared").soldTwice()).isZero();
+      assertThat(sales(otherShop, "shared").soldTwice()).isZero();
     }
   }
 
   @Test
-  void rushShowsHowEachBoxOfficeFared() {
+  void rushPrintsOneRowPerBoxOffice() {
     List<String> lines = new ArrayList<>();
 
     Boolean soldTwice =
-        new Rush(shop(), new Buyers(List.of(shop()), 20, 0), lines::add).run().block(LIMIT);
+        new Rush(shop(), new Buyers(List.of(shop()), 20, 0), lines::add).run().block(TIMEOUT);
 
     assertThat(soldTwice).isFalse();
     assertThat(lines).hasSize(5);

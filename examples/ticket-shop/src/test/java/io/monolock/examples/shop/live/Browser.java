@@ -42,10 +42,11 @@ final class Browser implements AutoCloseable {
     this.session = address + "/" + send(address, chromium()).get("sessionId").asString();
   }
 
-  /** Starts one; without a driver on the path, or in CI without root rights, skips the test. */
+  /** Starts a browser, or skips the test if chromedriver is not on the path. */
   static Browser start() throws IOException {
     Optional<Path> driver = onPath("chromedriver");
-    assumeTrue(driver.isPresent(), "skipped: there is no chromedriver (Debian: chromium-driver)");
+    assumeTrue(
+        driver.isPresent(), "skipped: chromedriver is not installed (Debian: chromium-driver)");
     Process process =
         new ProcessBuilder(driver.get().toString(), "--port=0").redirectErrorStream(true).start();
     try {
@@ -70,7 +71,7 @@ final class Browser implements AutoCloseable {
         return started.group(1);
       }
     }
-    throw new IOException("chromedriver has ended");
+    throw new IOException("chromedriver exited before it reported its port");
   }
 
   private static Map<String, ?> chromium() {
@@ -78,7 +79,7 @@ final class Browser implements AutoCloseable {
     Collections.addAll(
         arguments, "--headless", "--disable-dev-shm-usage", "--window-size=1200,900");
     if (System.getProperty("user.name").equals("root")) {
-      arguments.add("--no-sandbox"); // with it, it does not start
+      arguments.add("--no-sandbox"); // the sandbox does not start as root
     }
     return Map.of(
         "capabilities",
@@ -89,13 +90,13 @@ final class Browser implements AutoCloseable {
     send(session + "/url", Map.of("url", address));
   }
 
-  /** The value of an expression in the page. */
-  JsonNode see(String expression) throws IOException {
+  /** Evaluates a JavaScript expression in the page. */
+  JsonNode evaluate(String expression) throws IOException {
     return send(
         session + "/execute/sync", Map.of("script", "return " + expression, "args", List.of()));
   }
 
-  /** Sends a click, as that of a mouse, to the element. */
+  /** Clicks the element with a simulated mouse. */
   void click(String selector) throws IOException {
     JsonNode element =
         send(session + "/element", Map.of("using", "css selector", "value", selector));
@@ -103,7 +104,7 @@ final class Browser implements AutoCloseable {
     send(session + "/element/" + id + "/click", Map.of());
   }
 
-  /** Types a key, as the keyboard does, wherever the focus is. */
+  /** Presses a key in the focused element. */
   void type(String key) throws IOException {
     List<?> strokes =
         List.of(Map.of("type", "keyDown", "value", key), Map.of("type", "keyUp", "value", key));
@@ -112,8 +113,8 @@ final class Browser implements AutoCloseable {
         Map.of("actions", List.of(Map.of("type", "key", "id", "keyboard", "actions", strokes))));
   }
 
-  /** A picture of the element, as PNG. */
-  byte[] picture(String selector) throws IOException {
+  /** Takes a PNG screenshot of the element. */
+  byte[] screenshot(String selector) throws IOException {
     JsonNode element =
         send(session + "/element", Map.of("using", "css selector", "value", selector));
     String id = element.values().iterator().next().asString();
@@ -124,23 +125,23 @@ final class Browser implements AutoCloseable {
   private JsonNode send(String address, Map<String, ?> body) throws IOException {
     HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(address));
     try {
-      HttpResponse<String> answer =
+      HttpResponse<String> response =
           http.send(
               (body == null
                       ? request.GET()
                       : request.POST(BodyPublishers.ofString(JSON.writeValueAsString(body))))
                   .build(),
               BodyHandlers.ofString());
-      if (answer.statusCode() != 200) {
-        throw new IOException(address + ": " + answer.body());
+      if (response.statusCode() != 200) {
+        throw new IOException(address + ": " + response.body());
       }
-      return JSON.readTree(answer.body()).get("value");
+      return JSON.readTree(response.body()).get("value");
     } catch (InterruptedException e) {
       throw new IOException(e);
     }
   }
 
-  /** Ends the browser, too, which would outlive its driver. */
+  /** Also quits the browser, which would otherwise outlive its driver. */
   @Override
   public void close() throws IOException {
     try {

@@ -15,12 +15,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/** The page of three shops, each a process, in a real browser. */
+/** Tests the live page of three shop processes in a real browser. */
 @Tag("thorough")
 class LivePageTest {
 
-  private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Path PICTURE = Path.of("../../docs/ticket-shop.png");
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final Path SCREENSHOT = Path.of("../../docs/ticket-shop.png");
 
   private static ThreeShops shops;
   private static Browser browser;
@@ -31,7 +31,7 @@ class LivePageTest {
     shops = ThreeShops.open(0, List.of());
     // No retry: the page must respond as soon as the shops are reported ready.
     browser.open(shops.address());
-    see("the first state", () -> count(".shop:not(.away)") == 3 && count(".show") == 3);
+    waitFor("the first state", () -> count(".shop:not(.away)") == 3 && count(".show") == 3);
   }
 
   @AfterAll
@@ -45,23 +45,23 @@ class LivePageTest {
   }
 
   private static int count(String selector) throws IOException {
-    return browser.see("document.querySelectorAll('" + selector + "').length").asInt();
+    return browser.evaluate("document.querySelectorAll('" + selector + "').length").asInt();
   }
 
   private static String text(String selector) throws IOException {
-    return browser.see("document.querySelector('" + selector + "').textContent").asString();
+    return browser.evaluate("document.querySelector('" + selector + "').textContent").asString();
   }
 
   private static int number(String selector) throws IOException {
     return Integer.parseInt(text(selector));
   }
 
-  private static int tickets(String mode, String which) throws IOException {
-    return number("[data-mode=" + mode + "] ." + which);
+  private static int tickets(String mode, String cssClass) throws IOException {
+    return number("[data-mode=" + mode + "] ." + cssClass);
   }
 
-  private static void see(String what, Condition condition) {
-    await(what).atMost(LIMIT).until(condition::holds);
+  private static void waitFor(String description, Condition condition) {
+    await(description).atMost(TIMEOUT).until(condition::holds);
   }
 
   private interface Condition {
@@ -69,37 +69,39 @@ class LivePageTest {
   }
 
   private static void switchTo(boolean locked) throws IOException {
-    see("an enabled switch", () -> count("#locking:enabled") == 1);
-    if (browser.see("document.querySelector('#locking').ariaChecked === 'true'").asBoolean()
+    waitFor("an enabled switch", () -> count("#locking:enabled") == 1);
+    if (browser.evaluate("document.querySelector('#locking').ariaChecked === 'true'").asBoolean()
         != locked) {
       browser.click("#locking");
     }
-    see("the switch", () -> count("#locking[aria-checked=" + locked + "]") == 1);
+    waitFor("the switch", () -> count("#locking[aria-checked=" + locked + "]") == 1);
   }
 
   @Test
-  void showsAllShopsWhoHasEachLockAndWhoWaitsForHowLong() throws IOException {
+  void showsShopsLockHoldersAndWaitTimes() throws IOException {
     switchTo(true);
 
-    see("three shops", () -> count(".shop:not(.away)") == 3);
+    waitFor("three shops", () -> count(".shop:not(.away)") == 3);
     for (String shop : List.of("A", "B", "C")) {
-      see("a seat of shop " + shop, () -> count(".seats [data-shop=" + shop + "]") > 0);
+      waitFor("a seat of shop " + shop, () -> count(".seats [data-shop=" + shop + "]") > 0);
     }
-    see("a holder", () -> text(".lock").matches("[ABC] holds the lock, \\d waiting"));
-    see("its buyer", () -> text(".buyers .served").matches("[ABC] \\d+\\.\\d s"));
-    see("who waits", () -> text(".buyers [data-shop]:not(.served)").matches("[ABC] \\d+\\.\\d s"));
-    see("no problem", () -> text("#problem").isEmpty());
+    waitFor("a holder", () -> text(".lock").matches("[ABC] holds the lock, \\d waiting"));
+    waitFor("the buyer being served", () -> text(".buyers .served").matches("[ABC] \\d+\\.\\d s"));
+    waitFor(
+        "a waiting buyer",
+        () -> text(".buyers [data-shop]:not(.served)").matches("[ABC] \\d+\\.\\d s"));
+    waitFor("no problem", () -> text("#problem").isEmpty());
   }
 
   @Test
-  void showsAllShopsThatShareALock() throws IOException {
+  void showsAllShopsThatShareLock() throws IOException {
     switchTo(true);
 
-    see(
+    waitFor(
         "several shops, and their buyers",
         () ->
             browser
-                .see(
+                .evaluate(
                     """
                     [...document.querySelectorAll('.show')].some(show =>
                         /[ABC], [ABC].* share the lock, \\d waiting/.test(show.textContent)
@@ -112,73 +114,74 @@ class LivePageTest {
     switchTo(true);
     int before = tickets("locked", "sold");
 
-    see("hundreds of sales", () -> tickets("locked", "sold") > before + 300);
+    waitFor("hundreds of sales", () -> tickets("locked", "sold") > before + 300);
 
     assertThat(tickets("locked", "twice")).isZero();
     assertThat(count(".seats .twice")).isZero();
   }
 
   @Test
-  void withoutTheLockSeatsAreSoldTwiceUntilItIsOnAgain() throws IOException {
+  void seatsAreSoldTwiceOnlyWhileLockingIsOff() throws IOException {
     switchTo(true);
 
-    browser.see("document.querySelector('#locking').focus()");
+    browser.evaluate("document.querySelector('#locking').focus()");
     browser.type(" ");
 
-    see("off", () -> count("#locking[aria-checked=false]") == 1);
-    see("seats that were sold twice", () -> count(".seats .twice") > 5);
-    see("as many in all", () -> tickets("unlocked", "twice") > 5);
+    waitFor("locking switched off", () -> count("#locking[aria-checked=false]") == 1);
+    waitFor("seats that were sold twice", () -> count(".seats .twice") > 5);
+    waitFor("double sales in the totals", () -> tickets("unlocked", "twice") > 5);
     switchTo(true);
-    see("new seats", () -> count(".seats .twice") == 0 && count(".seats [data-shop]") > 5);
+    waitFor("new seats", () -> count(".seats .twice") == 0 && count(".seats [data-shop]") > 5);
     assertThat(tickets("locked", "twice")).isZero();
   }
 
-  /** Even the one that the page came from. */
+  /** Crashes the shop that served the page. */
   @Test
-  void aShopThatCrashesIsAwayAndComesBack() throws IOException {
+  void crashedShopIsShownOfflineAndRecovers() throws IOException {
     switchTo(true);
-    see("three shops", () -> count(".shop:not(.away)") == 3);
+    waitFor("three shops", () -> count(".shop:not(.away)") == 3);
 
     browser.click(".shop[data-shop=A] .crash");
 
-    see("it is away", () -> count(".shop.away[data-shop=A]") == 1);
-    see("that is told", () -> text("#problem").contains("Shop A: offline"));
+    waitFor("shop A offline", () -> count(".shop.away[data-shop=A]") == 1);
+    waitFor("the offline message", () -> text("#problem").contains("Shop A: offline"));
     int before = tickets("locked", "sold");
-    see("the others sell", () -> tickets("locked", "sold") > before + 30);
-    see("it is back", () -> count(".shop:not(.away)") == 3);
-    see("no problem", () -> text("#problem").isEmpty());
+    waitFor("sales by the other shops", () -> tickets("locked", "sold") > before + 30);
+    waitFor("shop A online again", () -> count(".shop:not(.away)") == 3);
+    waitFor("no problem", () -> text("#problem").isEmpty());
     assertThat(tickets("locked", "twice")).isZero();
   }
 
   @Test
-  void aRedisThatDoesNotAnswerIsTold() {
+  void unresponsiveRedisIsReportedUntilItResumes() {
     shops.redis().pause();
 
-    see("the problem", () -> text("#problem").contains("Redis is not responding"));
+    waitFor("the problem", () -> text("#problem").contains("Redis is not responding"));
     shops.redis().resume();
-    see("no problem", () -> text("#problem").isEmpty());
+    waitFor("no problem", () -> text("#problem").isEmpty());
   }
 
   @Test
-  void nothingJumps() throws IOException {
-    browser.see(
+  void togglingLockingCausesNoLayoutShift() throws IOException {
+    browser.evaluate(
         """
         (window.shifts = [], new PerformanceObserver(list => window.shifts.push(...list.getEntries()
             .map(entry => entry.value))).observe({ type: 'layout-shift' }))""");
     switchTo(false);
-    see("seats that were sold twice", () -> count(".seats .twice") > 5);
+    waitFor("seats that were sold twice", () -> count(".seats .twice") > 5);
     switchTo(true);
-    see("new seats", () -> count(".seats .twice") == 0 && count(".seats [data-shop]") > 5);
+    waitFor("new seats", () -> count(".seats .twice") == 0 && count(".seats [data-shop]") > 5);
 
-    assertThat(browser.see("window.shifts.reduce((a, b) => a + b, 0)").asDouble()).isLessThan(0.01);
+    assertThat(browser.evaluate("window.shifts.reduce((a, b) => a + b, 0)").asDouble())
+        .isLessThan(0.01);
   }
 
-  /** The picture of the README. */
+  /** Regenerates the screenshot in the README. */
   @Test
   @EnabledIfSystemProperty(named = "monolock.picture", matches = "true")
-  void picture() throws IOException {
+  void writesReadmeScreenshot() throws IOException {
     switchTo(false);
-    see("seats that were sold twice", () -> count(".seats .twice") > 30);
+    waitFor("seats that were sold twice", () -> count(".seats .twice") > 30);
     switchTo(true);
     // Stops redrawing at a busy moment, which would otherwise pass before the screenshot.
     String freezeIfBusy =
@@ -187,9 +190,9 @@ class LivePageTest {
           && document.querySelectorAll('.lock[data-shop]').length === 3
           && document.querySelector('#problem').textContent === ''
           && !!(window.requestAnimationFrame = () => {})""";
-    see("three busy shows", () -> browser.see(freezeIfBusy).asBoolean());
-    see("no animation", () -> browser.see("document.getAnimations().length").asInt() == 0);
+    waitFor("three busy shows", () -> browser.evaluate(freezeIfBusy).asBoolean());
+    waitFor("no animation", () -> browser.evaluate("document.getAnimations().length").asInt() == 0);
 
-    Files.write(PICTURE, browser.picture("body"));
+    Files.write(SCREENSHOT, browser.screenshot("body"));
   }
 }

@@ -16,7 +16,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import reactor.core.publisher.BaseSubscriber;
 
-/** What viewers are told, without a browser. */
+/** Tests the states that are sent to viewers, without a browser. */
 @Tag("thorough")
 @SpringBootTest(
     properties = {
@@ -28,15 +28,15 @@ import reactor.core.publisher.BaseSubscriber;
     })
 class LiveStatesTest {
 
-  private static final Duration LIMIT = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   @Autowired private LiveStates states;
   @Autowired private House house;
 
-  /** A viewer that takes only what the test asks for. */
+  /** A viewer whose demand the test controls. */
   private static final class Viewer extends BaseSubscriber<LiveState> {
 
-    final List<LiveState> seen = new CopyOnWriteArrayList<>();
+    final List<LiveState> received = new CopyOnWriteArrayList<>();
     private final long demand;
 
     Viewer(long demand) {
@@ -50,28 +50,28 @@ class LiveStatesTest {
 
     @Override
     protected void hookOnNext(LiveState state) {
-      seen.add(state);
+      received.add(state);
     }
   }
 
   @Test
-  void aSlowViewerGetsTheLatestStateNext() {
+  void slowViewerSkipsToLatestState() {
     Viewer slow = states.latest().subscribeWith(new Viewer(1));
     Viewer fast = states.latest().subscribeWith(new Viewer(Long.MAX_VALUE));
-    await().atMost(LIMIT).until(() -> fast.seen.size() > 10);
+    await().atMost(TIMEOUT).until(() -> fast.received.size() > 10);
 
-    LiveState latest = fast.seen.get(fast.seen.size() - 1);
+    LiveState latest = fast.received.get(fast.received.size() - 1);
     slow.request(1);
 
-    await().atMost(LIMIT).until(() -> slow.seen.size() == 2);
-    assertThat(slow.seen.get(1).at()).isGreaterThanOrEqualTo(latest.at());
+    await().atMost(TIMEOUT).until(() -> slow.received.size() == 2);
+    assertThat(slow.received.get(1).at()).isGreaterThanOrEqualTo(latest.at());
     slow.cancel();
     fast.cancel();
   }
 
   @Test
-  void tellsWhoHasTheLockWhoWaitsAndWhatWasSold() {
-    house.begin(true).block(LIMIT);
+  void stateShowsHolderWaitersAndSoldSeats() {
+    house.begin(true).block(TIMEOUT);
 
     LiveState state =
         states
@@ -79,7 +79,7 @@ class LiveStatesTest {
             .filter(now -> now.theatre() != null && now.theatre().shows().get(0).holder() != null)
             .filter(now -> now.buyers().stream().anyMatch(buyer -> !buyer.served()))
             .filter(now -> now.theatre().shows().get(0).seats().contains("A"))
-            .blockFirst(LIMIT);
+            .blockFirst(TIMEOUT);
 
     Theatre theatre = Objects.requireNonNull(state.theatre());
     assertThat(theatre.shows().get(0).holder().name()).isEqualTo("A");
@@ -88,13 +88,13 @@ class LiveStatesTest {
   }
 
   @Test
-  void aSwitchBeginsANewEvening() {
-    Evening before = house.begin(true).block(LIMIT);
+  void togglingLockingStartsNewEvening() {
+    Evening before = house.begin(true).block(TIMEOUT);
 
-    Evening unlocked = house.begin(false).block(LIMIT);
+    Evening unlocked = house.begin(false).block(TIMEOUT);
 
     assertThat(unlocked).isEqualTo(new Evening(before.number() + 1, false));
-    assertThat(house.begin(false).block(LIMIT)).isEqualTo(unlocked);
+    assertThat(house.begin(false).block(TIMEOUT)).isEqualTo(unlocked);
     assertThat(Evening.parse(unlocked.asText())).isEqualTo(unlocked);
   }
 }

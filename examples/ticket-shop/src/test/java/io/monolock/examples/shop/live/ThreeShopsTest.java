@@ -21,7 +21,7 @@ class ThreeShopsTest {
   }
 
   @Test
-  void aPortThatIsTakenSaysHowToGiveAnotherOne() throws IOException {
+  void portInUseErrorExplainsHowToChooseAnother() throws IOException {
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       assertThatThrownBy(() -> ThreeShops.open(other.getLocalPort(), List.of()))
           .hasMessageContainingAll(String.valueOf(other.getLocalPort()), "-Dexec.args=");

@@ -4,10 +4,10 @@ package io.monolock.examples;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 
-/** What a run of the program has left behind. */
-record Screen(int exitCode, String out, String err) {
+/** The exit code and output of one run of the quickstart. */
+record RunResult(int exitCode, String out, String err) {
 
-  static Screen of(String... args) {
+  static RunResult of(String... args) {
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
     int exitCode =
@@ -15,6 +15,6 @@ record Screen(int exitCode, String out, String err) {
             .setOut(new PrintWriter(out))
             .setErr(new PrintWriter(err))
             .execute(args);
-    return new Screen(exitCode, out.toString(), err.toString());
+    return new RunResult(exitCode, out.toString(), err.toString());
   }
 }
