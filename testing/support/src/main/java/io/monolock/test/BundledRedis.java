@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The servers that come as Maven artifacts, each for some platforms. */
+/** The Redis binaries that are available as Maven artifacts, with their builds per platform. */
 enum BundledRedis {
   V7_0("7.0", "7.0.15", "7.0.15", "7.0.15"),
   V6_2("6.2", "6.2.6-v5", "6.2.7", "6.2.6-v5");
@@ -31,7 +31,7 @@ enum BundledRedis {
     this.forDarwin = forDarwin;
   }
 
-  /** The server of a version such as {@code 6.2}. */
+  /** Returns the bundled server for a version such as {@code 6.2}. */
   static BundledRedis of(String version) {
     return Arrays.stream(values())
         .filter(each -> each.version.equals(version))
@@ -46,7 +46,7 @@ enum BundledRedis {
     return Arrays.stream(values()).map(each -> each.version).collect(Collectors.joining(", "));
   }
 
-  /** The name of the binary on the class path, empty if none fits the platform. */
+  /** Returns the class path resource of the binary, or empty if the platform has none. */
   Optional<String> resource(String os, String arch) {
     String system = os.toLowerCase(Locale.ROOT);
     String kernel = system.startsWith("mac") ? "darwin" : system;
@@ -69,7 +69,7 @@ enum BundledRedis {
     return Optional.of("/redis-server-" + build + "-" + platform);
   }
 
-  /** Copies a binary to where it can be started; deleted when this JVM ends. */
+  /** Copies a binary to an executable temporary file, which is deleted when this JVM exits. */
   static Path extract(String resource) throws IOException {
     try (@Nullable InputStream bytes = BundledRedis.class.getResourceAsStream(resource)) {
       if (bytes == null) {

@@ -10,9 +10,9 @@ public final class BusyScript implements AutoCloseable {
   static final Duration ENDLESS = Duration.ofDays(1);
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
-  // the old name, which servers of all versions accept
+  // the old name of busy-reply-threshold, which all versions accept
   private static final String THRESHOLD = "lua-time-limit";
-  // reads the clock rarely, as each read is a command that MONITOR shows
+  // reads the clock rarely, because each read is a command that MONITOR shows
   private static final String SCRIPT =
       """
       local function now()

@@ -10,7 +10,7 @@ import java.util.List;
 /** Captures this JVM's standard error stream until closed. */
 public final class CapturedLog implements AutoCloseable {
 
-  private final PrintStream before = System.err;
+  private final PrintStream originalErr = System.err;
   private final ByteArrayOutputStream written = new ByteArrayOutputStream();
 
   /** Starts capturing. */
@@ -34,6 +34,6 @@ public final class CapturedLog implements AutoCloseable {
 
   @Override
   public void close() {
-    System.setErr(before);
+    System.setErr(originalErr);
   }
 }

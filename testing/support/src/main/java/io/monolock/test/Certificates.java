@@ -126,7 +126,7 @@ public final class Certificates {
     return key(SERVER);
   }
 
-  /** Connects as the client to servers that the authority knows. */
+  /** Returns sockets that present the client certificate and trust this CA. */
   SocketFactory sockets() {
     try {
       KeyStore trusted = KeyStore.getInstance("PKCS12");
@@ -135,13 +135,13 @@ public final class Certificates {
       TrustManagerFactory trust =
           TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
       trust.init(trusted);
-      KeyStore own = KeyStore.getInstance("PKCS12");
-      own.load(null, null);
-      own.setKeyEntry(
+      KeyStore identity = KeyStore.getInstance("PKCS12");
+      identity.load(null, null);
+      identity.setKeyEntry(
           CLIENT, store.getKey(CLIENT, PASSWORD), PASSWORD, store.getCertificateChain(CLIENT));
       KeyManagerFactory keys =
           KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-      keys.init(own, PASSWORD);
+      keys.init(identity, PASSWORD);
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
       return context.getSocketFactory();
@@ -158,16 +158,17 @@ public final class Certificates {
     return folder.resolve(name + ".key");
   }
 
-  private static void generate(Path file, String name, String... more) throws IOException {
+  private static void generate(Path file, String name, String... extraArguments)
+      throws IOException {
     Path keytool = Path.of(System.getProperty("java.home"), "bin", "keytool");
     String password = String.valueOf(PASSWORD);
-    List<String> words = new ArrayList<>();
-    words.addAll(List.of(keytool.toString(), "-genkeypair", "-keystore", file.toString()));
-    words.addAll(List.of("-storetype", "PKCS12", "-storepass", password, "-keypass", password));
-    words.addAll(List.of("-alias", name, "-dname", "CN=" + name, "-validity", "3650"));
-    words.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
-    words.addAll(List.of(more));
-    Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
+    List<String> command = new ArrayList<>();
+    command.addAll(List.of(keytool.toString(), "-genkeypair", "-keystore", file.toString()));
+    command.addAll(List.of("-storetype", "PKCS12", "-storepass", password, "-keypass", password));
+    command.addAll(List.of("-alias", name, "-dname", "CN=" + name, "-validity", "3650"));
+    command.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
+    command.addAll(List.of(extraArguments));
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     if (process.onExit().join().exitValue() != 0) {

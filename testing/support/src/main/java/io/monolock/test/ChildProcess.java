@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** A process that is killed at the latest when this JVM ends. */
+/** A process that is killed when this JVM exits, if it is still running. */
 final class ChildProcess {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
@@ -27,7 +27,7 @@ final class ChildProcess {
     this.process = process;
   }
 
-  /** Runs the command in the folder and appends what it prints to the log. */
+  /** Runs the command in the folder and appends its output to the log. */
   static ChildProcess start(List<String> command, Path folder, Path log) {
     return start(
         new ProcessBuilder(command)
@@ -48,17 +48,17 @@ final class ChildProcess {
     }
   }
 
-  /** What the process reads. */
+  /** Returns the standard input of the process. */
   Writer input() {
     return process.outputWriter(StandardCharsets.UTF_8);
   }
 
-  /** What the process prints. */
+  /** Returns the standard output of the process. */
   BufferedReader output() {
     return process.inputReader(StandardCharsets.UTF_8);
   }
 
-  /** The exit status of the process; fails while it runs. */
+  /** Returns the exit code; throws if the process is still running. */
   int exitValue() {
     return process.exitValue();
   }
@@ -75,7 +75,7 @@ final class ChildProcess {
     return paused && isAlive();
   }
 
-  /** Asks the process to end in an orderly way; kills it if it does not. */
+  /** Terminates the process gracefully, and kills it if it does not exit in time. */
   void stop() {
     resume();
     process.destroy();
@@ -84,12 +84,12 @@ final class ChildProcess {
     }
   }
 
-  /** Asks the process to end in an orderly way; what it still prints can be read. */
+  /** Sends {@code SIGTERM} without closing the streams, so remaining output can be read. */
   void terminate() {
     process.toHandle().destroy();
   }
 
-  /** Ends the process at once, also a paused one. */
+  /** Kills the process, even if it is paused. */
   void kill() {
     process.toHandle().destroyForcibly();
     if (!endsWithin(TIMEOUT)) {
@@ -102,16 +102,16 @@ final class ChildProcess {
     paused = true;
     Path threads = Path.of("/proc", Long.toString(process.pid()), "task");
     if (Files.isDirectory(threads)) {
-      new StatePoller("The process", TIMEOUT).until("stopped", () -> running(threads));
+      new StatePoller("The process", TIMEOUT).until("stopped", () -> runningThreads(threads));
     }
   }
 
-  /** The threads that go on for a moment after the signal was sent. */
-  private static List<String> running(Path threads) {
+  /** Lists the threads that still run, as some do briefly after the signal is sent. */
+  private static List<String> runningThreads(Path threads) {
     try (Stream<Path> all = Files.list(threads)) {
       return all.filter(thread -> !isStopped(thread)).map(thread -> thread + " runs").toList();
     } catch (IOException e) {
-      return List.of(); // it has ended
+      return List.of(); // the process has exited
     }
   }
 
@@ -120,7 +120,7 @@ final class ChildProcess {
       String status = Files.readString(thread.resolve("stat"));
       return "TtZX".indexOf(status.charAt(status.lastIndexOf(')') + 2)) >= 0;
     } catch (IOException e) {
-      return true; // it has ended
+      return true; // the thread has exited
     }
   }
 
@@ -131,7 +131,7 @@ final class ChildProcess {
     paused = false;
   }
 
-  /** Waits for the end of the process; false if it still runs after that time. */
+  /** Waits for the process to exit, and returns false on timeout. */
   boolean endsWithin(Duration time) {
     return endsWithin(process, time);
   }

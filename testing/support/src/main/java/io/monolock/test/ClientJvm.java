@@ -69,7 +69,7 @@ public final class ClientJvm implements AutoCloseable {
   public static ClientJvm start(List<String> options, Class<?> main, String... arguments) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    // starts quickly and leaves processors to others
+    // for fast startup and low CPU usage
     command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m"));
     command.addAll(options);
     command.addAll(List.of("-cp", ClassPath.ofThisProgram(), main.getName()));
@@ -208,7 +208,7 @@ public final class ClientJvm implements AutoCloseable {
         lines.add(Optional.of(line));
       }
     } catch (IOException e) {
-      // it has been killed
+      // the process was killed
     }
     lines.add(Optional.empty());
   }

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The nodes of a cluster as one of them sees them, by their ids. */
+/** One node's view of all cluster nodes, keyed by node ID. */
 record ClusterView(Map<String, NodeLine> lines) {
 
   static final int SLOTS = 16_384;
@@ -31,14 +31,14 @@ record ClusterView(Map<String, NodeLine> lines) {
       List<String> slotWords) {
 
     static NodeLine parse(String line) {
-      List<String> words = List.of(line.split(" "));
+      List<String> fields = List.of(line.split(" "));
       return new NodeLine(
-          words.get(0),
-          Set.of(words.get(2).split(",")),
-          words.get(3),
-          Long.parseLong(words.get(6)),
-          words.get(7).equals("connected"),
-          words.subList(8, words.size()));
+          fields.get(0),
+          Set.of(fields.get(2).split(",")),
+          fields.get(3),
+          Long.parseLong(fields.get(6)),
+          fields.get(7).equals("connected"),
+          fields.subList(8, fields.size()));
     }
 
     boolean isSelf() {
@@ -72,7 +72,7 @@ record ClusterView(Map<String, NodeLine> lines) {
       return slots;
     }
 
-    /** The slots that migrate to this node or away from it; a node reports its own only. */
+    /** Returns the slots that are migrating to or from this node. Only its own line lists them. */
     List<Integer> movingSlots() {
       return slotWords.stream()
           .map(MOVING_SLOT::matcher)
@@ -106,7 +106,7 @@ record ClusterView(Map<String, NodeLine> lines) {
     return lines.values().stream().filter(line -> line.slots().get(slot)).findFirst();
   }
 
-  /** The slots of each owner, by its id. */
+  /** Returns the slots of each owner, keyed by node ID. */
   Map<String, BitSet> owned() {
     return lines.values().stream()
         .filter(line -> !line.slots().isEmpty())

@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** The views of all nodes of a cluster that run and are not paused, read at about one moment. */
+/** The views of all responsive cluster nodes, read at about the same time. */
 final class ClusterViews {
 
   private final Map<String, ServerNode> nodes;
@@ -32,12 +32,12 @@ final class ClusterViews {
         });
   }
 
-  /** Reads the views of nodes, by their ids. */
+  /** Reads the views of the given nodes, which are keyed by node ID. */
   static ClusterViews read(Map<String, ServerNode> nodes) {
     return new ClusterViews(nodes);
   }
 
-  /** The owner of a slot by the view with the highest epoch; empty if the slot has none. */
+  /** Returns the owner of a slot in the view with the highest epoch, if there is one. */
   Optional<ServerNode> ownerOf(int slot) {
     return lines()
         .filter(line -> line.slots().get(slot))
@@ -45,77 +45,77 @@ final class ClusterViews {
         .map(line -> nodes.get(line.id()));
   }
 
-  /** The owners of slots, each slot by the view with the highest epoch. */
+  /** Returns the slot owners, using the view with the highest epoch for each slot. */
   List<ServerNode> owners() {
     Map<Integer, String> owners = new HashMap<>();
     lines()
         .sorted(Comparator.comparingLong(NodeLine::epoch))
         .forEach(line -> line.slots().stream().forEach(slot -> owners.put(slot, line.id())));
     Set<String> distinct = new HashSet<>(owners.values());
-    return choose(distinct::contains);
+    return nodesMatching(distinct::contains);
   }
 
-  /** The nodes that report themselves as replicas of a node. */
+  /** Returns the nodes that report themselves as replicas of a node. */
   List<ServerNode> replicasOf(String master) {
-    return choose(
+    return nodesMatching(
         id -> {
           ClusterView view = views.get(id);
           return view != null && view.self().master().equals(master);
         });
   }
 
-  /** Which nodes are not in the views of others yet. */
+  /** Describes each node that another node does not yet see as healthy. */
   List<String> nodesNotConnected() {
-    List<String> missing = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     views.forEach(
         (id, view) -> {
           for (String other : nodes.keySet()) {
             if (!view.line(other).map(NodeLine::isWell).orElse(false)) {
-              missing.add(nodes.get(id) + " does not know " + nodes.get(other));
+              problems.add(nodes.get(id) + " does not know " + nodes.get(other));
             }
           }
         });
-    return missing;
+    return problems;
   }
 
-  /** Which views do not show the node as the owner of the slots. */
+  /** Describes each view that does not show the node as the owner of the slots. */
   List<String> nodesNotAware(String owner, BitSet slots) {
-    List<String> missing = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     views.forEach(
         (id, view) -> {
           BitSet left = (BitSet) slots.clone();
           view.line(owner).map(NodeLine::slots).ifPresent(left::andNot);
           if (!left.isEmpty()) {
-            missing.add(
+            problems.add(
                 "%s sees %d slots at other nodes than %s"
                     .formatted(nodes.get(id), left.cardinality(), nodes.get(owner)));
           }
         });
-    return missing;
+    return problems;
   }
 
-  /** In what the views do not agree on a cluster that works; nothing once they do. */
+  /** Describes what keeps the views from agreeing on a healthy cluster; empty if they agree. */
   List<String> problems() {
-    List<String> missing = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     if (views.isEmpty()) {
-      missing.add("no node runs");
+      problems.add("no node runs");
     }
-    views.forEach((id, view) -> addProblems(missing, id, view));
-    return missing;
+    views.forEach((id, view) -> addProblems(problems, id, view));
+    return problems;
   }
 
-  private void addProblems(List<String> missing, String id, ClusterView view) {
+  private void addProblems(List<String> problems, String id, ClusterView view) {
     ServerNode node = Objects.requireNonNull(nodes.get(id));
     String state = Info.field(node.server(), "CLUSTER INFO", "cluster_state");
     if (!state.equals("ok")) {
-      missing.add(node + " says the state is " + state);
+      problems.add(node + " says the state is " + state);
     }
     nodes.forEach(
         (other, known) -> {
           boolean isAwake = views.containsKey(other);
           Predicate<NodeLine> expected = isAwake ? NodeLine::isWell : NodeLine::isFailed;
           if (view.line(other).filter(expected).isEmpty()) {
-            missing.add(
+            problems.add(
                 "%s considers %s %s".formatted(node, known, isAwake ? "failed" : "healthy"));
           }
         });
@@ -124,30 +124,31 @@ final class ClusterViews {
             (owner, slots) -> {
               ClusterView own = views.get(owner);
               if (own == null || !slots.equals(own.self().slots())) {
-                missing.add("%s disagrees about the slots of %s".formatted(node, nodes.get(owner)));
+                problems.add(
+                    "%s disagrees about the slots of %s".formatted(node, nodes.get(owner)));
               }
             });
     if (view.self().isMaster()) {
       if (view.self().slots().isEmpty()) {
-        missing.add(node + " is a master without slots");
+        problems.add(node + " is a master without slots");
       }
     } else {
-      addProblemsOfReplica(missing, node, view);
+      addProblemsOfReplica(problems, node, view);
     }
   }
 
-  private void addProblemsOfReplica(List<String> missing, ServerNode node, ClusterView view) {
+  private void addProblemsOfReplica(List<String> problems, ServerNode node, ClusterView view) {
     String master = view.self().master();
     if (!views.containsKey(master)) {
-      missing.add("%s follows %s".formatted(node, nodes.get(master)));
+      problems.add("%s follows %s".formatted(node, nodes.get(master)));
     }
     if (!Info.field(node.server(), "INFO replication", "master_link_status").equals("up")) {
-      missing.add("%s is not connected to %s".formatted(node, nodes.get(master)));
+      problems.add("%s is not connected to %s".formatted(node, nodes.get(master)));
     }
     views.forEach(
         (id, other) -> {
           if (!other.line(view.self().id()).map(NodeLine::master).orElse("").equals(master)) {
-            missing.add("%s does not know the master of %s".formatted(nodes.get(id), node));
+            problems.add("%s does not know the master of %s".formatted(nodes.get(id), node));
           }
         });
   }
@@ -156,9 +157,9 @@ final class ClusterViews {
     return views.values().stream().flatMap(view -> view.lines().values().stream());
   }
 
-  private List<ServerNode> choose(Predicate<String> isWanted) {
+  private List<ServerNode> nodesMatching(Predicate<String> idFilter) {
     return nodes.entrySet().stream()
-        .filter(node -> isWanted.test(node.getKey()))
+        .filter(node -> idFilter.test(node.getKey()))
         .map(Map.Entry::getValue)
         .toList();
   }

@@ -77,6 +77,6 @@ public final class CommandLineProgram {
 
     @Option(names = "--help", usageHelp = true, description = "Shows this help.")
     @SuppressWarnings("UnusedVariable") // Picocli sets it
-    private boolean isWanted;
+    private boolean helpRequested;
   }
 }

@@ -24,9 +24,9 @@ final class CommandLink {
   private final Socket server;
   private final CommandProxy.Rule rule;
   private final ReplyFrames frames = new ReplyFrames(); // guarded by this
-  private int unanswered; // guarded by this
+  private int pendingReplies; // guarded by this
 
-  /** What a thread does until a connection ends. */
+  /** A task that runs on its own thread until a connection closes. */
   interface Loop {
     void run() throws IOException;
   }
@@ -46,7 +46,7 @@ final class CommandLink {
               try {
                 loop.run();
               } catch (IOException e) {
-                // a side has closed the connection
+                // one side has closed the connection
               }
             },
             "monolock-command-proxy");
@@ -58,18 +58,18 @@ final class CommandLink {
     try {
       socket.close();
     } catch (IOException e) {
-      // it is closed
+      // already closed
     }
   }
 
-  /** Passes commands on until one side closes. */
+  /** Forwards commands until one side closes. */
   void run() throws IOException {
-    start(this::passReplies);
+    start(this::forwardReplies);
     try {
       DataInputStream requests =
           new DataInputStream(new BufferedInputStream(client.getInputStream()));
       while (true) {
-        pass(readCommand(requests));
+        handle(readCommand(requests));
       }
     } finally {
       close();
@@ -81,23 +81,23 @@ final class CommandLink {
     close(server);
   }
 
-  private void pass(List<byte[]> command) throws IOException {
+  private void handle(List<byte[]> command) throws IOException {
     List<String> words = new ArrayList<>();
     command.forEach(word -> words.add(new String(word, StandardCharsets.UTF_8)));
     words.set(0, words.get(0).toUpperCase(Locale.ROOT));
     Optional<String> reply = rule.reply(words);
     if (reply.isPresent()) {
-      answer(reply.get());
+      sendOwnReply(reply.get());
     } else {
       synchronized (this) {
-        unanswered++;
+        pendingReplies++;
       }
       write(server, command);
     }
   }
 
-  private synchronized void answer(String reply) throws IOException {
-    while (unanswered > 0 || !frames.isBetween()) {
+  private synchronized void sendOwnReply(String reply) throws IOException {
+    while (pendingReplies > 0 || !frames.isBetween()) {
       try {
         wait();
       } catch (InterruptedException e) {
@@ -108,23 +108,23 @@ final class CommandLink {
     client.getOutputStream().write((reply + "\r\n").getBytes(StandardCharsets.UTF_8));
   }
 
-  private void passReplies() throws IOException {
+  private void forwardReplies() throws IOException {
     byte[] buffer = new byte[8_192];
     try {
       InputStream replies = server.getInputStream();
       for (int read = replies.read(buffer); read >= 0; read = replies.read(buffer)) {
-        passReplies(buffer, read);
+        forwardReplies(buffer, read);
       }
     } finally {
       close();
     }
   }
 
-  private synchronized void passReplies(byte[] bytes, int length) throws IOException {
+  private synchronized void forwardReplies(byte[] bytes, int length) throws IOException {
     client.getOutputStream().write(bytes, 0, length);
     for (int i = 0; i < length; i++) {
       if (frames.beginsReply(bytes[i])) {
-        unanswered--;
+        pendingReplies--;
       }
       frames.accept(bytes[i]);
     }

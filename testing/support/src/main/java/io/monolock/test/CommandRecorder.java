@@ -92,7 +92,7 @@ public final class CommandRecorder implements AutoCloseable {
    * @return a mark after all commands executed so far
    */
   public Mark mark() {
-    awaitAll();
+    catchUp();
     synchronized (recorded) {
       return new Mark(recorded.size());
     }
@@ -105,9 +105,9 @@ public final class CommandRecorder implements AutoCloseable {
    * @return the commands in execution order
    */
   public List<RecordedCommand> since(Mark mark) {
-    awaitAll();
+    catchUp();
     synchronized (recorded) {
-      return othersSince(mark).toList();
+      return clientCommandsSince(mark).toList();
     }
   }
 
@@ -129,7 +129,7 @@ public final class CommandRecorder implements AutoCloseable {
     connection.close();
   }
 
-  private Stream<RecordedCommand> othersSince(Mark mark) {
+  private Stream<RecordedCommand> clientCommandsSince(Mark mark) {
     return recorded.subList(mark.index(), recorded.size()).stream()
         .filter(command -> !ownConnections.contains(command.connection()));
   }
@@ -160,8 +160,8 @@ public final class CommandRecorder implements AutoCloseable {
     return command.name().equals("echo") && command.words().get(1).startsWith(MARK);
   }
 
-  /** Waits until a command that is executed now has been recorded. */
-  private void awaitAll() {
+  /** Sends a marker command and waits until it has been recorded. */
+  private void catchUp() {
     String mark = MARK + MARKS.incrementAndGet();
     synchronized (recorded) {
       if (isEnded) {

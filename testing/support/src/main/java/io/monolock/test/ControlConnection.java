@@ -19,13 +19,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A test's own connection to a server, opened at its first command and after each restart.
+ * The fixture's own connection to a server, opened on the first command and after each restart.
  *
- * <p>It has a user of its own, so that a test may restrict the default user.
+ * <p>It has its own ACL user, so that a test may restrict the default user.
  */
 final class ControlConnection {
 
-  /** The name of a user that may run all commands, with any password. */
+  /** The name of an ACL user that may run all commands and accepts any password. */
   static final String USER = "monolock-control";
 
   private static final String NOT_SENT = "Currently not connected. Commands are rejected.";
@@ -54,7 +54,7 @@ final class ControlConnection {
             .build();
   }
 
-  /** Few threads serve all servers of the JVM. */
+  /** Creates the small thread pools that all control connections of this JVM share. */
   private static ClientResources createResources() {
     return DefaultClientResources.builder()
         .ioThreadPoolSize(2)
@@ -87,7 +87,7 @@ final class ControlConnection {
       if (!NOT_SENT.equals(e.getMessage())) {
         throw e;
       }
-      // a connection that ends while it is opened
+      // the connection closed while it was being opened
       close();
       return open().sync().dispatch(keyword, new Reply(), arguments);
     }

@@ -13,11 +13,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes one direction of a connection to a socket: bytes, and at last its end, each after its
- * delay.
+ * Writes one direction of a connection to a socket, delaying each chunk and the end of the stream.
  *
- * <p>The order is kept however the delay changes in between. Until a socket is attached, everything
- * waits.
+ * <p>The order is preserved even if the delay changes. Data is buffered until a socket is attached.
  */
 final class DelayedWriter {
 
@@ -46,7 +44,7 @@ final class DelayedWriter {
     add(Unpooled.EMPTY_BUFFER, true, delay);
   }
 
-  /** Sends at once what still waits for the end of its delay. */
+  /** Sends all delayed data immediately. */
   void sendAllNow() {
     long now = System.nanoTime();
     int count = chunks.size();
@@ -69,9 +67,9 @@ final class DelayedWriter {
       return;
     }
     long due = System.nanoTime() + delay.toNanos();
-    Chunk before = chunks.peekLast();
-    if (before != null && before.due() - due > 0) {
-      due = before.due();
+    Chunk previous = chunks.peekLast();
+    if (previous != null && previous.due() - due > 0) {
+      due = previous.due();
     }
     chunks.add(new Chunk(bytes, last, due));
     drain();

@@ -44,10 +44,10 @@ import org.jspecify.annotations.Nullable;
  * <h2>When a fault begins</h2>
  *
  * <p>A method returns when its fault is in effect. The fault applies to what reaches the proxy from
- * then on: bytes that already wait for the end of their delay still arrive. A reply may be on its
- * way from the server when its client is cut or the fault begins, so a test that depends on whether
- * a command was executed reads that from the server itself. Faults add up: replies can be delayed
- * while requests are dropped.
+ * then on: bytes that are already being delayed still arrive. A reply may be in flight from the
+ * server when its client is cut or the fault begins, so a test that depends on whether a command
+ * was executed reads that from the server itself. Faults combine: replies can be delayed while
+ * requests are dropped.
  *
  * <p>One server can have several proxies. Methods are thread-safe and block briefly, so call them
  * from test threads. The proxy also works for other TCP servers and for replication links; only
@@ -69,7 +69,7 @@ public final class FaultProxy implements AutoCloseable {
 
   private FaultProxy(InetSocketAddress target) {
     this.target = target;
-    this.listener = listenOnAFreePort();
+    this.listener = listenOnFreePort();
     this.port = ((InetSocketAddress) listener.localAddress()).getPort();
   }
 
@@ -141,8 +141,8 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Closes all connections, on the side of the client and on that of the server. A client may
-   * connect again at once, unless {@link #refuse()} was called before.
+   * Closes all connections on both the client and the server side. A client can reconnect
+   * immediately, unless {@link #refuse()} was called first.
    */
   public void cut() {
     inLoop(this::closeConnections);
@@ -152,13 +152,13 @@ public final class FaultProxy implements AutoCloseable {
    * Stops forwarding on the open connections without closing them, as a firewall does after its
    * idle timeout. New connections work.
    *
-   * @param reset true to answer the next request with a TCP reset, false to drop it silently
+   * @param reset true to respond to the next request with a TCP reset, false to drop it silently
    */
   public void forgetConnections(boolean reset) {
     inLoop(() -> connections.forEach(connection -> connection.forget(reset)));
   }
 
-  /** Refuses new connections until {@link #accept()}; open ones stay. */
+  /** Refuses new connections until {@link #accept()} is called. Open connections are unaffected. */
   public synchronized void refuse() {
     Channel open = listener;
     if (open != null) {
@@ -199,7 +199,7 @@ public final class FaultProxy implements AutoCloseable {
   /**
    * Drops requests, so that they do not reach the server.
    *
-   * @param drop true to begin; false to end, which cuts the connections that lost something
+   * @param drop true to start; false to stop, which closes the connections that lost data
    */
   public void dropRequests(boolean drop) {
     inLoop(
@@ -215,7 +215,7 @@ public final class FaultProxy implements AutoCloseable {
    * <p>A client may send a script by its hash first; then the lost reply can be {@code NOSCRIPT},
    * and nothing was executed.
    *
-   * @param drop true to begin; false to end, which cuts the connections that lost something
+   * @param drop true to start; false to stop, which closes the connections that lost data
    */
   public void dropReplies(boolean drop) {
     inLoop(
@@ -226,11 +226,10 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Swallows all bytes of both directions and hides that the other side has closed a connection, as
-   * a network without a route does. New connections are accepted, as by a server that hangs, but do
-   * not reach it.
+   * Drops all traffic in both directions and hides disconnects from the other side, as a network
+   * without a route does. New connections are accepted but do not reach the server.
    *
-   * @param swallow true to begin; false to end, which cuts the connections that lost something
+   * @param swallow true to start; false to stop, which closes the connections that lost data
    */
   public void blackHole(boolean swallow) {
     inLoop(
@@ -261,8 +260,8 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Holds all replies that begin to arrive from now on, of all connections; a reply of which a part
-   * has arrived still goes through.
+   * Holds all subsequent replies on all connections. A reply that has partly arrived is still
+   * forwarded.
    *
    * @return the handle that releases them
    */
@@ -271,11 +270,11 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Holds one reply, counted over all connections from now on, and whatever its connection receives
-   * after it; other connections go on.
+   * Holds one reply, counted across all connections from now on, and everything that follows it on
+   * its connection. Other connections are unaffected.
    *
-   * <p>Replies of RESP2 and RESP3 count, errors and replies to a client's handshake too. The push
-   * messages of RESP3 do not; messages of a RESP2 subscription look like replies and do.
+   * <p>RESP2 and RESP3 replies count, including errors and handshake replies. RESP3 push messages
+   * do not count. RESP2 subscription messages do, because they look like replies.
    *
    * @param number which reply, 1 for the next
    * @return the handle that releases it
@@ -288,8 +287,8 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   /**
-   * Ends all faults: releases what is held or delayed, in order, cuts the connections that lost
-   * something, and accepts new ones.
+   * Ends all faults: forwards held and delayed data in order, closes the connections that lost
+   * data, and accepts new connections.
    *
    * @throws IllegalStateException as {@link #accept()} does
    */
@@ -298,13 +297,13 @@ public final class FaultProxy implements AutoCloseable {
         () -> {
           faults.clear();
           closeLossyUnless(false);
-          List.copyOf(faults.holds).forEach(this::openFor);
+          List.copyOf(faults.holds).forEach(this::endHold);
           connections.forEach(ProxyConnection::sendAllNow);
         });
     accept();
   }
 
-  /** Cuts all connections and frees the port. Closing again does nothing. */
+  /** Closes all connections and frees the port. Closing is idempotent. */
   @Override
   public synchronized void close() {
     isClosed = true;
@@ -319,10 +318,10 @@ public final class FaultProxy implements AutoCloseable {
   }
 
   private void release(ReplyHold hold) {
-    inLoop(() -> openFor(hold));
+    inLoop(() -> endHold(hold));
   }
 
-  private void openFor(ReplyHold hold) {
+  private void endHold(ReplyHold hold) {
     faults.holds.remove(hold);
     hold.released();
     connections.forEach(connection -> connection.open(hold));
@@ -338,7 +337,7 @@ public final class FaultProxy implements AutoCloseable {
     List.copyOf(connections).forEach(ProxyConnection::close);
   }
 
-  private Channel listenOnAFreePort() {
+  private Channel listenOnFreePort() {
     ChannelFuture bound = bind(Ports.free());
     for (int attempt = 1; attempt < PORT_ATTEMPTS && !bound.isSuccess(); attempt++) {
       bound = bind(Ports.free());
@@ -364,7 +363,7 @@ public final class FaultProxy implements AutoCloseable {
         .awaitUninterruptibly();
   }
 
-  /** A selector holds on to a closed socket, and lets clients connect to it, until it selects. */
+  /** Waits for the next select: until then, the selector keeps a closed socket listening. */
   private void awaitRefusal() {
     long end = System.nanoTime() + TIMEOUT.toNanos();
     while (!Ports.refuses(port)) {

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/** The present faults of a proxy; confined to its event loop. */
+/** The active faults of a proxy; confined to its event loop. */
 final class Faults {
 
   final Set<ReplyHold> holds = new LinkedHashSet<>();

@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** A type of parameter that the extension resolves, with the steps of its lifecycle. */
+/** A parameter type that the extension resolves, with its lifecycle operations. */
 record Fixture<T extends AutoCloseable>(
     Class<T> type,
     Function<RedisSetup, T> start,
@@ -16,29 +16,29 @@ record Fixture<T extends AutoCloseable>(
   static final List<Fixture<?>> ALL =
       List.of(
           new Fixture<>(
-              RedisServer.class, setup -> kind(setup).start(), RedisServer::reset, List::of),
+              RedisServer.class, setup -> builder(setup).start(), RedisServer::reset, List::of),
           new Fixture<>(
               RedisCluster.class,
               setup ->
                   setup.behindProxies()
-                      ? RedisCluster.startBehindProxies(kind(setup))
-                      : RedisCluster.start(kind(setup)),
+                      ? RedisCluster.startBehindProxies(builder(setup))
+                      : RedisCluster.start(builder(setup)),
               RedisCluster::reset,
               RedisCluster::servers),
           new Fixture<>(
               RedisSentinels.class,
               setup ->
                   setup.behindProxies()
-                      ? RedisSentinels.startBehindProxies(kind(setup))
-                      : RedisSentinels.start(kind(setup)),
+                      ? RedisSentinels.startBehindProxies(builder(setup))
+                      : RedisSentinels.start(builder(setup)),
               RedisSentinels::reset,
               RedisSentinels::servers),
           new Fixture<>(
               RedisMasters.class,
               setup ->
                   setup.behindProxies()
-                      ? RedisMasters.startBehindProxies(setup.masters(), kind(setup))
-                      : RedisMasters.start(setup.masters(), kind(setup)),
+                      ? RedisMasters.startBehindProxies(setup.masters(), builder(setup))
+                      : RedisMasters.start(setup.masters(), builder(setup)),
               RedisMasters::reset,
               RedisMasters::servers));
 
@@ -46,8 +46,8 @@ record Fixture<T extends AutoCloseable>(
     return ALL.stream().<Fixture<?>>map(each -> each).filter(each -> each.type == type).findFirst();
   }
 
-  private static RedisServer.Builder kind(RedisSetup setup) {
-    RedisServer.Builder kind = RedisServer.builder();
-    return setup.version().isEmpty() ? kind : kind.version(setup.version());
+  private static RedisServer.Builder builder(RedisSetup setup) {
+    RedisServer.Builder builder = RedisServer.builder();
+    return setup.version().isEmpty() ? builder : builder.version(setup.version());
   }
 }

@@ -9,12 +9,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Deletes folders with all that is in them. */
+/** Deletes folders recursively. */
 final class Folders {
 
   private Folders() {}
 
-  /** Deletes a file, or a folder and its content; does nothing if there is none. */
+  /** Deletes a file, or a folder and its content. Does nothing if the path does not exist. */
   static void delete(Path path) {
     if (Files.notExists(path)) {
       return;

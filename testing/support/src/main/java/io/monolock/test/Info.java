@@ -3,12 +3,12 @@ package io.monolock.test;
 
 import java.util.Objects;
 
-/** Reads fields of replies such as that to {@code INFO}. */
+/** Reads fields from the replies of commands such as {@code INFO}. */
 final class Info {
 
   private Info() {}
 
-  /** The value in a line {@code field:value} of a reply; the empty text if there is none. */
+  /** Returns the value of the reply's {@code field:value} line, or an empty string. */
   static String field(RedisServer server, String command, String field) {
     String prefix = field + ":";
     return Objects.requireNonNull(server.commandAsString(command.split(" ")))

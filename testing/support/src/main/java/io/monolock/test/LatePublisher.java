@@ -18,7 +18,7 @@ import org.reactivestreams.Subscription;
  */
 public final class LatePublisher<T> implements Publisher<T> {
 
-  private final List<Subscribed<T>> subscribed = new ArrayList<>();
+  private final List<ManualSubscription<T>> subscribed = new ArrayList<>();
   private boolean isEnded;
 
   /** Creates a publisher without subscribers. */
@@ -26,7 +26,7 @@ public final class LatePublisher<T> implements Publisher<T> {
 
   @Override
   public void subscribe(Subscriber<? super T> subscriber) {
-    Subscribed<T> subscription = new Subscribed<>(subscriber);
+    ManualSubscription<T> subscription = new ManualSubscription<>(subscriber);
     synchronized (this) {
       checkNotEnded();
       subscribed.add(subscription);
@@ -42,7 +42,7 @@ public final class LatePublisher<T> implements Publisher<T> {
   public void next(T value) {
     synchronized (this) {
       checkNotEnded();
-      subscribed.forEach(Subscribed::take);
+      subscribed.forEach(ManualSubscription::consumeDemand);
     }
     current().forEach(each -> each.subscriber.onNext(value));
   }
@@ -78,10 +78,10 @@ public final class LatePublisher<T> implements Publisher<T> {
    * @return the count; a subscriber that cancels twice counts once
    */
   public int cancellations() {
-    return (int) current().stream().filter(Subscribed::isCancelled).count();
+    return (int) current().stream().filter(ManualSubscription::isCancelled).count();
   }
 
-  private synchronized List<Subscribed<T>> current() {
+  private synchronized List<ManualSubscription<T>> current() {
     return List.copyOf(subscribed);
   }
 
@@ -96,13 +96,13 @@ public final class LatePublisher<T> implements Publisher<T> {
     }
   }
 
-  private static final class Subscribed<T> implements Subscription {
+  private static final class ManualSubscription<T> implements Subscription {
 
     private final Subscriber<? super T> subscriber;
     private long requested;
     private boolean isCancelled;
 
-    Subscribed(Subscriber<? super T> subscriber) {
+    ManualSubscription(Subscriber<? super T> subscriber) {
       this.subscriber = subscriber;
     }
 
@@ -121,7 +121,7 @@ public final class LatePublisher<T> implements Publisher<T> {
       return isCancelled;
     }
 
-    synchronized void take() {
+    synchronized void consumeDemand() {
       if (requested == 0) {
         throw new IllegalStateException("The subscriber has requested no value");
       }

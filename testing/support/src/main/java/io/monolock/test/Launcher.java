@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.function.IntSupplier;
 import javax.net.SocketFactory;
 
-/** Starts the processes of one server and waits until they answer. */
+/** Starts the processes of one server and waits until they respond. */
 final class Launcher {
 
   static final String HOST = "127.0.0.1";
@@ -16,12 +16,12 @@ final class Launcher {
   private static final Duration START_TIMEOUT = Duration.ofSeconds(15);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(3);
   private static final int PORT_ATTEMPTS = 10;
-  // an old server logs the second one if the port of the cluster's bus is taken
-  private static final List<String> TAKEN =
+  // old versions log the second message if the cluster bus port is in use
+  private static final List<String> PORT_IN_USE_MESSAGES =
       List.of("Failed listening on port", "Could not create server TCP listening socket");
   private static final int FIRST_MAJOR_VERSION_THAT_FORBIDS_DEBUG = 7;
 
-  /** How a server starts other than by default. */
+  /** Startup options of a server. */
   enum Mode {
     SENTINEL,
     /** Keeps the changes that the server makes to its configuration file. */
@@ -47,12 +47,10 @@ final class Launcher {
     this.transport = transport;
   }
 
-  /** A process that answers on its port, and the version that it reports. */
+  /** A process that responds on its port, and the version that it reports. */
   record Running(ChildProcess process, int port, String version) {}
 
-  /**
-   * Starts on a port that was free; takes the next one if another process has taken it meanwhile.
-   */
+  /** Starts on a free port, and retries with another if a different process takes it first. */
   Running launchOnOneOf(IntSupplier ports) {
     for (int attempt = 1; attempt < PORT_ATTEMPTS; attempt++) {
       try {
@@ -68,7 +66,7 @@ final class Launcher {
     return launch(port, List.of(), false);
   }
 
-  /** Starts with more settings, and returns while the server still loads its data. */
+  /** Starts with additional settings, and returns while the server is still loading its data. */
   Running launchLoading(int port, List<String> moreConfiguration) {
     return launch(port, moreConfiguration, true);
   }
@@ -112,7 +110,7 @@ final class Launcher {
     lines.add("save \"\"");
     lines.add("appendonly no");
     lines.add("user " + ControlConnection.USER + " on nopass ~* &* +@all");
-    // the user with which it replicates from another server
+    // the ACL user for replicating from another server
     lines.add("masteruser " + ControlConnection.USER);
     lines.add("masterauth " + ControlConnection.USER);
     if (binary.majorVersion() >= FIRST_MAJOR_VERSION_THAT_FORBIDS_DEBUG) {
@@ -140,10 +138,10 @@ final class Launcher {
     throw failure("did not answer within " + START_TIMEOUT, port, logStart);
   }
 
-  private IllegalStateException failure(String what, int port, int logStart) {
+  private IllegalStateException failure(String problem, int port, int logStart) {
     String log = files.readLog().substring(logStart);
-    String message = "%s on port %d %s:%n%s".formatted(binary.path(), port, what, log);
-    return TAKEN.stream().anyMatch(log::contains)
+    String message = "%s on port %d %s:%n%s".formatted(binary.path(), port, problem, log);
+    return PORT_IN_USE_MESSAGES.stream().anyMatch(log::contains)
         ? new PortTakenException(message)
         : new IllegalStateException(message);
   }

@@ -4,22 +4,22 @@ package io.monolock.test;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A value made at its first use; a failure to make it is not remembered. */
+/** A value that is created on first use. A failed creation is retried on the next use. */
 final class Lazy<T> {
 
-  private final Supplier<T> maker;
+  private final Supplier<T> factory;
   private @Nullable T value;
 
   Lazy(Supplier<T> maker) {
-    this.maker = maker;
+    this.factory = maker;
   }
 
   synchronized T get() {
-    T made = value;
-    if (made == null) {
-      made = maker.get();
-      value = made;
+    T current = value;
+    if (current == null) {
+      current = factory.get();
+      value = current;
     }
-    return made;
+    return current;
   }
 }

@@ -23,17 +23,17 @@ public final class LettuceBlocks implements BlockHoundIntegration {
     // reads certificates from files
     builder.allowBlockingCallsInside(
         "io.lettuce.core.SslConnectionBuilder$SslChannelInitializer", "initializeSSLEngine");
-    // takes a lock that is held for a moment only; an error thrown there would leave its count of
-    // writers wrong, and the next writer would wait indefinitely
+    // takes a briefly held lock; an error thrown there would corrupt its writer count, and the next
+    // writer would wait indefinitely
     builder.allowBlockingCallsInside("io.lettuce.core.protocol.SharedLock", "incrementWriters");
     builder.allowBlockingCallsInside("io.lettuce.core.protocol.SharedLock", "doExclusive");
-    // take locks that are held for a moment only
+    // these take briefly held locks
     String allocator = "io.netty.buffer.AdaptiveByteBufAllocator";
     builder.allowBlockingCallsInside(allocator, "newDirectBuffer");
     builder.allowBlockingCallsInside(allocator, "newHeapBuffer");
     builder.allowBlockingCallsInside("io.netty.buffer.AdaptivePoolingAllocator", "allocate");
     builder.allowBlockingCallsInside("io.netty.buffer.AbstractReferenceCountedByteBuf", "release");
-    // the queue of an executor: a thread that hands a task over meets the one that takes another
+    // an executor's queue: the submitting thread may contend with the worker that takes a task
     builder.allowBlockingCallsInside("java.util.concurrent.LinkedBlockingQueue", "offer");
     builder.blockingMethodCallback(
         method -> {

@@ -16,7 +16,7 @@ final class NodeGroup implements AutoCloseable {
     this.behindProxies = behindProxies;
   }
 
-  /** Creates a group and fills it; closes it if that fails. */
+  /** Creates a group and populates it; closes the group if that fails. */
   static NodeGroup started(boolean behindProxies, Consumer<NodeGroup> filling) {
     NodeGroup group = new NodeGroup(behindProxies);
     try {
@@ -38,7 +38,7 @@ final class NodeGroup implements AutoCloseable {
     return List.copyOf(nodes);
   }
 
-  /** The nodes that run and are not paused. */
+  /** Returns the nodes that are running and not paused. */
   List<ServerNode> awake() {
     return nodes.stream().filter(node -> node.server().isAwake()).toList();
   }
@@ -57,13 +57,13 @@ final class NodeGroup implements AutoCloseable {
         .findFirst();
   }
 
-  /** Ends all faults and lets all servers run, with their first settings. */
+  /** Ends all faults, makes all servers run and restores their initial settings. */
   void wake() {
     nodes.forEach(ServerNode::wake);
     nodes.forEach(node -> node.server().restoreSettings());
   }
 
-  /** Resumes paused servers, and starts servers that do not run. */
+  /** Resumes paused servers and restarts stopped ones. */
   void recover() {
     for (RedisServer server : servers()) {
       server.resume();

@@ -9,7 +9,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** A connection to a server for commands that no client has a method for; it reads lines. */
+/** A raw, line-based connection for commands that client libraries do not support. */
 final class PlainConnection implements AutoCloseable {
 
   private final Socket socket;
@@ -22,7 +22,7 @@ final class PlainConnection implements AutoCloseable {
             new InputStreamReader(socket.getInputStream(), StandardCharsets.ISO_8859_1));
   }
 
-  /** Connects as the user that may run all commands. */
+  /** Connects as the ACL user that may run all commands. */
   static PlainConnection to(RedisServer server) {
     try {
       PlainConnection connection =
@@ -52,7 +52,7 @@ final class PlainConnection implements AutoCloseable {
     }
   }
 
-  /** The next line; null once the connection is closed, on whichever side. */
+  /** Returns the next line, or null once either side has closed the connection. */
   @Nullable String readLine() {
     try {
       return lines.readLine();

@@ -17,18 +17,18 @@ import java.util.stream.IntStream;
 /**
  * Finds free ports for servers.
  *
- * <p>They lie below the ephemeral ports of operating systems. A client could otherwise get the port
- * of a server that is down for a moment, or a client that keeps reconnecting could even connect to
- * itself. The port of a cluster's bus, 10000 higher, is below them too.
+ * <p>They are below the ephemeral port ranges of operating systems. Otherwise a client could take
+ * the port of a server that is briefly down, and a reconnecting client could even connect to
+ * itself. The cluster bus port, which is 10000 higher, is also below those ranges.
  */
 final class Ports {
 
   private static final int FIRST = 10_000;
   private static final int LAST = 22_000;
   private static final int ATTEMPTS = 1_000;
-  private static final int BUS = 10_000;
+  private static final int BUS_PORT_OFFSET = 10_000;
 
-  /** A JVM goes through all ports before it reuses one, whose server may only be restarting. */
+  /** A JVM cycles through all ports before reusing one, because its server may be restarting. */
   private static final List<Integer> CANDIDATES = shuffledPorts();
 
   private static final AtomicInteger NEXT = new AtomicInteger();
@@ -55,22 +55,22 @@ final class Ports {
     return isFree(port) && isFree(ofBus(port));
   }
 
-  /** The port on which a node of a cluster that has this port listens to other nodes. */
+  /** Returns the cluster bus port of a node with the given client port. */
   static int ofBus(int port) {
-    return port + BUS;
+    return port + BUS_PORT_OFFSET;
   }
 
-  private static int find(IntPredicate isWanted) {
+  private static int find(IntPredicate isUsable) {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       int port = CANDIDATES.get(Math.floorMod(NEXT.getAndIncrement(), CANDIDATES.size()));
-      if (isWanted.test(port)) {
+      if (isUsable.test(port)) {
         return port;
       }
     }
     throw new IllegalStateException("No port between " + FIRST + " and " + LAST + " is free");
   }
 
-  /** Whether no process listens there; checked without listening. */
+  /** Returns whether no process listens on the port, without listening on it. */
   static boolean refuses(int port) {
     try (SocketChannel socket = SocketChannel.open()) {
       socket.setOption(StandardSocketOptions.SO_REUSEADDR, true);

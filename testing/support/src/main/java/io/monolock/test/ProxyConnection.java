@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client's connection to a proxy, and the proxy's own to the server; confined to the event loop
- * of the proxy.
+ * A client's connection to a proxy and the proxy's connection to the server; confined to the
+ * proxy's event loop.
  */
 final class ProxyConnection {
 
@@ -48,7 +48,7 @@ final class ProxyConnection {
     requests.attach(channel);
   }
 
-  /** The client connected to a black hole: there will be no connection to the server. */
+  /** Records that the client connected to a black hole, so no server connection is opened. */
   void swallowed() {
     isLossy = true;
   }
@@ -65,7 +65,7 @@ final class ProxyConnection {
       client.config().setOption(ChannelOption.SO_LINGER, 0);
       close();
     } else if (isForgotten || faults.loseRequests()) {
-      lose(bytes);
+      drop(bytes);
     } else {
       requests.send(bytes, faults.requestDelay);
     }
@@ -73,13 +73,13 @@ final class ProxyConnection {
 
   void reply(ByteBuf bytes) {
     if (isForgotten || faults.loseReplies()) {
-      lose(bytes);
+      drop(bytes);
     } else {
       gate.send(bytes);
     }
   }
 
-  /** The client has closed: what it sent before still reaches the server. */
+  /** Handles a client disconnect. Data that it sent earlier still reaches the server. */
   void clientClosed() {
     if (faults.blackHole) {
       isLossy = true;
@@ -92,7 +92,7 @@ final class ProxyConnection {
     }
   }
 
-  /** The server has closed: what it sent before still reaches the client. */
+  /** Handles a server disconnect. Data that it sent earlier still reaches the client. */
   void serverClosed() {
     if (faults.blackHole) {
       isLossy = true;
@@ -112,7 +112,7 @@ final class ProxyConnection {
     replies.sendAllNow();
   }
 
-  /** Closes a stream with a gap: its replies no longer match its commands. */
+  /** Closes the connection if it lost data, because replies no longer match commands. */
   void closeIfLossy() {
     if (isLossy) {
       close();
@@ -138,7 +138,7 @@ final class ProxyConnection {
     var unused = socket.close();
   }
 
-  private void lose(ByteBuf bytes) {
+  private void drop(ByteBuf bytes) {
     isLossy = true;
     bytes.release();
   }

@@ -9,9 +9,9 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The threads of all proxies of this JVM: few, and daemons that end with it.
+ * The daemon threads that all proxies of this JVM share.
  *
- * <p>They are plain threads, so that BlockHound does not take them for event loops of clients.
+ * <p>They are plain threads, so that BlockHound does not treat them as client event loops.
  */
 final class ProxyLoops {
 
@@ -21,7 +21,7 @@ final class ProxyLoops {
       new Lazy<>(
           () ->
               new MultiThreadIoEventLoopGroup(
-                  THREADS, new NamedDaemons(), NioIoHandler.newFactory()));
+                  THREADS, new DaemonThreadFactory(), NioIoHandler.newFactory()));
 
   private ProxyLoops() {}
 
@@ -29,7 +29,7 @@ final class ProxyLoops {
     return GROUP.get().next();
   }
 
-  private static final class NamedDaemons implements ThreadFactory {
+  private static final class DaemonThreadFactory implements ThreadFactory {
 
     private final AtomicInteger count = new AtomicInteger();
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class Race {
 
   private static final long TIMEOUT_SECONDS = 30;
-  private static final int BITS_OF_A_MILLISECOND = 20;
+  private static final int MAX_OFFSET_LOG2_NANOS = 20;
 
   private final ExecutorService threads = Executors.newFixedThreadPool(2, Race::thread);
   private final int rounds;
@@ -137,9 +137,9 @@ public final class Race {
   }
 
   private void raceOnce(Round round, long offset) throws Exception {
-    StartLine line = new StartLine();
-    Future<?> first = threads.submit(() -> start(round.first(), line, -offset));
-    Future<?> second = threads.submit(() -> start(round.second(), line, offset));
+    StartBarrier barrier = new StartBarrier();
+    Future<?> first = threads.submit(() -> start(round.first(), barrier, -offset));
+    Future<?> second = threads.submit(() -> start(round.second(), barrier, offset));
     Throwable failure = failureOf(first);
     Throwable other = failureOf(second);
     if (failure == null) {
@@ -152,26 +152,27 @@ public final class Race {
     }
   }
 
-  private static @Nullable Void start(Action action, StartLine line, long delay) throws Exception {
-    line.await(delay);
+  private static @Nullable Void start(Action action, StartBarrier barrier, long delay)
+      throws Exception {
+    barrier.await(delay);
     action.run();
     return null;
   }
 
-  /** Where both threads wait for each other and then, by one clock, for their moment. */
-  private static final class StartLine {
+  /** Makes both threads wait for each other and then for their offset from a common start time. */
+  private static final class StartBarrier {
 
-    private final AtomicInteger missing = new AtomicInteger(2);
+    private final AtomicInteger notArrived = new AtomicInteger(2);
     private volatile long start;
 
     @SuppressWarnings("ThreadPriorityCheck")
     void await(long delay) {
-      if (missing.decrementAndGet() == 0) {
+      if (notArrived.decrementAndGet() == 0) {
         start = System.nanoTime();
-        missing.decrementAndGet();
+        notArrived.decrementAndGet();
       }
-      // also where both threads share one processor must each have a chance to be the first
-      while (missing.get() >= 0 || System.nanoTime() - start < delay) {
+      // yield, so that either thread can go first even if they share one processor
+      while (notArrived.get() >= 0 || System.nanoTime() - start < delay) {
         Thread.yield();
       }
     }
@@ -189,7 +190,7 @@ public final class Race {
   }
 
   private long nextOffset() {
-    long magnitude = (long) Math.pow(2, random.nextDouble() * BITS_OF_A_MILLISECOND);
+    long magnitude = (long) Math.pow(2, random.nextDouble() * MAX_OFFSET_LOG2_NANOS);
     return random.nextBoolean() ? magnitude : -magnitude;
   }
 

@@ -11,12 +11,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Ends the processes and deletes the folders of this JVM when it is gone.
+ * Kills the child processes and deletes the temporary folders of this JVM when it exits.
  *
- * <p>A JVM that exits does it in a shutdown hook. One that is killed runs no hook, so a shell
- * process reads everything that must not outlive the JVM, line by line, from its standard input.
- * The operating system closes that input however the JVM ends, and then the shell cleans up what is
- * left. It ignores the signals of a terminal, which reach it together with the JVM.
+ * <p>On a normal exit, a shutdown hook does this. A killed JVM runs no hooks, so a shell process
+ * also reads the resources to clean up from its standard input, one per line. The operating system
+ * closes that input however the JVM exits, and the shell then cleans up what is left. It ignores
+ * terminal signals, which reach it together with the JVM.
  */
 final class Reaper {
 
@@ -73,20 +73,20 @@ final class Reaper {
     return SHARED.get();
   }
 
-  /** Kills the process when this JVM ends, unless it has ended before. */
+  /** Kills the process when this JVM exits, if it is still running. */
   void guard(ProcessHandle process) {
     processes.add(process);
     send("+" + process.pid());
     var unused = process.onExit().thenRun(() -> release(process));
   }
 
-  /** Deletes the file or folder when this JVM ends. */
+  /** Deletes the file or folder when this JVM exits. */
   void guard(Path path) {
     paths.add(path);
     send("+" + path.toAbsolutePath());
   }
 
-  /** The file or folder has been deleted. */
+  /** Stops tracking a file or folder that has been deleted. */
   void release(Path path) {
     paths.remove(path);
     send("-" + path.toAbsolutePath());
@@ -113,7 +113,7 @@ final class Reaper {
       try {
         Folders.delete(path);
       } catch (UncheckedIOException e) {
-        // a running thread has written a file meanwhile; the shell deletes it
+        // a running thread created a file in the meantime; the shell deletes it
       }
     }
   }

@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
  */
 public record RecordedCommand(Instant time, String connection, List<String> words) {
 
-  private static final String OF_SCRIPT = "lua";
+  private static final String SCRIPT_CONNECTION = "lua";
   private static final String ESCAPES = "\"\\nrtab";
   private static final String ESCAPED = "\"\\\n\r\t\u0007\b";
   private static final Pattern LINE =
@@ -42,10 +42,10 @@ public record RecordedCommand(Instant time, String connection, List<String> word
    * @return true for the inner commands of a script
    */
   public boolean isOfScript() {
-    return connection.equals(OF_SCRIPT);
+    return connection.equals(SCRIPT_CONNECTION);
   }
 
-  /** Reads a line of {@code MONITOR}, whose characters are bytes. */
+  /** Parses a line of {@code MONITOR} output in which each character represents one byte. */
   static RecordedCommand parse(String line) {
     Matcher parts = LINE.matcher(line);
     if (!parts.matches()) {
@@ -57,8 +57,8 @@ public record RecordedCommand(Instant time, String connection, List<String> word
     return new RecordedCommand(time, parts.group(3), words(parts.group(4)));
   }
 
-  // Valkey 8.1 escapes neither quotes nor backslashes: one that cannot be an end or an escape is
-  // text
+  // Valkey 8.1 escapes neither quotes nor backslashes, so they are literal text unless they can end
+  // a word or start an escape
   private static List<String> words(String quoted) {
     List<String> words = new ArrayList<>();
     int i = quoted.indexOf('"') + 1;

@@ -30,25 +30,25 @@ record RedisBinary(Path path, int majorVersion) {
   private static final Lazy<RedisBinary> SHARED =
       new Lazy<>(() -> find(System.getProperty(PROPERTY), System.getenv(), OS, ARCH));
 
-  private static final Map<BundledRedis, Lazy<RedisBinary>> OF_VERSION =
+  private static final Map<BundledRedis, Lazy<RedisBinary>> BY_VERSION =
       Arrays.stream(BundledRedis.values())
           .collect(
               Collectors.toUnmodifiableMap(
                   Function.identity(), redis -> new Lazy<>(() -> bundled(redis, OS, ARCH))));
 
-  /** The binary of all servers for which no version was chosen; found once. */
+  /** Returns the cached binary for servers that specify no version. */
   static RedisBinary shared() {
     return SHARED.get();
   }
 
-  /** The bundled binary of a version; found once. */
+  /** Returns the cached bundled binary of a version. */
   static RedisBinary ofVersion(String version) {
-    return Objects.requireNonNull(OF_VERSION.get(BundledRedis.of(version))).get();
+    return Objects.requireNonNull(BY_VERSION.get(BundledRedis.of(version))).get();
   }
 
   /**
-   * The bundled binary of the version, else the binary that the environment names, else the default
-   * one that fits the platform.
+   * Returns the bundled binary of the version if one is given, otherwise the binary that the
+   * environment names, otherwise the default binary for the platform.
    */
   static RedisBinary find(
       @Nullable String version, Map<String, String> environment, String os, String arch) {
@@ -100,11 +100,11 @@ record RedisBinary(Path path, int majorVersion) {
     if (!exits(process)) {
       throw new IOException(path + " --version did not exit in time");
     }
-    String answer =
+    String output =
         new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
-    Matcher version = VERSION.matcher(answer);
+    Matcher version = VERSION.matcher(output);
     if (!version.find()) {
-      throw new IOException(path + " --version did not print a server version: " + answer);
+      throw new IOException(path + " --version did not print a server version: " + output);
     }
     return Integer.parseInt(version.group(1));
   }

@@ -47,8 +47,8 @@ import java.util.stream.IntStream;
  */
 public final class RedisCluster implements AutoCloseable {
 
-  private static final int MASTERS = 3;
-  private static final int NODES = 2 * MASTERS;
+  private static final int PRIMARIES = 3;
+  private static final int NODES = 2 * PRIMARIES;
   private static final String SUBJECT = "The cluster";
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -112,7 +112,7 @@ public final class RedisCluster implements AutoCloseable {
             behindProxies,
             empty -> {
               for (int i = 0; i < NODES; i++) {
-                empty.start(nodeOf(kind), RedisCluster::announce);
+                empty.start(nodeSettings(kind), RedisCluster::announce);
               }
             });
     RedisCluster cluster = new RedisCluster(group);
@@ -125,11 +125,11 @@ public final class RedisCluster implements AutoCloseable {
     }
   }
 
-  private static RedisServer.Builder nodeOf(RedisServer.Builder kind) {
+  private static RedisServer.Builder nodeSettings(RedisServer.Builder kind) {
     return kind.copy()
         .config("cluster-enabled", "yes")
         .config("cluster-node-timeout", "1000")
-        // a replica takes over however long its link was cut, and stays with its master
+        // a replica takes over however long its link was down, and never migrates
         .config("cluster-replica-validity-factor", "0")
         .config("cluster-allow-replica-migration", "no")
         .config("repl-diskless-sync-delay", "0");
@@ -145,12 +145,12 @@ public final class RedisCluster implements AutoCloseable {
   private void form() {
     List<ServerNode> nodes = nodes();
     for (int i = 0; i < NODES; i++) {
-      // or the nodes would have to agree on the epochs first
+      // otherwise the nodes would have to negotiate their epochs first
       nodes.get(i).server().command("CLUSTER", "SET-CONFIG-EPOCH", "" + (i + 1));
     }
-    for (int i = 0; i < MASTERS; i++) {
+    for (int i = 0; i < PRIMARIES; i++) {
       List<String> words = new ArrayList<>(List.of("CLUSTER", "ADDSLOTS"));
-      IntStream.range(i * ClusterView.SLOTS / MASTERS, (i + 1) * ClusterView.SLOTS / MASTERS)
+      IntStream.range(i * ClusterView.SLOTS / PRIMARIES, (i + 1) * ClusterView.SLOTS / PRIMARIES)
           .forEach(slot -> words.add("" + slot));
       nodes.get(i).server().command(words.toArray(String[]::new));
     }
@@ -161,8 +161,8 @@ public final class RedisCluster implements AutoCloseable {
       }
     }
     cluster.until("complete", () -> views().nodesNotConnected());
-    for (int i = 0; i < MASTERS; i++) {
-      nodes.get(MASTERS + i).server().command("CLUSTER", "REPLICATE", idOf(nodes.get(i)));
+    for (int i = 0; i < PRIMARIES; i++) {
+      nodes.get(PRIMARIES + i).server().command("CLUSTER", "REPLICATE", idOf(nodes.get(i)));
     }
     awaitSettled();
   }
@@ -205,13 +205,13 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Asks the cluster for the hash slot of a key.
+   * Queries the cluster for the hash slot of a key.
    *
    * @param key the key
    * @return 0 to 16383
    */
   public int slotOf(String key) {
-    return (int) anyAwake().server().commandAsLong("CLUSTER", "KEYSLOT", key);
+    return (int) anyResponsiveNode().server().commandAsLong("CLUSTER", "KEYSLOT", key);
   }
 
   /**
@@ -244,7 +244,7 @@ public final class RedisCluster implements AutoCloseable {
    *
    * @param node a running node
    * @return the slots, 0 to 16383; empty if the node is a replica
-   * @throws RedisException if the node does not answer
+   * @throws RedisException if the node does not reply
    */
   public BitSet claimedSlots(ServerNode node) {
     NodeLine self = ClusterView.of(node.server()).self();
@@ -345,22 +345,22 @@ public final class RedisCluster implements AutoCloseable {
   }
 
   /**
-   * Ends all faults and migrations, lets all nodes run, and empties them; the owners of slots stay
-   * as they are.
+   * Ends all faults and migrations, makes all nodes run, and flushes them. Slot ownership is
+   * unchanged.
    */
   void reset() {
     group.wake();
     awaitSettled();
-    for (ServerNode master : masters()) {
-      endMigrations(master.server());
-      master.server().command("FLUSHALL");
+    for (ServerNode primary : masters()) {
+      endMigrations(primary.server());
+      primary.server().command("FLUSHALL");
     }
     servers().forEach(server -> server.command("SCRIPT", "FLUSH"));
   }
 
-  private static void endMigrations(RedisServer master) {
-    for (Integer slot : ClusterView.of(master).self().movingSlots()) {
-      master.command("CLUSTER", "SETSLOT", "" + slot, "STABLE");
+  private static void endMigrations(RedisServer primary) {
+    for (Integer slot : ClusterView.of(primary).self().movingSlots()) {
+      primary.command("CLUSTER", "SETSLOT", "" + slot, "STABLE");
     }
   }
 
@@ -400,7 +400,7 @@ public final class RedisCluster implements AutoCloseable {
     return ClusterViews.read(byId);
   }
 
-  private ServerNode anyAwake() {
+  private ServerNode anyResponsiveNode() {
     return group.awake().stream()
         .findFirst()
         .orElseThrow(() -> new IllegalStateException("No cluster node is running; call recover()"));

@@ -124,7 +124,7 @@ public final class RedisMasters implements AutoCloseable {
     return group.servers();
   }
 
-  /** Makes all servers as good as new ones. */
+  /** Resets all servers to their initial state. */
   void reset() {
     group.nodes().forEach(ServerNode::wake);
     servers().forEach(RedisServer::reset);

@@ -8,7 +8,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A master with two replicas, watched by three sentinels that promote a replica when the master
+ * A primary with two replicas, monitored by three Sentinels that promote a replica when the primary
  * fails, or on command.
  *
  * <pre>{@code
@@ -27,17 +27,16 @@ import java.util.stream.Stream;
  *
  * <h2>Behind proxies</h2>
  *
- * <p>Clients, sentinels and servers know each other by the addresses of the proxies only. A master
+ * <p>Clients, sentinels and servers know each other by the addresses of the proxies only. A primary
  * whose proxy is cut is therefore considered down, although it still accepts writes over direct
  * connections.
  *
  * <h2>Pitfalls</h2>
  *
  * <ul>
- *   <li>A master that is started again before a replica was promoted comes back without data, and
- *       the replicas drop theirs.
- *   <li>A former master that comes back is a master, until the sentinels make it a replica some
- *       seconds later.
+ *   <li>A primary that restarts before a replica was promoted comes back without data, and the
+ *       replicas drop theirs.
+ *   <li>A former primary restarts as a primary, until the Sentinels demote it a few seconds later.
  *   <li>Replication is asynchronous: a promoted replica may lack the last writes.
  *   <li>Sentinels poll replicas every ten seconds by default. This fixture shortens the intervals
  *       on Redis 7 and later; on 6.2, settling takes ten to thirty seconds. Restart a Sentinel with
@@ -68,7 +67,7 @@ public final class RedisSentinels implements AutoCloseable {
           "1000",
           "publish-period",
           "2000");
-  private static final Duration REPEAT_AFTER = Duration.ofSeconds(12);
+  private static final Duration FAILOVER_RETRY_INTERVAL = Duration.ofSeconds(12);
   private static final Duration TIMEOUT = Duration.ofSeconds(45);
 
   private final NodeGroup servers;
@@ -81,57 +80,57 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Starts servers with the default settings and their sentinels, and waits until all know each
-   * other.
+   * Starts servers with the default settings and their Sentinels, and waits until they have
+   * discovered each other.
    *
    * @return the running servers
-   * @throws IllegalStateException if a process does not start, or they do not find each other
+   * @throws IllegalStateException if a process fails to start or discovery fails
    */
   public static RedisSentinels start() {
     return start(RedisServer.builder());
   }
 
   /**
-   * Starts servers with the given settings and their sentinels, and waits until all know each
-   * other.
+   * Starts servers with custom settings and their Sentinels, and waits until they have discovered
+   * each other.
    *
-   * @param kind the settings of each server; its port must be the default
+   * @param kind the settings for every server, without a fixed port
    * @return the running servers
-   * @throws IllegalStateException if a process does not start, or they do not find each other
+   * @throws IllegalStateException if a process fails to start or discovery fails
    */
   public static RedisSentinels start(RedisServer.Builder kind) {
     return start(kind, false);
   }
 
   /**
-   * Starts servers with the default settings and their sentinels, each process behind a proxy of
-   * its own, and waits until all know each other.
+   * Starts servers with the default settings and their Sentinels, with a {@link FaultProxy} per
+   * process, and waits until they have discovered each other.
    *
    * @return the running servers
-   * @throws IllegalStateException if a process does not start, or they do not find each other
+   * @throws IllegalStateException if a process fails to start or discovery fails
    */
   public static RedisSentinels startBehindProxies() {
     return startBehindProxies(RedisServer.builder());
   }
 
   /**
-   * Starts servers with the given settings and their sentinels, each process behind a proxy of its
-   * own, and waits until all know each other.
+   * Starts servers with custom settings and their Sentinels, with a {@link FaultProxy} per process,
+   * and waits until they have discovered each other.
    *
-   * @param kind the settings of each server; its port must be the default
+   * @param kind the settings for every server, without a fixed port
    * @return the running servers
-   * @throws IllegalStateException if a process does not start, or they do not find each other
+   * @throws IllegalStateException if a process fails to start or discovery fails
    */
   public static RedisSentinels startBehindProxies(RedisServer.Builder kind) {
     return start(kind, true);
   }
 
   private static RedisSentinels start(RedisServer.Builder kind, boolean behindProxies) {
-    NodeGroup servers = NodeGroup.started(behindProxies, empty -> startServers(empty, kind));
+    NodeGroup servers = NodeGroup.started(behindProxies, group -> startServers(group, kind));
     try {
       ServerNode master = servers.nodes().get(0);
       NodeGroup sentinels =
-          NodeGroup.started(behindProxies, empty -> startSentinels(empty, kind, master));
+          NodeGroup.started(behindProxies, group -> startSentinels(group, kind, master));
       return settled(new RedisSentinels(servers, sentinels));
     } catch (RuntimeException e) {
       servers.close();
@@ -150,23 +149,23 @@ public final class RedisSentinels implements AutoCloseable {
     }
   }
 
-  private static void startServers(NodeGroup empty, RedisServer.Builder kind) {
+  private static void startServers(NodeGroup group, RedisServer.Builder kind) {
     RedisServer.Builder server =
         kind.copy()
-            // sentinels write the roles into it
+            // Sentinels persist the roles in the configuration file
             .mode(Launcher.Mode.KEEPS_CONFIGURATION)
             .config("repl-diskless-sync-delay", "0");
-    ServerNode master = empty.start(server, RedisSentinels::announceServer);
+    ServerNode master = group.start(server, RedisSentinels::announceServer);
     for (int i = 0; i < REPLICAS; i++) {
-      RedisServer replica = empty.start(server, RedisSentinels::announceServer).server();
+      RedisServer replica = group.start(server, RedisSentinels::announceServer).server();
       replica.command("REPLICAOF", master.host(), "" + master.port());
       replica.command("CONFIG", "REWRITE");
     }
-    // sentinels keep what they see at first for ten seconds
+    // Sentinels keep their first view for ten seconds
     new StatePoller("The replicas", TIMEOUT)
         .until(
             "in sync",
-            () -> new SentinelViews(empty, List.of(), MASTER_NAME).replicasOutOfSync(master));
+            () -> new SentinelViews(group, List.of(), MASTER_NAME).replicasOutOfSync(master));
   }
 
   private static void announceServer(RedisServer.Builder builder, int ownPort, int knownPort) {
@@ -175,7 +174,7 @@ public final class RedisSentinels implements AutoCloseable {
         .config("replica-announce-port", "" + knownPort);
   }
 
-  private static void startSentinels(NodeGroup empty, RedisServer.Builder kind, ServerNode master) {
+  private static void startSentinels(NodeGroup group, RedisServer.Builder kind, ServerNode master) {
     String monitor = "%s %s %d %d".formatted(MASTER_NAME, master.host(), master.port(), QUORUM);
     RedisServer.Builder sentinel =
         kind.ofSameVersion()
@@ -188,7 +187,7 @@ public final class RedisSentinels implements AutoCloseable {
             .config("sentinel auth-user", MASTER_NAME + " " + ControlConnection.USER)
             .config("sentinel auth-pass", MASTER_NAME + " " + ControlConnection.USER);
     for (int i = 0; i < SENTINELS; i++) {
-      empty.start(sentinel, RedisSentinels::announceSentinel);
+      group.start(sentinel, RedisSentinels::announceSentinel);
     }
   }
 
@@ -219,9 +218,9 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Returns the master and the replicas in a stable order.
+   * Returns the primary and the replicas in a stable order.
    *
-   * @return three nodes, first the initial master, running or not
+   * @return three nodes, running or not, starting with the initial primary
    */
   public List<ServerNode> nodes() {
     return servers.nodes();
@@ -237,7 +236,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Returns the addresses of the master and the replicas, or of their proxies if there are any.
+   * Returns the addresses of the primary and the replicas, or of their proxies if proxies are used.
    *
    * @return one URI such as {@code redis://127.0.0.1:12345} for each of {@link #nodes()}
    */
@@ -246,10 +245,10 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Returns the node that most Sentinels report as the master.
+   * Returns the node that most Sentinels report as the primary.
    *
-   * @return the node, which may have failed and is not replaced yet
-   * @throws IllegalStateException if two of the sentinels do not agree
+   * @return the node, which may have failed and not be replaced yet
+   * @throws IllegalStateException if no two Sentinels agree
    */
   public ServerNode master() {
     SentinelViews views = views();
@@ -262,7 +261,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Returns the nodes that are not the {@linkplain #master() master}.
+   * Returns the nodes that are not the {@linkplain #master() primary}.
    *
    * @return two nodes, running or not
    */
@@ -272,7 +271,7 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Kills the master, as a crash does; does not wait for a failover.
+   * Kills the primary to simulate a crash, without waiting for a failover.
    *
    * @return the node that was killed
    */
@@ -283,11 +282,11 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Makes the sentinels promote a replica though the master works, and waits until it is the master
-   * and all others replicate from it. What was not replicated is lost; the former master becomes a
-   * replica, and closes the connections of its clients.
+   * Forces a failover while the primary is healthy, and waits until all other servers replicate
+   * from the new primary. Unreplicated writes are lost. The former primary becomes a replica and
+   * closes its client connections.
    *
-   * @throws IllegalStateException if it has not happened within 45 seconds
+   * @throws IllegalStateException if the failover does not complete within 45 seconds
    */
   public void failOver() {
     promoteReplica();
@@ -296,10 +295,10 @@ public final class RedisSentinels implements AutoCloseable {
 
   /**
    * Runs {@code SENTINEL FAILOVER} at Redis's default polling intervals, and waits only until a
-   * majority of the Sentinels name the new master. As in production, the former master then accepts
-   * writes for about ten more seconds. {@link #recover()} restores the short intervals.
+   * majority of the Sentinels name the new primary. As in production, the former primary then
+   * accepts writes for about ten more seconds. {@link #recover()} restores the short intervals.
    *
-   * @return the former master
+   * @return the former primary
    * @throws IllegalStateException if no replica is promoted within 45 seconds
    */
   public ServerNode beginPlannedFailover() {
@@ -309,14 +308,15 @@ public final class RedisSentinels implements AutoCloseable {
 
   private ServerNode promoteReplica() {
     ServerNode former = master();
-    long[] requestedAt = {System.nanoTime() - REPEAT_AFTER.toNanos()};
+    long[] requestedAt = {System.nanoTime() - FAILOVER_RETRY_INTERVAL.toNanos()};
     poller.until(
         "under a new master",
         () -> {
           List<String> problems = views().problemsOfElected(QUORUM, former);
-          // it may fail half-way on a busy machine, and sentinels do not repeat it
-          if (!problems.isEmpty() && System.nanoTime() - requestedAt[0] >= REPEAT_AFTER.toNanos()) {
-            anyAwake().command("SENTINEL", "FAILOVER", MASTER_NAME);
+          // a failover may abort on a busy machine, and Sentinels do not retry it
+          if (!problems.isEmpty()
+              && System.nanoTime() - requestedAt[0] >= FAILOVER_RETRY_INTERVAL.toNanos()) {
+            anyResponsiveSentinel().command("SENTINEL", "FAILOVER", MASTER_NAME);
             requestedAt[0] = System.nanoTime();
           }
           return problems;
@@ -325,11 +325,11 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Waits until two sentinels agree on another master, which takes writes. The other servers may
-   * still replicate from the former one.
+   * Waits until two Sentinels agree on a new primary that accepts writes. The other servers may
+   * still replicate from the former primary.
    *
-   * @param former the node that must not be the master any more
-   * @return the new master
+   * @param former the node that must no longer be the primary
+   * @return the new primary
    * @throws IllegalStateException if there is none within 45 seconds
    */
   public ServerNode awaitNewMaster(ServerNode former) {
@@ -338,10 +338,10 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Waits until all sentinels and servers that run, and are not paused, agree: one of the servers
-   * is the master, the others replicate from it, and servers that do not run are known to be down.
+   * Waits until all responsive Sentinels and servers agree: one server is the primary, the others
+   * replicate from it, and stopped servers are marked as down.
    *
-   * @throws IllegalStateException if they do not within 45 seconds
+   * @throws IllegalStateException after 45 seconds
    */
   public void awaitSettled() {
     awaitSettled(TIMEOUT);
@@ -352,11 +352,12 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Starts a server or a sentinel again, and waits until all are settled with it. A former master
-   * becomes a replica of the one that was promoted.
+   * Restarts a server or a Sentinel and waits until the topology settles. A former primary becomes
+   * a replica of the new one.
    *
-   * @param node the node, which may run
-   * @throws IllegalStateException if it does not start, or not all are settled within 45 seconds
+   * @param node a running or stopped node
+   * @throws IllegalStateException if it does not start, or the topology does not settle within 45
+   *     seconds
    */
   public void restart(ServerNode node) {
     node.server().restart();
@@ -365,10 +366,10 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   /**
-   * Resumes servers and sentinels that are paused, starts any that do not run, and waits until all
-   * are settled.
+   * Resumes paused servers and Sentinels, restarts stopped ones and calls {@link #awaitSettled()}.
    *
-   * @throws IllegalStateException if one does not start, or not all are settled within 45 seconds
+   * @throws IllegalStateException if a process does not start, or the topology does not settle
+   *     within 45 seconds
    */
   public void recover() {
     servers.recover();
@@ -377,7 +378,7 @@ public final class RedisSentinels implements AutoCloseable {
     awaitSettled();
   }
 
-  /** Stops all servers, sentinels and proxies. Closing again does nothing. */
+  /** Stops all servers, Sentinels and proxies. Closing is idempotent. */
   @Override
   public void close() {
     sentinels.close();
@@ -388,9 +389,7 @@ public final class RedisSentinels implements AutoCloseable {
     return Stream.of(servers, sentinels).flatMap(group -> group.servers().stream()).toList();
   }
 
-  /**
-   * Ends all faults, lets all processes run, and empties the servers; the roles stay as they are.
-   */
+  /** Ends all faults, makes all processes run, and flushes the servers. Roles are unchanged. */
   void reset() {
     servers.wake();
     sentinels.wake();
@@ -400,9 +399,7 @@ public final class RedisSentinels implements AutoCloseable {
     servers.servers().forEach(server -> server.command("SCRIPT", "FLUSH"));
   }
 
-  /**
-   * Makes sentinels check the servers and each other more often, where their version supports that.
-   */
+  /** Shortens the Sentinels' polling intervals, if their version supports it. */
   private void shortenPeriods() {
     setPeriods(SHORT_PERIODS);
   }
@@ -417,7 +414,7 @@ public final class RedisSentinels implements AutoCloseable {
     }
   }
 
-  private RedisServer anyAwake() {
+  private RedisServer anyResponsiveSentinel() {
     return sentinels.awake().stream()
         .findFirst()
         .map(ServerNode::server)

@@ -145,7 +145,7 @@ public final class RedisServer implements AutoCloseable {
 
   /**
    * Suspends the process until {@link #resume()} is called. Connections stay open and new ones are
-   * accepted, but nothing is answered.
+   * accepted, but no replies are sent.
    *
    * @throws IllegalStateException if the server is not running
    */
@@ -194,8 +194,8 @@ public final class RedisServer implements AutoCloseable {
    * @return a {@link String}, a {@link Long}, a {@link List} of replies, or null for nil
    * @throws io.lettuce.core.RedisCommandExecutionException if Redis replies with an error, with its
    *     text
-   * @throws io.lettuce.core.RedisCommandTimeoutException if there is no reply within 5 seconds
-   * @throws RedisException if the server cannot be reached or ends before it replies
+   * @throws io.lettuce.core.RedisCommandTimeoutException if there is no reply within 20 seconds
+   * @throws RedisException if the server cannot be reached or exits before it replies
    */
   public @Nullable Object command(String... words) {
     if (words.length == 0) {
@@ -364,7 +364,7 @@ public final class RedisServer implements AutoCloseable {
     return transport.sockets();
   }
 
-  /** Whether the server's process lives and is not paused. */
+  /** Returns whether the process is alive and not paused. */
   boolean isAwake() {
     ChildProcess process = running.process();
     return process.isAlive() && !process.isPaused();
@@ -397,7 +397,7 @@ public final class RedisServer implements AutoCloseable {
 
     private Builder() {}
 
-    /** A copy, independent of later changes of this builder. */
+    /** Returns an independent copy of this builder. */
     Builder copy() {
       Builder copy = new Builder();
       copy.configuration.addAll(configuration);
@@ -408,7 +408,7 @@ public final class RedisServer implements AutoCloseable {
       return copy;
     }
 
-    /** Only the version of these settings. */
+    /** Returns a builder with the same version and otherwise default settings. */
     Builder ofSameVersion() {
       Builder other = new Builder();
       other.version = version;

@@ -24,7 +24,7 @@ public final class ReplicaPair implements AutoCloseable {
     static ProxiedServer start(RedisServer.Builder builder) {
       RedisServer server = builder.start();
       FaultProxy proxy = FaultProxy.before(server);
-      // the address that a failover gives to the other server
+      // the address that the other server uses in a failover
       server.command("CONFIG", "SET", "replica-announce-ip", proxy.host());
       server.command("CONFIG", "SET", "replica-announce-port", "" + proxy.port());
       return new ProxiedServer(server, proxy);
@@ -34,7 +34,7 @@ public final class ReplicaPair implements AutoCloseable {
       server.command("REPLICAOF", other.proxy.host(), "" + other.proxy.port());
     }
 
-    /** A field of {@code INFO replication}, the empty text if there is none. */
+    /** Returns a field of {@code INFO replication}, or an empty string. */
     String info(String field) {
       return Info.field(server, "INFO replication", field);
     }
@@ -136,7 +136,7 @@ public final class ReplicaPair implements AutoCloseable {
    */
   public synchronized void promote() {
     replica.server().command("REPLICAOF", "NO", "ONE");
-    changePlaces();
+    swapRoles();
   }
 
   /**
@@ -156,7 +156,7 @@ public final class ReplicaPair implements AutoCloseable {
     awaitInSync();
     primary.server().command("FAILOVER");
     await("failed over", () -> replica.info("role").equals("master"));
-    changePlaces();
+    swapRoles();
     await("replica", () -> replica.info("role").equals("slave"));
     awaitInSync();
   }
@@ -168,17 +168,17 @@ public final class ReplicaPair implements AutoCloseable {
     replica.close();
   }
 
-  private void changePlaces() {
+  private void swapRoles() {
     ProxiedServer promoted = replica;
     replica = primary;
     primary = promoted;
   }
 
-  private static void await(String what, BooleanSupplier condition) {
+  private static void await(String state, BooleanSupplier condition) {
     long end = System.nanoTime() + TIMEOUT.toNanos();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - end > 0) {
-        throw new IllegalStateException("The pair must be " + what + " within " + TIMEOUT);
+        throw new IllegalStateException("The pair must be " + state + " within " + TIMEOUT);
       }
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }

@@ -10,12 +10,12 @@ import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Any reply of Redis as plain Java: a String, a Long, a List of replies, or null for nil. */
+/** Decodes any Redis reply into a String, a Long, a List of replies, or null for nil. */
 final class Reply extends CommandOutput<String, String, @Nullable Object> {
 
-  private record Open(List<@Nullable Object> elements, int size) {}
+  private record OpenArray(List<@Nullable Object> elements, int size) {}
 
-  private final Deque<Open> open = new ArrayDeque<>();
+  private final Deque<OpenArray> open = new ArrayDeque<>();
 
   Reply() {
     super(StringCodec.UTF8, null);
@@ -37,22 +37,22 @@ final class Reply extends CommandOutput<String, String, @Nullable Object> {
       add(null);
       return;
     }
-    open.push(new Open(new ArrayList<>(), count));
-    closeFull();
+    open.push(new OpenArray(new ArrayList<>(), count));
+    closeArrayIfComplete();
   }
 
   private void add(@Nullable Object value) {
-    Open inner = open.peek();
+    OpenArray inner = open.peek();
     if (inner == null) {
       output = value;
     } else {
       inner.elements().add(value);
-      closeFull();
+      closeArrayIfComplete();
     }
   }
 
-  private void closeFull() {
-    Open inner = open.peek();
+  private void closeArrayIfComplete() {
+    OpenArray inner = open.peek();
     if (inner != null && inner.elements().size() == inner.size()) {
       open.pop();
       add(inner.elements());

@@ -2,12 +2,12 @@
 package io.monolock.test;
 
 /**
- * Follows a stream of RESP2 or RESP3, byte by byte, and finds where a reply begins.
+ * Scans a RESP2 or RESP3 stream byte by byte to find where replies begin.
  *
- * <p>It keeps no bytes, only how many values the frame still lacks: an aggregate adds the number
- * that it announces, an attribute its entries, which precede the value that it belongs to. A push
- * message is a frame of its own but no reply. Once the stream is not RESP, as the snapshot that a
- * replica receives is not, no more replies are found in it.
+ * <p>It buffers nothing and only counts the values that remain in the current frame. An aggregate
+ * adds its declared size, and an attribute adds its entries, which precede the value that it
+ * belongs to. A push message is a separate frame but not a reply. After non-RESP data, such as the
+ * snapshot that a replica receives, no more replies are detected.
  */
 final class ReplyFrames {
 
@@ -19,28 +19,28 @@ final class ReplyFrames {
     NOT_RESP
   }
 
-  private static final String WITH_TEXT = "+-:_#,(";
-  private static final String WITH_BODY = "$=!";
-  private static final String WITH_VALUES = "*~>%|";
+  private static final String SIMPLE_TYPES = "+-:_#,(";
+  private static final String BULK_TYPES = "$=!";
+  private static final String AGGREGATE_TYPES = "*~>%|";
 
   private Part part = Part.TYPE;
-  private long lackingValues;
-  private long lackingBytes;
+  private long remainingValues;
+  private long remainingBytes;
   private char type;
   private long number;
   private boolean negative;
 
-  /** Whether the byte, if it is the next of the stream, is the first of a reply. */
+  /** Returns whether the byte would start a reply if it came next in the stream. */
   boolean beginsReply(byte next) {
     return isBetween() && next != '>' && isType((char) next);
   }
 
-  /** Whether all that has begun has come to its end. */
+  /** Returns whether the stream is between two frames. */
   boolean isBetween() {
-    return lackingValues == 0 && part == Part.TYPE;
+    return remainingValues == 0 && part == Part.TYPE;
   }
 
-  /** Takes the next byte of the stream. */
+  /** Consumes the next byte of the stream. */
   void accept(byte next) {
     switch (part) {
       case TYPE -> type((char) next);
@@ -51,8 +51,8 @@ final class ReplyFrames {
         }
       }
       case BODY -> {
-        lackingBytes--;
-        if (lackingBytes == 0) {
+        remainingBytes--;
+        if (remainingBytes == 0) {
           endValue();
         }
       }
@@ -61,7 +61,7 @@ final class ReplyFrames {
   }
 
   private static boolean isType(char next) {
-    return (WITH_TEXT + WITH_BODY + WITH_VALUES).indexOf(next) >= 0;
+    return (SIMPLE_TYPES + BULK_TYPES + AGGREGATE_TYPES).indexOf(next) >= 0;
   }
 
   private void type(char next) {
@@ -69,13 +69,13 @@ final class ReplyFrames {
       part = Part.NOT_RESP;
       return;
     }
-    if (lackingValues == 0) {
-      lackingValues = 1;
+    if (remainingValues == 0) {
+      remainingValues = 1;
     }
     type = next;
     number = 0;
     negative = false;
-    part = WITH_TEXT.indexOf(next) >= 0 ? Part.TEXT : Part.NUMBER;
+    part = SIMPLE_TYPES.indexOf(next) >= 0 ? Part.TEXT : Part.NUMBER;
   }
 
   private void number(char next) {
@@ -93,11 +93,11 @@ final class ReplyFrames {
   private void endNumber() {
     if (negative) {
       endValue();
-    } else if (WITH_BODY.indexOf(type) >= 0) {
-      lackingBytes = number + 2;
+    } else if (BULK_TYPES.indexOf(type) >= 0) {
+      remainingBytes = number + 2;
       part = Part.BODY;
     } else {
-      lackingValues += type == '%' || type == '|' ? 2 * number : number;
+      remainingValues += type == '%' || type == '|' ? 2 * number : number;
       if (type == '|') {
         part = Part.TYPE;
       } else {
@@ -107,7 +107,7 @@ final class ReplyFrames {
   }
 
   private void endValue() {
-    lackingValues--;
+    remainingValues--;
     part = Part.TYPE;
   }
 }

@@ -7,7 +7,7 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.Set;
 
-/** Passes the replies of one connection to their writer, except held ones. */
+/** Forwards the replies of one connection to its writer, unless they are held. */
 final class ReplyGate {
 
   private final Faults faults;
@@ -15,7 +15,7 @@ final class ReplyGate {
   private final ReplyFrames frames = new ReplyFrames();
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
   private final Set<ReplyHold> closedBy = new HashSet<>();
-  private boolean isFirstCounted;
+  private boolean isReplyCounted;
   private boolean isEnded;
 
   ReplyGate(Faults faults, DelayedWriter writer) {
@@ -46,7 +46,7 @@ final class ReplyGate {
 
   private void drain() {
     while (closedBy.isEmpty() && !waiting.isEmpty()) {
-      passUntilHeld(waiting.remove());
+      forwardUntilHeld(waiting.remove());
     }
     if (isEnded && waiting.isEmpty()) {
       isEnded = false;
@@ -54,24 +54,24 @@ final class ReplyGate {
     }
   }
 
-  private void passUntilHeld(ByteBuf bytes) {
+  private void forwardUntilHeld(ByteBuf bytes) {
     for (int i = bytes.readerIndex(); i < bytes.writerIndex(); i++) {
       byte next = bytes.getByte(i);
       if (frames.beginsReply(next) && isHeld()) {
-        pass(bytes.readRetainedSlice(i - bytes.readerIndex()));
+        forward(bytes.readRetainedSlice(i - bytes.readerIndex()));
         waiting.addFirst(bytes);
         return;
       }
-      isFirstCounted = false;
+      isReplyCounted = false;
       frames.accept(next);
     }
-    pass(bytes);
+    forward(bytes);
   }
 
-  /** Checks each hold once for each reply, also if the reply is held in between. */
+  /** Checks each hold only once per reply, even if the reply is held and examined again. */
   private boolean isHeld() {
-    if (!isFirstCounted) {
-      isFirstCounted = true;
+    if (!isReplyCounted) {
+      isReplyCounted = true;
       for (ReplyHold hold : faults.holds) {
         if (hold.catches()) {
           closedBy.add(hold);
@@ -81,7 +81,7 @@ final class ReplyGate {
     return !closedBy.isEmpty();
   }
 
-  private void pass(ByteBuf bytes) {
+  private void forward(ByteBuf bytes) {
     if (bytes.isReadable()) {
       writer.send(bytes, faults.replyDelay);
     } else {

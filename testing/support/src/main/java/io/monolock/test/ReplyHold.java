@@ -3,19 +3,16 @@ package io.monolock.test;
 
 import java.util.function.Consumer;
 
-/**
- * Holds each reply from a certain one on, until it is released; used by the event loop of its
- * proxy.
- */
+/** Holds one reply or all replies until it is released; used by the event loop of its proxy. */
 final class ReplyHold implements HeldReplies {
 
   private final boolean onlyOne;
   private final Consumer<ReplyHold> onRelease;
-  private int lacking;
+  private int countdown;
   private volatile boolean holding;
 
-  private ReplyHold(int lacking, boolean onlyOne, Consumer<ReplyHold> onRelease) {
-    this.lacking = lacking;
+  private ReplyHold(int countdown, boolean onlyOne, Consumer<ReplyHold> onRelease) {
+    this.countdown = countdown;
     this.onlyOne = onlyOne;
     this.onRelease = onRelease;
   }
@@ -28,15 +25,15 @@ final class ReplyHold implements HeldReplies {
     return new ReplyHold(number, true, onRelease);
   }
 
-  /** Whether the reply that has just arrived is one to hold. */
+  /** Counts a newly arrived reply and returns whether to hold it. */
   boolean catches() {
-    if (lacking > 0) {
-      lacking--;
+    if (countdown > 0) {
+      countdown--;
     } else if (onlyOne) {
       return false;
     }
-    holding |= lacking == 0;
-    return lacking == 0;
+    holding |= countdown == 0;
+    return countdown == 0;
   }
 
   void released() {

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The state of servers, as the sentinels report it and as the servers do themselves. */
+/** The state of the servers, as reported by the Sentinels and by the servers themselves. */
 final class SentinelViews {
 
   private final NodeGroup servers;
@@ -22,12 +22,12 @@ final class SentinelViews {
     this.masterName = masterName;
   }
 
-  /** The master that each sentinel reports; none for a sentinel without one. */
+  /** Returns the primary that each Sentinel reports, omitting Sentinels that report none. */
   List<ServerNode> masters() {
-    return sentinels.stream().map(this::master).flatMap(Optional::stream).toList();
+    return sentinels.stream().map(this::primaryReportedBy).flatMap(Optional::stream).toList();
   }
 
-  /** The master that at least so many sentinels report. */
+  /** Returns the primary that at least the given number of Sentinels report. */
   Optional<ServerNode> elected(int votes) {
     List<ServerNode> masters = masters();
     return masters.stream()
@@ -35,59 +35,59 @@ final class SentinelViews {
         .findFirst();
   }
 
-  /** Why no other node than the former master is the master and works; nothing once one does. */
+  /** Describes why there is no working new primary yet; empty once there is one. */
   List<String> problemsOfElected(int votes, ServerNode former) {
     Optional<ServerNode> elected = elected(votes).filter(node -> node != former);
     if (elected.isEmpty()) {
       return List.of("the sentinels call these the master: " + masters());
     }
-    List<String> missing = new ArrayList<>();
-    addProblemsOfMaster(missing, elected.get());
-    return missing;
+    List<String> problems = new ArrayList<>();
+    addProblemsOfPrimary(problems, elected.get());
+    return problems;
   }
 
-  /** In what a master, its replicas and the sentinels do not agree; nothing once they do. */
+  /** Describes where the primary, its replicas and the Sentinels disagree; empty if they agree. */
   List<String> problems() {
     List<ServerNode> masters = masters();
     if (masters.size() < sentinels.size() || masters.stream().distinct().count() != 1) {
       return List.of("the sentinels call these the master: " + masters);
     }
     ServerNode master = masters.get(0);
-    List<String> missing = new ArrayList<>();
-    addProblemsOfMaster(missing, master);
-    missing.addAll(replicasOutOfSync(master));
-    sentinels.forEach(sentinel -> addProblems(missing, sentinel, master));
-    return missing;
+    List<String> problems = new ArrayList<>();
+    addProblemsOfPrimary(problems, master);
+    problems.addAll(replicasOutOfSync(master));
+    sentinels.forEach(sentinel -> addProblems(problems, sentinel, master));
+    return problems;
   }
 
-  /** Which servers do not replicate from the master. */
+  /** Describes each server that does not replicate from the primary. */
   List<String> replicasOutOfSync(ServerNode master) {
-    List<String> missing = new ArrayList<>();
+    List<String> problems = new ArrayList<>();
     for (ServerNode node : servers.awake()) {
       if (node != master) {
         String followed = replication(node, "master_host") + ":" + replication(node, "master_port");
         if (!followed.equals(master.host() + ":" + master.port())) {
-          missing.add("%s follows '%s'".formatted(node, followed));
+          problems.add("%s follows '%s'".formatted(node, followed));
         } else if (!replication(node, "master_link_status").equals("up")) {
-          missing.add("%s is not connected to %s".formatted(node, master));
+          problems.add("%s is not connected to %s".formatted(node, master));
         }
       }
     }
-    return missing;
+    return problems;
   }
 
-  private static void addProblemsOfMaster(List<String> missing, ServerNode master) {
+  private static void addProblemsOfPrimary(List<String> problems, ServerNode master) {
     if (!master.server().isAwake()) {
-      missing.add("the master " + master + " does not run");
+      problems.add("the master " + master + " does not run");
     } else if (!replication(master, "role").equals("master")) {
-      missing.add("the role of %s is %s".formatted(master, replication(master, "role")));
+      problems.add("the role of %s is %s".formatted(master, replication(master, "role")));
     }
   }
 
-  private void addProblems(List<String> missing, ServerNode sentinel, ServerNode master) {
+  private void addProblems(List<String> problems, ServerNode sentinel, ServerNode master) {
     Map<String, String> known = fields(sentinel.server().command("SENTINEL", "MASTER", masterName));
-    expect(missing, sentinel, "the master", "flags", "master", known);
-    expect(missing, sentinel, "the master", "num-other-sentinels", "2", known);
+    expect(problems, sentinel, "the master", "flags", "master", known);
+    expect(problems, sentinel, "the master", "num-other-sentinels", "2", known);
     Map<String, Map<String, String>> replicas = new HashMap<>();
     if (sentinel.server().command("SENTINEL", "REPLICAS", masterName) instanceof List<?> replies) {
       for (Object reply : replies) {
@@ -100,16 +100,16 @@ final class SentinelViews {
         Map<String, String> replica =
             replicas.getOrDefault(node.host() + ":" + node.port(), Map.of());
         if (node.server().isAwake()) {
-          expect(missing, sentinel, node.toString(), "flags", "slave", replica);
+          expect(problems, sentinel, node.toString(), "flags", "slave", replica);
         } else if (!replica.getOrDefault("flags", "").contains("s_down")) {
-          missing.add("%s does not take %s for down".formatted(sentinel, node));
+          problems.add("%s does not take %s for down".formatted(sentinel, node));
         }
       }
     }
   }
 
   private static void expect(
-      List<String> missing,
+      List<String> problems,
       ServerNode sentinel,
       String subject,
       String field,
@@ -117,11 +117,11 @@ final class SentinelViews {
       Map<String, String> seen) {
     String value = seen.getOrDefault(field, "");
     if (!value.equals(expected)) {
-      missing.add("%s says the %s of %s are '%s'".formatted(sentinel, field, subject, value));
+      problems.add("%s says the %s of %s are '%s'".formatted(sentinel, field, subject, value));
     }
   }
 
-  private Optional<ServerNode> master(ServerNode sentinel) {
+  private Optional<ServerNode> primaryReportedBy(ServerNode sentinel) {
     Object reply = sentinel.server().command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName);
     return reply instanceof List<?> address && address.size() == 2
         ? servers.at("" + address.get(0), Integer.parseInt("" + address.get(1)))
@@ -132,7 +132,7 @@ final class SentinelViews {
     return Info.field(node.server(), "INFO replication", field);
   }
 
-  /** Names and values that follow each other in a list. */
+  /** Converts a list of alternating names and values to a map. */
   private static Map<String, String> fields(@Nullable Object reply) {
     Map<String, String> fields = new HashMap<>();
     if (reply instanceof List<?> words) {

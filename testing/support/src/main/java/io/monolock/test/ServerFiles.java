@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 
-/** What one server has on disk: a folder with its configuration, data and log. */
+/** The temporary folder that holds a server's configuration, data and log. */
 final class ServerFiles {
 
   private final Path folder;
@@ -58,7 +58,7 @@ final class ServerFiles {
     return Files.exists(configuration);
   }
 
-  /** The text of the log; empty once it is deleted. */
+  /** Returns the log, or an empty string if it has been deleted. */
   String readLog() {
     try {
       return Files.exists(log) ? new String(Files.readAllBytes(log), StandardCharsets.UTF_8) : "";
@@ -67,7 +67,7 @@ final class ServerFiles {
     }
   }
 
-  /** Moves the log out of the folder to where it outlives the server; it can still grow. */
+  /** Moves the log out of the folder so that it outlives the server, which can still append. */
   void keepLog() {
     if (!log.startsWith(folder) || Files.notExists(log)) {
       return;

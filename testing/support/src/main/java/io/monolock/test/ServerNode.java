@@ -28,7 +28,7 @@ public final class ServerNode {
     void add(RedisServer.Builder builder, int ownPort, int knownPort);
   }
 
-  /** Starts a server of a kind on a free port, behind a proxy of its own if asked for. */
+  /** Starts a server with the given settings on a free port, optionally behind a proxy. */
   static ServerNode start(
       RedisServer.Builder kind, boolean behindProxy, Announcement announcement) {
     for (int attempt = 1; attempt < PORT_ATTEMPTS; attempt++) {
@@ -111,13 +111,13 @@ public final class ServerNode {
     return "Redis on port " + port();
   }
 
-  /** Ends the faults, resumes the server, and starts it again if it does not answer. */
+  /** Ends the faults, resumes the server, and restarts it if it does not reply. */
   void wake() {
     if (proxy != null) {
       proxy.reset();
     }
     server.resume();
-    if (!answers()) {
+    if (!repliesToPing()) {
       server.kill();
       server.restart();
     }
@@ -130,7 +130,7 @@ public final class ServerNode {
     server.close();
   }
 
-  private boolean answers() {
+  private boolean repliesToPing() {
     try {
       return server.isRunning() && "PONG".equals(server.command("PING"));
     } catch (RedisException e) {

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The settings of a running server that a test has changed, with their former values. */
+/** Tracks the settings that a test changed on a running server, and their original values. */
 final class ServerSettings {
 
   /** Sends a command and waits for its reply. */
@@ -16,7 +16,7 @@ final class ServerSettings {
   }
 
   private final Commands server;
-  private final Map<String, String> before = new LinkedHashMap<>();
+  private final Map<String, String> originals = new LinkedHashMap<>();
 
   ServerSettings(Commands server) {
     this.server = server;
@@ -25,24 +25,24 @@ final class ServerSettings {
   synchronized void change(String directive, String value) {
     String current = current(directive);
     server.command("CONFIG", "SET", directive, value);
-    before.putIfAbsent(directive, current);
+    originals.putIfAbsent(directive, current);
   }
 
   synchronized void restore() {
-    Set.copyOf(before.keySet()).forEach(this::restore);
+    Set.copyOf(originals.keySet()).forEach(this::restore);
   }
 
   synchronized void restore(String directive) {
-    String value = before.get(directive);
+    String value = originals.get(directive);
     if (value != null) {
       server.command("CONFIG", "SET", directive, value);
-      before.remove(directive);
+      originals.remove(directive);
     }
   }
 
-  /** The server has been restarted with its first settings. */
+  /** Discards the tracked changes, because a restart restores the initial settings. */
   synchronized void forget() {
-    before.clear();
+    originals.clear();
   }
 
   private String current(String directive) {

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import javax.net.SocketFactory;
 
-/** The process id and the version of a server that replies, and whether it still loads data. */
+/** The process ID and version of a responsive server, and whether it is still loading data. */
 record ServerStatus(long pid, String version, boolean isLoading) {
 
   private static final int TIMEOUT_MILLIS = 1_000;
@@ -21,7 +21,7 @@ record ServerStatus(long pid, String version, boolean isLoading) {
       "AUTH %s %s\r\nPING\r\nINFO server\r\n"
           .formatted(ControlConnection.USER, ControlConnection.USER);
 
-  /** Queries a server once; empty if none listens there or it is not ready for commands. */
+  /** Queries a server once. Returns empty if nothing listens or it is not ready for commands. */
   static Optional<ServerStatus> of(SocketFactory sockets, String host, int port) {
     try (Socket socket = sockets.createSocket()) {
       socket.setSoTimeout(TIMEOUT_MILLIS);

@@ -22,8 +22,8 @@ import java.util.List;
  */
 public final class SlotMigration {
 
-  private static final int ALL = 1_000_000;
-  private static final String MILLIS = "5000";
+  private static final int MAX_KEYS = 1_000_000;
+  private static final String MIGRATE_TIMEOUT_MILLIS = "5000";
 
   private final RedisCluster cluster;
   private final int slot;
@@ -81,7 +81,7 @@ public final class SlotMigration {
    * @return their names, sorted
    */
   public List<String> keysLeft() {
-    return source.server().command("CLUSTER", "GETKEYSINSLOT", "" + slot, "" + ALL)
+    return source.server().command("CLUSTER", "GETKEYSINSLOT", "" + slot, "" + MAX_KEYS)
             instanceof List<?> keys
         ? keys.stream().map(String::valueOf).sorted().toList()
         : List.of();
@@ -102,7 +102,16 @@ public final class SlotMigration {
     RedisServer to = target.server();
     source
         .server()
-        .command("MIGRATE", to.host(), "" + to.port(), key, "0", MILLIS, "AUTH2", user, user);
+        .command(
+            "MIGRATE",
+            to.host(),
+            "" + to.port(),
+            key,
+            "0",
+            MIGRATE_TIMEOUT_MILLIS,
+            "AUTH2",
+            user,
+            user);
   }
 
   /** Moves the remaining keys one at a time. */
@@ -118,7 +127,7 @@ public final class SlotMigration {
   public void finish() {
     moveKeys();
     String owner = cluster.idOf(target);
-    // the new owner first, or the slot would have none for a moment
+    // update the new owner first, otherwise the slot would briefly have no owner
     setSlot(target, "NODE", owner);
     setSlot(source, "NODE", owner);
     cluster.awaitOwner(slot, target);

@@ -6,7 +6,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.util.function.Consumer;
 
-/** Passes on what a socket receives, and that it was closed, by either side or an error. */
+/** Reports the data that a socket receives, and its closing by either side or by an error. */
 final class SocketEvents extends ChannelInboundHandlerAdapter {
 
   private final Consumer<ByteBuf> onBytes;

@@ -7,30 +7,29 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
-/** Waits until servers reach a state, for a limited time. */
+/** Waits until servers reach a state, with a timeout. */
 record StatePoller(String subject, Duration timeout) {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
   /**
-   * Polls; a server that answers with an error counts as missing.
+   * Polls until the state is reached. An error reply counts as an unmet condition.
    *
-   * @param goal what the subject must be
-   * @param missing what the state still lacks; empty once it is reached
-   * @throws IllegalStateException if something is still missing at the timeout; the message lists
-   *     it
+   * @param goal the expected state, for the error message
+   * @param missing returns the unmet conditions; empty once the state is reached
+   * @throws IllegalStateException on timeout; the message lists the unmet conditions
    */
   void until(String goal, Supplier<List<String>> missing) {
     long end = System.nanoTime() + timeout.toNanos();
-    List<String> left = poll(missing);
-    while (!left.isEmpty()) {
+    List<String> unmet = poll(missing);
+    while (!unmet.isEmpty()) {
       if (System.nanoTime() - end > 0) {
         throw new IllegalStateException(
             "%s must be %s within %s, but %s"
-                .formatted(subject, goal, timeout, String.join("; ", left)));
+                .formatted(subject, goal, timeout, String.join("; ", unmet)));
       }
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-      left = poll(missing);
+      unmet = poll(missing);
     }
   }
 

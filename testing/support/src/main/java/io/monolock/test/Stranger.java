@@ -94,11 +94,11 @@ public final class Stranger implements AutoCloseable {
     while (!listener.isClosed()) {
       Socket client = listener.accept();
       clients.add(client);
-      CommandLink.start(() -> hear(client));
+      CommandLink.start(() -> serve(client));
     }
   }
 
-  private void hear(Socket client) throws IOException {
+  private void serve(Socket client) throws IOException {
     byte[] buffer = new byte[4_096];
     try (client) {
       InputStream requests = client.getInputStream();

@@ -4,11 +4,11 @@ package io.monolock.test;
 import java.util.List;
 import javax.net.SocketFactory;
 
-/** How clients, replicas and other servers of a cluster connect to a server. */
+/** How clients, replicas and other cluster nodes connect to a server. */
 enum Transport {
   PLAIN("redis"),
   TLS("rediss"),
-  /** Clients have to show a certificate, too. */
+  /** TLS that also requires a client certificate. */
   MUTUAL_TLS("rediss");
 
   private final String scheme;
@@ -29,7 +29,7 @@ enum Transport {
     return isTls() ? Certificates.ofServers().sockets() : SocketFactory.getDefault();
   }
 
-  /** The lines of {@code redis.conf} that let a server listen on a port. */
+  /** Returns the {@code redis.conf} lines that make a server listen on a port. */
   List<String> settings(int port) {
     if (!isTls()) {
       return List.of("port " + port);
