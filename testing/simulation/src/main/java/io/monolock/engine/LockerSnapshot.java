@@ -6,16 +6,16 @@ import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.EngineContext;
 import java.util.random.RandomGenerator;
 
-/** What a locker still has, for the simulation, which looks at nothing else inside. */
+/** Exposes the only internal state of a locker that the simulation reads. */
 public final class LockerSnapshot {
 
   private final EngineContext engine;
   private final WaitQueues queues;
 
   /**
-   * Of this locker, which draws from the given random numbers from now on.
+   * Attaches to a locker and replaces its random number generator.
    *
-   * @param locker as the library builds it
+   * @param locker a locker created by the library's builder
    */
   public LockerSnapshot(ReactiveLocker locker, RandomGenerator random) {
     this.engine = ((StoreLocker) locker).engine();
@@ -23,18 +23,18 @@ public final class LockerSnapshot {
     engine.lock().run(() -> engine.useRandom(random));
   }
 
-  /** How many lines there are. */
-  public int lines() {
+  /** Returns the number of wait queues. */
+  public int waitQueues() {
     return engine.lock().call(queues::size);
   }
 
-  /** How many leases are not settled yet. */
+  /** Returns the number of leases that are not settled yet. */
   public int leases() {
     return queues.leases().size();
   }
 
-  /** How many tasks lie in its timer. */
-  public int tasks() {
+  /** Returns the number of pending timer tasks. */
+  public int timerTasks() {
     return engine.lock().call(engine.timers()::size);
   }
 }

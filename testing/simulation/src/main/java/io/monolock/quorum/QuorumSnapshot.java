@@ -3,18 +3,18 @@ package io.monolock.quorum;
 
 import java.util.random.RandomGenerator;
 
-/** What a quorum still has, for the simulation, which looks at nothing else inside. */
+/** Exposes the only internal state of a quorum store that the simulation uses. */
 public final class QuorumSnapshot {
 
   private QuorumSnapshot() {}
 
-  /** Lets a quorum draw its delays from the given random numbers. */
-  public static QuorumLockStore.Builder draw(
+  /** Makes a quorum store draw its delays from the given generator. */
+  public static QuorumLockStore.Builder withRandom(
       QuorumLockStore.Builder builder, RandomGenerator random) {
     return builder.random(random);
   }
 
-  /** Of how many tokens something may be left. */
+  /** Returns the number of tokens that may still have keys on a member. */
   public static int tokens(QuorumLockStore store) {
     return store.leases.size();
   }

@@ -12,7 +12,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** What runs under a lock. */
+/** The kinds of work that run under a lock. */
 enum Body {
   VALUE((context, lock) -> context.delay().thenReturn("value")),
   EMPTY((context, lock) -> context.delay().then(Mono.empty())),
@@ -20,41 +20,41 @@ enum Body {
       (context, lock) ->
           context.delay().then(Mono.error(new IllegalStateException("a body fails")))),
 
-  /** Throws instead of giving a publisher. */
+  /** Throws instead of returning a publisher. */
   THROWS(
       (context, lock) -> {
         throw new IllegalStateException("a body that throws");
       }),
 
-  /** Throws a checked exception when it is subscribed. */
-  THROWS_SNEAKILY((context, lock) -> Flux.defer(Sneaky::rethrow)),
+  /** Throws a checked exception on subscription. */
+  THROWS_CHECKED((context, lock) -> Flux.defer(Sneaky::rethrow)),
 
-  /** Does not end by itself. */
+  /** Never terminates. */
   NEVER((context, lock) -> Flux.never()),
 
-  /** Goes on though it is cancelled. */
-  IGNORES_CANCEL((context, lock) -> context.regardless("late")),
+  /** Keeps running after cancellation. */
+  IGNORES_CANCEL((context, lock) -> context.emitIgnoringCancel("late")),
 
-  /** Keeps its thread for a while. */
+  /** Blocks its thread for a while. */
   BLOCKS((context, lock) -> context.delay().doOnNext(any -> context.block()).thenReturn("blocked")),
 
-  /** Some elements, each after a while. */
+  /** Emits several elements, each after a delay. */
   MANY(
       (context, lock) ->
-          Flux.range(0, context.few()).concatMap(i -> context.delay().thenReturn(i))),
+          Flux.range(0, context.elementCount()).concatMap(i -> context.delay().thenReturn(i))),
 
-  /** All elements from inside of their request. */
-  AT_ONCE((context, lock) -> Flux.range(0, context.few())),
+  /** Emits all elements synchronously, inside {@code request}. */
+  SYNCHRONOUS((context, lock) -> Flux.range(0, context.elementCount())),
 
-  /** Each element from inside of the signal of the one before. */
-  FEEDS_ITSELF((context, lock) -> feedback(context.few())),
+  /** Emits each element from inside the {@code onNext} of the previous one. */
+  EMITS_REENTRANTLY((context, lock) -> feedback(context.elementCount())),
 
-  /** Gives the lock back by itself, and goes on. */
+  /** Releases the lock itself and keeps running. */
   RELEASES(
       (context, lock) ->
           context.delay().then(context.release(lock)).then(context.delay()).thenReturn("released")),
 
-  /** Takes another lock while it has this one. */
+  /** Acquires a nested lock. */
   NESTS((context, lock) -> context.nested().onErrorComplete().then(Mono.just("nested")));
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
@@ -81,21 +81,21 @@ enum Body {
     }
   }
 
-  /** The body of a scope that ends with the first element. */
+  /** Runs this body up to its first element, and records its signals. */
   Mono<Object> single(OperationContext context, Call call, Lock lock) {
     return run(context, call, lock, () -> work.apply(context, lock), true).singleOrEmpty();
   }
 
-  /** The body of one scope, of which is written down what it does. */
+  /** Runs this body and records its signals. */
   Flux<Object> run(OperationContext context, Call call, Lock lock) {
     return run(context, call, lock, () -> work.apply(context, lock), false);
   }
 
-  /** Runs any work as a body, and records what it does. */
+  /** Runs arbitrary work as a body, and records its signals. */
   static Flux<Object> run(
       OperationContext context, Call call, Lock lock, Supplier<Publisher<?>> work, boolean single) {
     Handle handle = context.remember(context.checker().delivered(lock, call));
-    BodyRun run = context.checker().begins(call, handle);
+    BodyRun run = context.checker().onBodyStarted(call, handle);
     Flux<Object> publisher;
     try {
       publisher = Flux.from(work.get()).cast(Object.class);

@@ -8,20 +8,20 @@ import reactor.core.publisher.Flux;
 import reactor.util.retry.Retry;
 
 /**
- * Options as a user might give them.
+ * Random lock options for one call.
  *
- * @param longestPause the longest pause of the retry spec, in nanoseconds
+ * @param longestPause the longest backoff of the retry spec, in nanoseconds
  */
 record CallOptions(LockOptions options, long longestPause) {
 
-  /** The longest hold, in ttl's. */
+  /** The largest {@code holdAtLeast}, as a multiple of a TTL. */
   static final int LONGEST_HOLD = 8;
 
-  /** What may be other than by default, beside the ttl and the times of waiting. */
+  /** The options that may differ from their defaults, besides the TTL and the wait times. */
   enum Feature {
     FENCED,
     METADATA,
-    OWN_TOKEN,
+    SUPPLIED_TOKEN,
     SHARED_TOKEN,
     HOLD_AT_LEAST,
     MAX_HOLD,
@@ -32,7 +32,7 @@ record CallOptions(LockOptions options, long longestPause) {
     RETRY_SPEC_THROWS
   }
 
-  static CallOptions draw(Swarm swarm, Chance random) {
+  static CallOptions draw(Swarm swarm, SeededRandom random) {
     Duration pause = random.pick(swarm.pauses());
     LockOptions options =
         LockOptions.of(random.pick(swarm.ttls()))
@@ -51,10 +51,10 @@ record CallOptions(LockOptions options, long longestPause) {
     return new CallOptions(options, pause.toNanos());
   }
 
-  /** In another mode, and without a fencing number if there is none for that. */
+  /** Returns the options in another mode, without fencing if that mode does not support it. */
   static LockOptions in(Mode mode, LockOptions options, Swarm swarm) {
     boolean mayBeFenced =
-        (mode.permits() == 1 && (swarm.keys() == 1 || !swarm.abilities().partitions()))
+        (mode.permits() == 1 && (swarm.keys() == 1 || !swarm.capabilities().partitions()))
             || (mode.permits() == Mode.UNLIMITED && swarm.keys() == 1 && swarm.servers() == 1);
     return options
         .permits(mode.permits())
@@ -64,11 +64,11 @@ record CallOptions(LockOptions options, long longestPause) {
   }
 
   private static LockOptions with(
-      Feature feature, LockOptions options, Swarm swarm, Chance random) {
+      Feature feature, LockOptions options, Swarm swarm, SeededRandom random) {
     return switch (feature) {
       case FENCED -> options.fenced(true);
       case METADATA -> options.metadata("node " + random.below(9));
-      case OWN_TOKEN -> options.token(random.token());
+      case SUPPLIED_TOKEN -> options.token(random.token());
       case SHARED_TOKEN ->
           options.token(("shared-" + random.below(2) + "-".repeat(22)).substring(0, 22));
       case HOLD_AT_LEAST ->
@@ -82,17 +82,18 @@ record CallOptions(LockOptions options, long longestPause) {
     };
   }
 
-  private static Retry retry(Swarm swarm, Chance random, Duration pause) {
+  private static Retry retry(Swarm swarm, SeededRandom random, Duration pause) {
     if (swarm.features().contains(Feature.RETRY_SPEC_THROWS) && random.oneIn(8)) {
       return throwing(random);
     }
-    long most = swarm.features().contains(Feature.FEW_RETRIES) && random.oneIn(3) ? 3 : 1_000_000;
+    long maxRetries =
+        swarm.features().contains(Feature.FEW_RETRIES) && random.oneIn(3) ? 3 : 1_000_000;
     return random.oneIn(2)
-        ? Retry.fixedDelay(most, pause)
-        : Retry.backoff(most, Duration.ofMillis(20)).maxBackoff(pause).jitter(0);
+        ? Retry.fixedDelay(maxRetries, pause)
+        : Retry.backoff(maxRetries, Duration.ofMillis(20)).maxBackoff(pause).jitter(0);
   }
 
-  private static Retry throwing(Chance random) {
+  private static Retry throwing(SeededRandom random) {
     return switch (random.below(3)) {
       case 0 ->
           Retry.from(

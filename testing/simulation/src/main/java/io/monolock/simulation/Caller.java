@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.Set;
 import reactor.core.Disposable;
 
-/** Does one operation after the other in one process; goes on to the next if one takes long. */
+/** Runs operations in sequence in one process, and moves on if one takes long. */
 final class Caller {
 
-  private static final long LONG = 1_000_000_000;
+  private static final long MAX_STEP_WAIT = 1_000_000_000;
 
-  /** What a caller does in one step. It tells the context when it is done. */
+  /** The work of one step. It calls {@link OperationContext#done} when it has finished. */
   interface Action {
     void run(OperationContext context);
 
@@ -26,13 +26,13 @@ final class Caller {
   /**
    * One operation.
    *
-   * @param seed what all its choices are drawn from
-   * @param pause before it, in nanoseconds
+   * @param seed the seed of all its random choices
+   * @param pause the delay before it starts, in nanoseconds
    */
   record Step(Action operation, long seed, long pause) {}
 
   private final SimulationRun run;
-  private final int place;
+  private final int processIndex;
   private final List<Step> steps;
   private final List<Disposable> open = new ArrayList<>();
   private final Set<Handle> held = new LinkedHashSet<>();
@@ -40,26 +40,26 @@ final class Caller {
   private boolean finished;
 
   /**
-   * A caller that has done nothing yet.
+   * Creates a caller that has not started yet.
    *
-   * @param place in which process
+   * @param processIndex the index of its process
    */
-  Caller(SimulationRun run, int place, List<Step> steps) {
+  Caller(SimulationRun run, int processIndex, List<Step> steps) {
     this.run = run;
-    this.place = place;
+    this.processIndex = processIndex;
     this.steps = steps;
   }
 
-  /** Where it is. */
-  int place() {
-    return place;
+  /** Returns the index of its process. */
+  int processIndex() {
+    return processIndex;
   }
 
-  /** Goes on with the next step; also after its process was replaced. */
-  void goOn() {
+  /** Schedules the next step. Also resumes the caller after its process was replaced. */
+  void scheduleNextStep() {
     if (next < steps.size() && !run.isOver()) {
       Step step = steps.get(next++);
-      Instance instance = run.instance(place);
+      Instance instance = run.instance(processIndex);
       var unused = instance.process().after(step.pause(), () -> run(step, instance));
     }
   }
@@ -68,18 +68,18 @@ final class Caller {
     if (run.isOver() || instance.isClosing()) {
       return;
     }
-    boolean[] gone = new boolean[1];
-    Runnable whenDone =
+    boolean[] advanced = new boolean[1];
+    Runnable onDone =
         () -> {
-          if (!gone[0]) {
-            gone[0] = true;
-            goOn();
+          if (!advanced[0]) {
+            advanced[0] = true;
+            scheduleNextStep();
           }
         };
     OperationContext context =
-        new OperationContext(run, this, instance, new Chance(step.seed()), whenDone);
+        new OperationContext(run, this, instance, new SeededRandom(step.seed()), onDone);
     if (!step.operation().isAwaited()) {
-      context.later(LONG, whenDone);
+      context.later(MAX_STEP_WAIT, onDone);
     }
     step.operation().run(context);
   }
@@ -96,15 +96,15 @@ final class Caller {
     held.add(handle);
   }
 
-  void gaveBack(Handle handle) {
+  void onReleased(Handle handle) {
     held.remove(handle);
   }
 
-  /** Comes to an end with everything. */
+  /** Cancels all subscriptions and releases all locks. */
   void finish() {
     finished = true;
     List.copyOf(open).forEach(Disposable::dispose);
-    List.copyOf(held).forEach(run::giveBack);
+    List.copyOf(held).forEach(run::releaseHandle);
     held.clear();
   }
 }

@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The faults, options and other alternatives that a scenario draws from. A regression seed is
- * pinned together with the alternatives of its time, so that adding one does not change what it
- * does.
+ * pinned together with the alternatives that existed then, so that adding one does not change its
+ * scenario.
  *
- * @param pinned the constants by the name of their enum; null for all that exist
+ * @param pinned the constants by the name of their enum; null for all current constants
  */
 record Catalog(@Nullable Map<String, List<String>> pinned) {
   private static final Catalog CURRENT = new Catalog(null);
@@ -60,7 +60,7 @@ record Catalog(@Nullable Map<String, List<String>> pinned) {
    *
    * @param former what scenarios did before the option existed
    */
-  <E extends Enum<E>> E pick(E former, Chance random) {
+  <E extends Enum<E>> E pick(E former, SeededRandom random) {
     List<E> values = values(former.getDeclaringClass());
     return values.isEmpty() ? former : random.pick(values);
   }

@@ -4,31 +4,31 @@ package io.monolock.simulation;
 import java.time.Duration;
 import reactor.core.publisher.Flux;
 
-/** How a subscriber treats what it has subscribed to. */
+/** How a subscriber ends its subscription. */
 enum Ending {
-  /** Waits for the end. */
+  /** Waits for the terminal signal. */
   WAITS,
 
-  /** Cancels as soon as it is subscribed. */
+  /** Cancels in {@code onSubscribe}. */
   CANCELS_AT_ONCE,
 
-  /** Cancels after a while. */
+  /** Cancels after a delay. */
   CANCELS_LATER,
 
-  /** Cancels while it is given a value. */
+  /** Cancels in {@code onNext}. */
   CANCELS_ON_NEXT,
 
-  /** Lets an operator cancel after a while. */
+  /** Is cancelled by the {@code timeout} operator. */
   TIMES_OUT,
 
-  /** Lets an operator cancel after a while, and subscribe again. */
+  /** Is cancelled by the {@code timeout} operator, and resubscribes. */
   TIMES_OUT_AND_RETRIES;
 
-  <T> Flux<T> decorate(Flux<T> source, OperationContext context, long patience) {
+  <T> Flux<T> decorate(Flux<T> source, OperationContext context, long timeoutNanos) {
     return switch (this) {
-      case TIMES_OUT -> source.timeout(Duration.ofNanos(patience), context.publishOn());
+      case TIMES_OUT -> source.timeout(Duration.ofNanos(timeoutNanos), context.publishOn());
       case TIMES_OUT_AND_RETRIES ->
-          source.timeout(Duration.ofNanos(patience), context.publishOn()).retry(2);
+          source.timeout(Duration.ofNanos(timeoutNanos), context.publishOn()).retry(2);
       default -> source;
     };
   }

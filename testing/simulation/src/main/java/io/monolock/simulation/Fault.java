@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import io.monolock.simulation.check.Sometimes.State;
+import io.monolock.simulation.check.Coverage.State;
 import io.monolock.simulation.world.Command.Kind;
 import io.monolock.simulation.world.Link;
 import io.monolock.simulation.world.Server;
@@ -9,41 +9,41 @@ import io.monolock.simulation.world.World;
 import java.util.List;
 import java.util.function.BiConsumer;
 
-/** What may go wrong. Each happens once, and chooses from its own seed where. */
+/** The faults that a scenario can inject. Each occurrence picks its target with its own seed. */
 enum Fault {
-  /** A link loses both connections, or all links do. */
+  /** Closes the connections of one link, or of all links. */
   CUT((run, random) -> cut(run, link(run, random), random)),
 
-  /** A link loses one of its connections. */
+  /** Closes one connection of a link. */
   CUT_ONE_CONNECTION((run, random) -> link(run, random).cut(random.oneIn(2))),
 
-  /** A link is cut right before or after a command is carried out, or all links are. */
+  /** Cuts one link, or all links, right before or after a command executes. */
   CUT_AT_COMMAND(
       (run, random) -> {
         Link link = link(run, random);
-        ambush(run, random, () -> cut(run, link, random));
+        addCommandHook(run, random, () -> cut(run, link, random));
       }),
 
-  /** Requests, answers or both are held up on a link. */
+  /** Holds back requests, replies or both on a link. */
   MUTE((run, random) -> mute(run, link(run, random), random)),
 
-  /** A link is muted right before or after a command is carried out. */
+  /** Mutes a link right before or after a command executes. */
   MUTE_AT_COMMAND(
       (run, random) -> {
         Link link = link(run, random);
-        ambush(run, random, () -> mute(run, link, random));
+        addCommandHook(run, random, () -> mute(run, link, random));
       }),
 
-  /** A link cannot be opened for a while. */
+  /** Refuses connections on a link for a while. */
   REFUSE((run, random) -> link(run, random).refuse(until(run, random.time(5, 3_000)))),
 
-  /** A link is slow for a while. */
+  /** Increases the latency of a link for a while. */
   SLOW((run, random) -> link(run, random).slowDown(random.between(3, 30), random.time(1, 2_000))),
 
-  /** One way, or both, between a process and a server never work again; or a member hangs. */
+  /** Permanently mutes a link in one or both directions, or all links to a quorum member. */
   MUTE_FOR_EVER(
       (run, random) -> {
-        run.sometimes().reached(State.NEVER_HEALED);
+        run.coverage().reached(State.PERMANENT_FAULT);
         int direction = random.below(3);
         Link chosen = link(run, random);
         boolean hangs = run.servers().size() > 1 && random.oneIn(2);
@@ -54,48 +54,49 @@ enum Fault {
         }
       }),
 
-  /** A server never comes back. */
+  /** Stops a server permanently. */
   DOWN_FOR_EVER(
       (run, random) -> {
-        run.sometimes().reached(State.NEVER_HEALED);
+        run.coverage().reached(State.PERMANENT_FAULT);
         server(run, random).goDown(World.NEVER);
       }),
 
-  /** A process stands still, and its host forgets it. */
+  /** Pauses a process permanently. */
   PAUSED_FOR_EVER(
       (run, random) -> {
-        run.sometimes().reached(State.NEVER_HEALED);
+        run.coverage().reached(State.PERMANENT_FAULT);
         run.anyInstance(random).process().pause(World.NEVER - run.world().now());
       }),
 
-  /** A server is killed, and comes back with nothing. */
+  /** Restarts a server without its data. */
   RESTART_EMPTY(
       (run, random) -> {
-        run.sometimes().reached(State.FORGOTTEN);
+        run.coverage().reached(State.DATA_LOST);
         server(run, random).restart(random.time(1, 500), true);
       }),
 
-  /** A server is killed, and comes back with all that it had. */
+  /** Restarts a server with all its data. */
   RESTART_KEPT((run, random) -> server(run, random).restart(random.time(1, 500), false)),
 
-  /** A server loses its scripts. */
-  SCRIPTS_FLUSHED((run, random) -> server(run, random).forgetScripts()),
+  /** Flushes the script cache of a server. */
+  SCRIPTS_FLUSHED((run, random) -> server(run, random).flushScripts()),
 
-  /** A server loses everything between two commands. */
+  /** Flushes all data of a server between two commands. */
   FLUSH_AT_COMMAND(
       (run, random) -> {
         Server server = server(run, random);
-        server.ambush(kind(run, random), random.between(1, 40), random.oneIn(2), server::flush);
+        server.addCommandHook(
+            kind(run, random), random.between(1, 40), random.oneIn(2), server::flush);
       }),
 
-  /** Another server takes over, which lacks the last writes. */
+  /** Fails over to a replica that lacks the latest writes. */
   FAIL_OVER(
       (run, random) -> {
-        run.sometimes().reached(State.FORGOTTEN);
+        run.coverage().reached(State.DATA_LOST);
         server(run, random).failOver(random.time(1, 200), random.time(1, 300));
       }),
 
-  /** The time of day of a server jumps; not of a member, which is a documented limit. */
+  /** Steps a server's wall clock. Skips quorum members, for which this is a documented limit. */
   CLOCK_STEP(
       (run, random) -> {
         if (run.servers().size() == 1) {
@@ -104,47 +105,51 @@ enum Fault {
         }
       }),
 
-  /** A server refuses commands for a while. */
+  /** Makes a server reject commands for a while. */
   TROUBLE(
-      (run, random) -> server(run, random).trouble(trouble(run, random), random.time(1, 2_000))),
+      (run, random) ->
+          server(run, random).enterErrorState(errorState(run, random), random.time(1, 2_000))),
 
-  /** A server refuses one command. */
+  /** Makes a server reject one command. */
   REFUSE_COMMAND(
       (run, random) -> {
         Server server = server(run, random);
-        Server.Trouble trouble = trouble(run, random);
-        server.ambush(
-            kind(run, random), random.between(1, 4), true, () -> server.trouble(trouble, 1));
+        Server.ErrorState errorState = errorState(run, random);
+        server.addCommandHook(
+            kind(run, random),
+            random.between(1, 4),
+            true,
+            () -> server.enterErrorState(errorState, 1));
       }),
 
-  /** A process stands still for a while. */
+  /** Pauses a process for a while. */
   PAUSE(
       (run, random) -> {
-        run.sometimes().reached(State.PAUSED);
+        run.coverage().reached(State.PAUSED);
         run.anyInstance(random).process().pause(random.time(1, 3_000));
       }),
 
-  /** The host of a process is suspended for a while, and its clock stands still. */
+  /** Suspends the host of a process for a while, which also stops its clock. */
   SUSPEND(
       (run, random) -> {
-        run.sometimes().reached(State.SUSPENDED);
+        run.coverage().reached(State.SUSPENDED);
         run.anyInstance(random).process().suspend(random.time(10, 3_000));
       }),
 
-  /** A process ends without notice. */
+  /** Kills a process. */
   CRASH((run, random) -> run.crash(run.anyInstance(random))),
 
-  /** The threads for signals of a process take no tasks for a while. */
+  /** Makes the {@code publishOn} scheduler of a process reject tasks for a while. */
   FULL_SCHEDULER(
       (run, random) -> {
-        run.sometimes().reached(State.SCHEDULER_FULL);
-        run.anyInstance(random).process().fillUp(random.time(1, 300));
+        run.coverage().reached(State.SCHEDULER_FULL);
+        run.anyInstance(random).process().saturateScheduler(random.time(1, 300));
       }),
 
-  /** Clients of another kind take a key when it is free, and give it back. */
-  FOREIGN_CLIENT((run, random) -> poll(run, random, random.between(3, 40))),
+  /** Lets a client other than Monolock repeatedly take a free key and delete it again. */
+  FOREIGN_CLIENT((run, random) -> runForeignClient(run, random, random.between(3, 40))),
 
-  /** A process or its server fails, or its locker is closed, while its attempt is parked. */
+  /** Fails a process or its server, or closes its locker, while its attempt is parked. */
   WHILE_PARKED(
       (run, random) -> {
         Instance instance = run.anyInstance(random);
@@ -154,19 +159,20 @@ enum Fault {
               var unused =
                   run.world()
                       .after(
-                          random.duration(1, 500_000), () -> strike(run, instance, link, random));
+                          random.duration(1, 500_000),
+                          () -> disruptParkedAttempt(run, instance, link, random));
             });
       });
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
-  private final BiConsumer<SimulationRun, Chance> effect;
+  private final BiConsumer<SimulationRun, SeededRandom> effect;
 
-  Fault(BiConsumer<SimulationRun, Chance> effect) {
+  Fault(BiConsumer<SimulationRun, SeededRandom> effect) {
     this.effect = effect;
   }
 
-  /** Lets it happen. */
-  void apply(SimulationRun run, Chance random) {
+  /** Injects this fault. */
+  void apply(SimulationRun run, SeededRandom random) {
     effect.accept(run, random);
   }
 
@@ -174,37 +180,39 @@ enum Fault {
     return run.world().now() + duration;
   }
 
-  private static Link link(SimulationRun run, Chance random) {
+  private static Link link(SimulationRun run, SeededRandom random) {
     return random.pick(run.anyInstance(random).links());
   }
 
-  /** Cuts a link, or all at once, as when a switch restarts: many calls are in doubt then. */
-  private static void cut(SimulationRun run, Link link, Chance random) {
+  /** Cuts one link, or all links like a restarting switch, which leaves many commands in doubt. */
+  private static void cut(SimulationRun run, Link link, SeededRandom random) {
     (random.oneIn(3) ? run.links() : List.of(link)).forEach(Link::cut);
   }
 
-  private static Server server(SimulationRun run, Chance random) {
+  private static Server server(SimulationRun run, SeededRandom random) {
     return random.pick(run.servers());
   }
 
-  private static Server.Trouble trouble(SimulationRun run, Chance random) {
-    return random.pick(run.swarm().catalog().values(Server.Trouble.class));
+  private static Server.ErrorState errorState(SimulationRun run, SeededRandom random) {
+    return random.pick(run.swarm().catalog().values(Server.ErrorState.class));
   }
 
-  private static Kind kind(SimulationRun run, Chance random) {
+  private static Kind kind(SimulationRun run, SeededRandom random) {
     return random.pick(run.swarm().catalog().values(Kind.class));
   }
 
-  private static void ambush(SimulationRun run, Chance random, Runnable action) {
-    server(run, random).ambush(kind(run, random), random.between(1, 4), random.oneIn(2), action);
+  private static void addCommandHook(SimulationRun run, SeededRandom random, Runnable action) {
+    server(run, random)
+        .addCommandHook(kind(run, random), random.between(1, 4), random.oneIn(2), action);
   }
 
-  private static void mute(SimulationRun run, Link link, Chance random) {
+  private static void mute(SimulationRun run, Link link, SeededRandom random) {
     int direction = random.below(3);
     link.mute(until(run, random.time(5, 4_000)), direction != 0, direction != 1);
   }
 
-  private static void strike(SimulationRun run, Instance instance, Link link, Chance random) {
+  private static void disruptParkedAttempt(
+      SimulationRun run, Instance instance, Link link, SeededRandom random) {
     switch (random.below(6)) {
       case 0 -> link.cut();
       case 1 -> mute(run, link, random);
@@ -218,17 +226,18 @@ enum Fault {
     }
   }
 
-  private static void poll(SimulationRun run, Chance random, int times) {
+  private static void runForeignClient(SimulationRun run, SeededRandom random, int times) {
     String key = random.pick(run.keys());
     for (Server server : run.servers()) {
-      boolean forEver = random.oneIn(8);
+      boolean withoutTtl = random.oneIn(8);
       long hold = random.time(1, 300);
-      if (server.setIfAbsent(key, "foreign", forEver ? 0 : 1 + hold / 500_000)) {
+      if (server.setIfAbsent(key, "foreign", withoutTtl ? 0 : 1 + hold / 500_000)) {
         var unused = run.world().after(hold, () -> server.deleteIf(key, "foreign"));
       }
     }
     if (times > 0) {
-      var unused = run.world().after(random.time(1, 300), () -> poll(run, random, times - 1));
+      var unused =
+          run.world().after(random.time(1, 300), () -> runForeignClient(run, random, times - 1));
     }
   }
 }

@@ -8,10 +8,10 @@ import io.monolock.simulation.world.SimulatedProcess;
 import java.time.Duration;
 import java.util.List;
 
-/** One running process with its locker. After a crash another one takes its place. */
+/** A running process with its locker. After a crash, a new instance replaces it. */
 public final class Instance {
 
-  private final int place;
+  private final int processIndex;
   private final SimulatedProcess process;
   private final ReactiveLocker locker;
   private final LockerSnapshot snapshot;
@@ -20,13 +20,13 @@ public final class Instance {
   private boolean closing;
 
   Instance(
-      int place,
+      int processIndex,
       SimulatedProcess process,
       ReactiveLocker locker,
       LockerSnapshot snapshot,
       List<Link> links,
       Duration memberTimeout) {
-    this.place = place;
+    this.processIndex = processIndex;
     this.process = process;
     this.locker = locker;
     this.snapshot = snapshot;
@@ -34,11 +34,10 @@ public final class Instance {
     this.memberTimeout = memberTimeout;
   }
 
-  int place() {
-    return place;
+  int processIndex() {
+    return processIndex;
   }
 
-  /** The process. */
   public SimulatedProcess process() {
     return process;
   }
@@ -47,7 +46,7 @@ public final class Instance {
     return locker;
   }
 
-  /** What its locker still has. */
+  /** Returns the internal state of the locker. */
   public LockerSnapshot snapshot() {
     return snapshot;
   }
@@ -56,33 +55,33 @@ public final class Instance {
     return links;
   }
 
-  /** How long a member of a quorum is waited for; three times as long before its first answer. */
+  /** Returns the timeout for a quorum member. It is tripled until the member's first reply. */
   public Duration memberTimeout() {
     return memberTimeout;
   }
 
-  /** Nothing new is begun here. */
+  /** Marks this instance as closing, so that it starts no more operations. */
   public void close() {
     closing = true;
   }
 
-  /** Whether it was told to close. */
+  /** Returns whether its locker was asked to close. */
   public boolean isClosing() {
     return closing;
   }
 
-  /** The longest time that a message usually takes. */
-  public long usualDelay() {
-    return links.stream().mapToLong(Link::usual).max().orElse(0);
+  /** Returns the highest normal one-way latency of its links. */
+  public long normalLatency() {
+    return links.stream().mapToLong(Link::normalLatency).max().orElse(0);
   }
 
-  /** Whether one of its messages took far longer than usual since then. */
-  public boolean wasLateSince(long time) {
-    return links.stream().anyMatch(link -> link.wasLateSince(time));
+  /** Returns whether one of its links had a latency spike since the given time. */
+  public boolean hadLatencySpikeSince(long time) {
+    return links.stream().anyMatch(link -> link.hadLatencySpikeSince(time));
   }
 
-  /** To how many servers something is on its way. */
-  public int commandsUnderWay() {
+  /** Returns the number of servers to which it has a command in flight. */
+  public int commandsInFlight() {
     return (int) links.stream().filter(link -> !link.isIdle()).count();
   }
 

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Defects that are not fixed yet. Each line of their file has a seed and the signature it shows.
+ * Defects that are not fixed yet. Each line of their file has a seed and its violation signature.
  */
 final class KnownFailures {
 

@@ -56,14 +56,14 @@ final class LoadPlanner {
 
   private final long seed;
   private final Catalog catalog;
-  private final Chance random;
+  private final SeededRandom random;
   private final boolean fenced;
 
-  /** With a long pause, retries cannot make up for a lost notification. */
+  /** With a long backoff, retries cannot hide a lost notification. */
   private final Duration firstPause;
 
   private final List<Plan.Work> work = new ArrayList<>();
-  private final List<Plan.Trouble> troubles = new ArrayList<>();
+  private final List<Plan.Trouble> faults = new ArrayList<>();
   private List<Long> latencies;
   private int keys = 1;
   private boolean nests;
@@ -76,7 +76,7 @@ final class LoadPlanner {
   private long clearsBy = Long.MAX_VALUE;
   private boolean isUniform = true;
 
-  LoadPlanner(long seed, Catalog catalog, Chance random) {
+  LoadPlanner(long seed, Catalog catalog, SeededRandom random) {
     this.seed = seed;
     this.catalog = catalog;
     this.random = random;
@@ -90,8 +90,8 @@ final class LoadPlanner {
     this.firstPause = Duration.ofMillis(random.pick(List.of(50, 1_000)));
   }
 
-  int between(int least, int most) {
-    return random.between(least, most);
+  int between(int min, int max) {
+    return random.between(min, max);
   }
 
   /** Returns a mode that limits the number of holders. */
@@ -106,37 +106,37 @@ final class LoadPlanner {
   }
 
   /** Gives each call a weight from 1 to the given one. */
-  LoadPlanner weights(int most) {
-    maxWeight = most;
-    isUniform &= most == 1;
+  LoadPlanner weights(int max) {
+    maxWeight = max;
+    isUniform &= max == 1;
     return this;
   }
 
-  /** Gives each call a token of its own in a third of the scenarios. */
+  /** Gives each call a caller-supplied token in a third of the scenarios. */
   LoadPlanner sometimesWithTokens() {
     suppliesTokens = random.oneIn(3);
     return this;
   }
 
-  LoadPlanner holdFor(int leastMillis, int mostMillis) {
-    hold = random.time(leastMillis, mostMillis);
+  LoadPlanner holdFor(int minMillis, int maxMillis) {
+    hold = random.time(minMillis, maxMillis);
     duration = 8 * SECOND;
     return this;
   }
 
-  LoadPlanner atMostProcesses(int most) {
-    latencies = latencies.subList(0, Math.min(most, latencies.size()));
+  LoadPlanner atMostProcesses(int max) {
+    latencies = latencies.subList(0, Math.min(max, latencies.size()));
     return this;
   }
 
-  LoadPlanner timeOutAfter(int leastMillis, int mostMillis) {
-    waitAtMost = Duration.ofNanos(random.time(leastMillis, mostMillis));
+  LoadPlanner timeOutAfter(int minMillis, int maxMillis) {
+    waitAtMost = Duration.ofNanos(random.time(minMillis, maxMillis));
     return this;
   }
 
   /** Adds callers that arrive independently of each other, at a share of the key's capacity. */
-  LoadPlanner arrivals(double leastShare, double mostShare) {
-    double share = leastShare + (mostShare - leastShare) * random.below(101) / 100;
+  LoadPlanner arrivals(double minShare, double maxShare) {
+    double share = minShare + (maxShare - minShare) * random.below(101) / 100;
     duration = share < 1 ? 8 * SECOND : duration;
     long switching = Load.switchTime(latencies);
     // Longer bodies keep the share while they bound the number of calls.
@@ -157,7 +157,7 @@ final class LoadPlanner {
 
   /** Queue entries may outlive the outage by 3 s. */
   LoadPlanner outage() {
-    troubles.add(new Plan.Trouble(Fault.RESTART_KEPT, SECOND / 2, random.seed()));
+    faults.add(new Plan.Trouble(Fault.RESTART_KEPT, SECOND / 2, random.seed()));
     clearsBy = 6 * SECOND + 4 * hold;
     return this;
   }
@@ -242,16 +242,16 @@ final class LoadPlanner {
     return random.below(latencies.size());
   }
 
-  private Caller.Step step(Mode in, long time) {
-    return step(List.of(LockKeys.of("key0")), in, time);
+  private Caller.Step step(Mode lockMode, long time) {
+    return step(List.of(LockKeys.of("key0")), lockMode, time);
   }
 
-  private Caller.Step step(List<LockKeys> nested, Mode in, long time) {
+  private Caller.Step step(List<LockKeys> nested, Mode lockMode, long time) {
     int weight = maxWeight == 1 ? 1 : random.between(1, maxWeight);
     return new Caller.Step(
         new Hold(
             nested,
-            in,
+            lockMode,
             weight,
             fenced,
             suppliesTokens,
@@ -275,7 +275,7 @@ final class LoadPlanner {
             catalog,
             latencies.size(),
             keys,
-            new Link.Speed(farthest, farthest, 0, 1, false),
+            new Link.Latency(farthest, farthest, 0, 1, false),
             turn,
             catalog.pick(Parking.OFF, random));
     Load load =
@@ -288,6 +288,6 @@ final class LoadPlanner {
             clearsBy,
             keys,
             nests);
-    return new Plan(seed, swarm, List.copyOf(work), List.copyOf(troubles), load);
+    return new Plan(seed, swarm, List.copyOf(work), List.copyOf(faults), load);
   }
 }

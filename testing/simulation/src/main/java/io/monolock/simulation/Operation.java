@@ -11,36 +11,37 @@ import java.util.function.Consumer;
 
 /** What a caller does with a locker. */
 enum Operation implements Caller.Action {
-  /** Waits for a lock, uses it, gives it back. */
+  /** Acquires a lock, uses it and releases it. */
   ACQUIRE(8, context -> context.take(Kind.ACQUIRE, context.keys(), context.callOptions())),
 
-  /** Tries once. */
+  /** Makes a single attempt. */
   TRY_ACQUIRE(4, context -> context.take(Kind.TRY_ACQUIRE, context.keys(), context.callOptions())),
 
   /** Runs a body under a lock. */
   WITH_LOCK(6, context -> context.subscribe(context.scope(context.anyBody()), value -> {})),
 
-  /** Runs a body of many elements under a lock, for a subscriber that demands as it likes. */
+  /** Runs a multi-element body under a lock, for a subscriber with random demand. */
   WITH_LOCK_MANY(3, context -> context.subscribeSlowly(context.scopeOfMany(context.anyBody()))),
 
-  /** Many wait for the same keys, and all leave at once. */
+  /** Starts many waiters for the same keys, and cancels them all at once. */
   CROWD(1, Operation::crowd),
 
-  /** Goes on with a lock of another caller's. */
+  /** Attaches to the lock of another caller. */
   ATTACH(1, Operation::attach),
 
-  /** Looks at a key. */
+  /** Inspects a key. */
   INSPECT(1, Operation::inspect),
 
-  /** Frees a key by force. */
+  /** Force-releases a key. */
   FORCE_RELEASE(
       1,
       context -> {
         String key = context.keys().asList().get(0);
-        context.watch(Kind.FORCE_RELEASE, LockKeys.of(key), context.locker().forceRelease(key));
+        context.recordCall(
+            Kind.FORCE_RELEASE, LockKeys.of(key), context.locker().forceRelease(key));
       }),
 
-  /** Closes the locker, at times while it is asked something; another process takes its place. */
+  /** Closes the locker, sometimes with a call in flight. A new process replaces it. */
   CLOSE(
       1,
       context -> {
@@ -51,7 +52,7 @@ enum Operation implements Caller.Action {
         if (context.random().oneIn(2)) {
           inspect(context);
         }
-        context.watch(Kind.CLOSE, context.keys(), context.locker().close());
+        context.recordCall(Kind.CLOSE, context.keys(), context.locker().close());
         context.replaceProcess();
       });
 
@@ -65,12 +66,12 @@ enum Operation implements Caller.Action {
     this.action = action;
   }
 
-  /** How often it is done, compared with others. */
+  /** Returns the relative frequency of this operation. */
   int weight() {
     return weight;
   }
 
-  /** Begins it; the context is told when it is done. */
+  /** Starts the operation, which calls {@link OperationContext#done} when it has finished. */
   @Override
   public void run(OperationContext context) {
     action.accept(context);
@@ -79,39 +80,39 @@ enum Operation implements Caller.Action {
   private static void crowd(OperationContext context) {
     LockKeys keys = context.keys();
     CallOptions callOptions = context.callOptions();
-    long stay = context.random().duration(5_000_000, 400_000_000);
+    long waitNanos = context.random().duration(5_000_000, 400_000_000);
     int size = 6 + context.random().below(15);
     for (int i = 0; i < size; i++) {
-      context.takeFor(stay, keys, callOptions);
+      context.acquireWithin(waitNanos, keys, callOptions);
     }
-    context.later(stay, context::done);
+    context.later(waitNanos, context::done);
   }
 
   private static void attach(OperationContext context) {
-    Handle other = context.someHandle();
+    Handle other = context.recentHandle();
     if (other == null) {
       context.done();
       return;
     }
     LockOptions callOptions = context.callOptions().options();
-    boolean inItsMode = context.swarm().modes().size() == 1 || !context.random().oneIn(8);
+    boolean sameMode = context.swarm().modes().size() == 1 || !context.random().oneIn(8);
     LockOptions options =
-        (inItsMode ? CallOptions.in(other.mode(), callOptions, context.swarm()) : callOptions)
+        (sameMode ? CallOptions.in(other.mode(), callOptions, context.swarm()) : callOptions)
             .token(other.lock().token());
     LockKeys keys = LockKeys.of(other.lock().keys());
-    AtomicReference<Handle> given = new AtomicReference<>();
-    context.useWhatComes(
-        context.watched(
+    AtomicReference<Handle> delivered = new AtomicReference<>();
+    context.useDeliveredLock(
+        context.recorded(
             context.locker().attach(keys.asSet(), other.lock().token(), options),
             () -> context.call(Call.Kind.ATTACH, keys, new CallOptions(options, 0), null),
-            given::set),
-        given);
+            delivered::set),
+        delivered);
   }
 
   private static void inspect(OperationContext context) {
     String key = context.keys().asList().get(0);
     boolean all = context.swarm().modes().size() > 1 && context.random().oneIn(2);
-    context.watch(
+    context.recordCall(
         Kind.INSPECT,
         LockKeys.of(key),
         all ? context.locker().holders(key).collectList() : context.locker().inspect(key));

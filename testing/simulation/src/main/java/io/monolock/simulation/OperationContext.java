@@ -5,10 +5,10 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.simulation.check.Call;
+import io.monolock.simulation.check.CallRecorder;
 import io.monolock.simulation.check.Checker;
+import io.monolock.simulation.check.Coverage.State;
 import io.monolock.simulation.check.Handle;
-import io.monolock.simulation.check.Sometimes.State;
-import io.monolock.simulation.check.Watch;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
@@ -25,30 +25,30 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
-/** One operation of one caller under way, and all that it may do. */
+/** The state of one running operation, and the actions available to it. */
 final class OperationContext {
 
-  private static final int MOST_USES = 3;
-  private static final int MOST_DEMANDS = 12;
+  private static final int MAX_USES = 3;
+  private static final int MAX_REQUESTS = 12;
 
   private final SimulationRun run;
   private final Caller caller;
   private final Instance instance;
-  private final Chance random;
-  private final Runnable whenDone;
+  private final SeededRandom random;
+  private final Runnable onDone;
   private boolean done;
   private @Nullable Duration fixedHold;
 
   OperationContext(
-      SimulationRun run, Caller caller, Instance instance, Chance random, Runnable whenDone) {
+      SimulationRun run, Caller caller, Instance instance, SeededRandom random, Runnable onDone) {
     this.run = run;
     this.caller = caller;
     this.instance = instance;
     this.random = random;
-    this.whenDone = whenDone;
+    this.onDone = onDone;
   }
 
-  Chance random() {
+  SeededRandom random() {
     return random;
   }
 
@@ -68,11 +68,11 @@ final class OperationContext {
     return instance.process().publishOn();
   }
 
-  /** The next operation of this caller may begin. */
+  /** Lets the caller start its next operation. */
   void done() {
-    if (!done && !isGone()) {
+    if (!done && !isStopped()) {
       done = true;
-      whenDone.run();
+      onDone.run();
     }
   }
 
@@ -84,7 +84,7 @@ final class OperationContext {
     run.replace(instance);
   }
 
-  /** One key or some. */
+  /** Returns one or more random keys. */
   LockKeys keys() {
     return random.some(run.keys());
   }
@@ -116,7 +116,7 @@ final class OperationContext {
                         () -> delay().thenMany(heldScope(inner, callOptions)),
                         true)
                     .singleOrEmpty();
-    return watchedScope(
+    return recordedScope(
         nested.get(0),
         callOptions,
         call ->
@@ -132,8 +132,8 @@ final class OperationContext {
     return random.oneIn(4) ? Mono.just(0L) : Mono.delay(Duration.ofNanos(holdTime()), publishOn());
   }
 
-  @Nullable Handle someHandle() {
-    return run.someHandle(random);
+  @Nullable Handle recentHandle() {
+    return run.recentHandle(random);
   }
 
   Handle remember(Handle handle) {
@@ -141,8 +141,8 @@ final class OperationContext {
     return handle;
   }
 
-  /** How many elements. */
-  int few() {
+  /** Returns a random number of elements for a body. */
+  int elementCount() {
     return 1 + random.below(5);
   }
 
@@ -150,14 +150,14 @@ final class OperationContext {
     return random.pick(swarm().bodies());
   }
 
-  /** Keeps the present thread busy. */
+  /** Blocks the current simulated thread. */
   void block() {
-    run.sometimes().reached(State.THREAD_BLOCKED);
+    run.coverage().reached(State.THREAD_BLOCKED);
     instance.process().block(random.duration(1_000_000, 300_000_000));
   }
 
-  /** A value that comes after a while, also when it was cancelled. */
-  Flux<Object> regardless(Object value) {
+  /** Emits a value after a delay, even if the subscription was cancelled. */
+  Flux<Object> emitIgnoringCancel(Object value) {
     return Flux.create(
         sink ->
             later(
@@ -168,11 +168,11 @@ final class OperationContext {
                 }));
   }
 
-  /** A body under a lock, each subscription a call of its own. */
+  /** Runs a body under a lock. Each subscription is recorded as a separate call. */
   Flux<Object> scope(Body body) {
     LockKeys keys = keys();
     CallOptions callOptions = callOptions();
-    return watchedScope(
+    return recordedScope(
         keys,
         callOptions,
         call ->
@@ -181,11 +181,11 @@ final class OperationContext {
                     keys.asSet(), callOptions.options(), lock -> body.single(this, call, lock)));
   }
 
-  /** A body of many elements under a lock. */
+  /** Runs a multi-element body under a lock. */
   Flux<Object> scopeOfMany(Body body) {
     LockKeys keys = keys();
     CallOptions callOptions = callOptions();
-    return watchedScope(
+    return recordedScope(
         keys,
         callOptions,
         call ->
@@ -194,12 +194,12 @@ final class OperationContext {
                     keys.asSet(), callOptions.options(), lock -> body.run(this, call, lock)));
   }
 
-  private Flux<Object> watchedScope(
+  private Flux<Object> recordedScope(
       LockKeys keys, CallOptions callOptions, Function<Call, Publisher<Object>> scope) {
     return Flux.defer(
         () -> {
           Call call = call(Call.Kind.SCOPE, keys, callOptions, null);
-          return watched(scope.apply(call), () -> call, handle -> {});
+          return recorded(scope.apply(call), () -> call, handle -> {});
         });
   }
 
@@ -208,58 +208,60 @@ final class OperationContext {
         kind, instance, keys, callOptions.options(), handle, callOptions.longestPause());
   }
 
-  /** Takes a lock, and then uses it. */
+  /** Acquires a lock and then uses it. */
   void take(Call.Kind kind, LockKeys keys, CallOptions callOptions) {
-    AtomicReference<Handle> given = new AtomicReference<>();
+    AtomicReference<Handle> received = new AtomicReference<>();
     Mono<Lock> source =
         kind == Call.Kind.ACQUIRE
             ? locker().acquire(keys.asSet(), callOptions.options())
             : locker().tryAcquire(keys.asSet(), callOptions.options());
-    useWhatComes(watched(source, () -> call(kind, keys, callOptions, null), given::set), given);
+    useDeliveredLock(
+        recorded(source, () -> call(kind, keys, callOptions, null), received::set), received);
   }
 
-  /** Waits for a lock for so long, and gives it back at once if it comes. */
-  void takeFor(long stay, LockKeys keys, CallOptions callOptions) {
-    AtomicReference<Handle> given = new AtomicReference<>();
-    Demanding<Lock> subscriber =
-        new Demanding<>(Ending.WAITS, lock -> giveBack(given.get(), () -> {}), () -> {}, false);
-    watched(
+  /** Waits for a lock for the given time, and releases it at once if it is granted. */
+  void acquireWithin(long waitNanos, LockKeys keys, CallOptions callOptions) {
+    AtomicReference<Handle> received = new AtomicReference<>();
+    DemandSubscriber<Lock> subscriber =
+        new DemandSubscriber<>(
+            Ending.WAITS, lock -> releaseHandle(received.get(), () -> {}), () -> {}, false);
+    recorded(
             locker().acquire(keys.asSet(), callOptions.options()),
             () -> call(Call.Kind.ACQUIRE, keys, callOptions, null),
-            given::set)
+            received::set)
         .subscribe(subscriber);
     caller.opened(subscriber);
-    later(stay, subscriber::cancel);
+    later(waitNanos, subscriber::cancel);
   }
 
-  /** Watches each subscription as a call of its own. */
-  <T> Flux<T> watched(Publisher<T> source, Supplier<Call> call, Consumer<Handle> delivered) {
-    return Watch.flux(
-        made -> run.signals(made.kind(), source, instance), checker(), call, delivered);
+  /** Records each subscription as a separate call. */
+  <T> Flux<T> recorded(Publisher<T> source, Supplier<Call> call, Consumer<Handle> delivered) {
+    return CallRecorder.flux(
+        newCall -> run.signals(newCall.kind(), source, instance), checker(), call, delivered);
   }
 
-  void useWhatComes(Flux<Lock> source, AtomicReference<Handle> given) {
+  void useDeliveredLock(Flux<Lock> source, AtomicReference<Handle> received) {
     subscribe(
         source,
         lock -> {
-          Handle handle = given.get();
+          Handle handle = received.get();
           if (handle != null) {
             remember(handle);
-            use(random.below(MOST_USES), handle);
+            use(random.below(MAX_USES), handle);
           }
         });
   }
 
   private void use(int uses, Handle handle) {
     caller.holds(handle);
-    if (isGone()) {
+    if (isStopped()) {
       return;
     }
     if (uses == 0) {
       if (!random.oneIn(15)) {
-        giveBack(handle, this::done);
+        releaseHandle(handle, this::done);
         if (random.oneIn(10)) {
-          giveBack(handle, () -> {});
+          releaseHandle(handle, () -> {});
         } else if (random.oneIn(10)) {
           random.pick(swarm().uses()).apply(this, handle, () -> {});
         }
@@ -269,48 +271,49 @@ final class OperationContext {
     random.pick(swarm().uses()).apply(this, handle, () -> use(uses - 1, handle));
   }
 
-  /** Its process has ended, or its run is to come to an end. */
-  private boolean isGone() {
+  /** Returns whether the process has died or the run is ending. */
+  private boolean isStopped() {
     return instance.process().isDead() || run.isOver();
   }
 
-  private void giveBack(@Nullable Handle handle, Runnable then) {
+  private void releaseHandle(@Nullable Handle handle, Runnable then) {
     if (handle != null) {
-      caller.gaveBack(handle);
-      watch(Call.Kind.RELEASE, handle, handle.lock().release(), then);
+      caller.onReleased(handle);
+      recordCall(Call.Kind.RELEASE, handle, handle.lock().release(), then);
     }
   }
 
-  /** A release from inside of a body. */
+  /** Releases a lock from inside a body. */
   Mono<Boolean> release(Lock lock) {
     Handle handle = checker().handleOf(lock);
-    return watched(lock.release(), () -> callOn(Call.Kind.RELEASE, handle), given -> {})
+    return recorded(lock.release(), () -> callOn(Call.Kind.RELEASE, handle), received -> {})
         .singleOrEmpty();
   }
 
-  /** Another lock, from inside of a body. */
+  /** Acquires another lock from inside a body. */
   Mono<Object> nested() {
     return scope(Body.VALUE).next();
   }
 
-  void watch(Call.Kind kind, LockKeys keys, Mono<?> source) {
+  void recordCall(Call.Kind kind, LockKeys keys, Mono<?> source) {
     CallOptions callOptions = callOptions();
     subscribe(
-        watched(source.cast(Object.class), () -> call(kind, keys, callOptions, null), handle -> {}),
+        recorded(
+            source.cast(Object.class), () -> call(kind, keys, callOptions, null), handle -> {}),
         value -> {});
   }
 
-  void watch(Call.Kind kind, Handle handle, Mono<?> source, Runnable then) {
-    watchFor(0, kind, handle, source, then);
+  void recordCall(Call.Kind kind, Handle handle, Mono<?> source, Runnable then) {
+    recordCallFor(0, kind, handle, source, then);
   }
 
-  /** For a handle; is cancelled after this time, unless that is zero. */
-  void watchFor(long time, Call.Kind kind, Handle handle, Publisher<?> source, Runnable then) {
+  /** Records a call on a handle, and cancels it after the given time unless that is zero. */
+  void recordCallFor(long time, Call.Kind kind, Handle handle, Publisher<?> source, Runnable then) {
     Ending ending = random.oneIn(4) ? random.pick(swarm().endings()) : Ending.WAITS;
-    Demanding<Object> subscriber = new Demanding<>(ending, value -> {}, then, false);
-    Flux<Object> watched =
-        watched(Flux.from(source).cast(Object.class), () -> callOn(kind, handle), given -> {});
-    ending.decorate(watched, this, patience()).subscribe(subscriber);
+    DemandSubscriber<Object> subscriber = new DemandSubscriber<>(ending, value -> {}, then, false);
+    Flux<Object> recorded =
+        recorded(Flux.from(source).cast(Object.class), () -> callOn(kind, handle), received -> {});
+    ending.decorate(recorded, this, randomTimeout()).subscribe(subscriber);
     caller.opened(subscriber);
     if (time > 0) {
       later(time, subscriber::cancel);
@@ -332,33 +335,33 @@ final class OperationContext {
 
   private <T> void subscribe(Flux<T> source, Consumer<T> next, boolean slowly) {
     Ending ending = random.pick(swarm().endings());
-    Demanding<T> subscriber = new Demanding<>(ending, next, this::done, slowly);
-    ending.decorate(source, this, patience()).subscribe(subscriber);
+    DemandSubscriber<T> subscriber = new DemandSubscriber<>(ending, next, this::done, slowly);
+    ending.decorate(source, this, randomTimeout()).subscribe(subscriber);
     caller.opened(subscriber);
     if (ending == Ending.CANCELS_LATER) {
-      later(patience(), subscriber::cancel);
+      later(randomTimeout(), subscriber::cancel);
     }
   }
 
-  private long patience() {
+  private long randomTimeout() {
     return random.oneIn(2)
         ? random.duration(10_000, 20_000_000)
         : random.duration(1_000_000, 2_000_000_000);
   }
 
-  /** A subscriber that demands everything, or a little from time to time. */
-  private final class Demanding<T> extends BaseSubscriber<T> {
+  /** A subscriber that requests either everything, or a few elements at a time. */
+  private final class DemandSubscriber<T> extends BaseSubscriber<T> {
 
     private final Ending ending;
     private final Consumer<T> next;
-    private final Runnable whenOver;
+    private final Runnable onTerminate;
     private final boolean slowly;
-    private int demands;
+    private int requests;
 
-    Demanding(Ending ending, Consumer<T> next, Runnable whenOver, boolean slowly) {
+    DemandSubscriber(Ending ending, Consumer<T> next, Runnable onTerminate, boolean slowly) {
       this.ending = ending;
       this.next = next;
-      this.whenOver = whenOver;
+      this.onTerminate = onTerminate;
       this.slowly = slowly;
     }
 
@@ -375,7 +378,7 @@ final class OperationContext {
     }
 
     private void demand() {
-      if (!isDisposed() && demands++ < MOST_DEMANDS) {
+      if (!isDisposed() && requests++ < MAX_REQUESTS) {
         later(random.duration(1_000, 20_000_000), this::demand);
         request(1 + random.below(2));
       }
@@ -394,12 +397,12 @@ final class OperationContext {
 
     @Override
     protected void hookOnError(Throwable e) {
-      // what it was told is what the watch has written down
+      // CallRecorder has already recorded the error.
     }
 
     @Override
     protected void hookFinally(reactor.core.publisher.SignalType type) {
-      whenOver.run();
+      onTerminate.run();
     }
   }
 }

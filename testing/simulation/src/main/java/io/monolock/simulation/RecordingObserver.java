@@ -5,36 +5,36 @@ import io.monolock.LockLostException;
 import io.monolock.LockObserver;
 import io.monolock.simulation.check.Call;
 import io.monolock.simulation.check.Checker;
-import io.monolock.simulation.check.Sometimes;
-import io.monolock.simulation.check.Sometimes.State;
+import io.monolock.simulation.check.Coverage;
+import io.monolock.simulation.check.Coverage.State;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import reactor.util.context.ContextView;
 
-/** Hears what a locker tells observers, and throws at times. */
+/** Records the observer events of a locker, and optionally throws from some of them. */
 final class RecordingObserver implements LockObserver {
 
-  private final Sometimes sometimes;
+  private final Coverage coverage;
   private final Checker checker;
-  private final boolean throwsAtTimes;
-  private final boolean throwsSneakily;
+  private final boolean throwsOccasionally;
+  private final boolean throwsChecked;
   private final Map<Long, Call> calls = new HashMap<>();
-  private int heard;
+  private int events;
 
   RecordingObserver(
-      Sometimes sometimes, Checker checker, boolean throwsAtTimes, boolean throwsSneakily) {
-    this.throwsSneakily = throwsSneakily;
-    this.sometimes = sometimes;
+      Coverage coverage, Checker checker, boolean throwsOccasionally, boolean throwsChecked) {
+    this.throwsChecked = throwsChecked;
+    this.coverage = coverage;
     this.checker = checker;
-    this.throwsAtTimes = throwsAtTimes;
+    this.throwsOccasionally = throwsOccasionally;
   }
 
   private void maybeThrow() {
-    checker.userCode("an observer");
-    heard++;
-    if (throwsAtTimes && heard % 17 == 0) {
-      if (throwsSneakily && heard % 2 == 0) {
+    checker.onApplicationCode("an observer");
+    events++;
+    if (throwsOccasionally && events % 17 == 0) {
+      if (throwsChecked && events % 2 == 0) {
         Sneaky.<Object>rethrow();
       }
       throw new IllegalStateException("an observer that throws");
@@ -49,7 +49,7 @@ final class RecordingObserver implements LockObserver {
 
   @Override
   public void waiting(long id, Set<String> keys) {
-    sometimes.reached(State.HAD_TO_WAIT);
+    coverage.reached(State.HAD_TO_WAIT);
     Call call = calls.get(id);
     if (call != null) {
       call.waits();
@@ -59,31 +59,31 @@ final class RecordingObserver implements LockObserver {
 
   @Override
   public void refreshed(long id, Set<String> keys) {
-    sometimes.reached(State.REFRESHED);
+    coverage.reached(State.REFRESHED);
     maybeThrow();
   }
 
   @Override
   public void refreshFailed(long id, Set<String> keys, Throwable reason) {
-    sometimes.reached(State.REFRESH_FAILED);
+    coverage.reached(State.REFRESH_FAILED);
     maybeThrow();
   }
 
   @Override
   public void lost(long id, Set<String> keys, LockLostException.Reason reason) {
     switch (reason) {
-      case EXPIRED -> sometimes.reached(State.LOST_BY_EXPIRY);
-      case TAKEN -> sometimes.reached(State.LOST_BY_THEFT);
-      case UNREACHABLE -> sometimes.reached(State.LOST_UNREACHABLE);
-      case REFUSED -> sometimes.reached(State.LOST_REFUSED);
-      case MAX_HOLD -> sometimes.reached(State.LOST_BY_MAX_HOLD);
+      case EXPIRED -> coverage.reached(State.LOST_BY_EXPIRY);
+      case TAKEN -> coverage.reached(State.LOST_TAKEN);
+      case UNREACHABLE -> coverage.reached(State.LOST_UNREACHABLE);
+      case REFUSED -> coverage.reached(State.LOST_REFUSED);
+      case MAX_HOLD -> coverage.reached(State.LOST_BY_MAX_HOLD);
       case RELEASED -> {}
     }
   }
 
   @Override
   public void abandoned(long id, Set<String> keys) {
-    sometimes.reached(State.GRANTED_IN_VAIN);
+    coverage.reached(State.GRANT_ABANDONED);
     maybeThrow();
   }
 }

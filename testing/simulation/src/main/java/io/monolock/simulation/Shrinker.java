@@ -7,81 +7,80 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Leaves callers, faults and steps out of a plan as long as the same promise is broken in the same
- * way: first many at once, then fewer.
+ * Minimizes a failing plan. Removes callers, faults and steps, in chunks of decreasing size, as
+ * long as the violation keeps its signature.
  */
 final class Shrinker {
 
-  private static final int MOST_RUNS = 600;
+  private static final int MAX_RUNS = 600;
 
   private final String signature;
   private final Set<String> tolerated;
-  private final Plant plant;
+  private final InjectedBug bug;
   private Plan plan;
   private int runs;
 
-  Shrinker(Plan plan, Violation violation, Set<String> tolerated, Plant plant) {
+  Shrinker(Plan plan, Violation violation, Set<String> tolerated, InjectedBug bug) {
     this.plan = plan;
     this.signature = violation.signature();
     this.tolerated = tolerated;
-    this.plant = plant;
+    this.bug = bug;
   }
 
-  /** The smallest plan found that fails in the same way. */
+  /** Returns the smallest plan found that fails with the same signature. */
   Plan shrink() {
     int before;
     do {
       before = size();
       shrinkWork();
-      shrinkTroubles();
+      shrinkFaults();
       shrinkSteps();
-    } while (size() < before && runs < MOST_RUNS);
+    } while (size() < before && runs < MAX_RUNS);
     return plan;
   }
 
   private int size() {
-    return plan.work().size() + plan.troubles().size() + plan.steps();
+    return plan.work().size() + plan.faults().size() + plan.steps();
   }
 
   private void shrinkWork() {
-    leaveOut(
-        plan.work().size(),
-        (from, to) -> plan.with(without(plan.work(), from, to), plan.troubles()));
+    removeChunks(
+        plan.work().size(), (from, to) -> plan.with(without(plan.work(), from, to), plan.faults()));
   }
 
-  private void shrinkTroubles() {
-    leaveOut(
-        plan.troubles().size(),
-        (from, to) -> plan.with(plan.work(), without(plan.troubles(), from, to)));
+  private void shrinkFaults() {
+    removeChunks(
+        plan.faults().size(),
+        (from, to) -> plan.with(plan.work(), without(plan.faults(), from, to)));
   }
 
   private void shrinkSteps() {
     for (int i = 0; i < plan.work().size(); i++) {
       int index = i;
-      leaveOut(
+      removeChunks(
           plan.work().get(i).steps().size(),
           (from, to) -> {
             List<Plan.Work> work = new ArrayList<>(plan.work());
-            Plan.Work one = work.get(index);
-            List<Caller.Step> fewer = without(one.steps(), from, to);
-            work.set(index, new Plan.Work(one.place(), one.startsAt(), fewer));
-            return plan.with(work, plan.troubles());
+            Plan.Work caller = work.get(index);
+            List<Caller.Step> fewer = without(caller.steps(), from, to);
+            work.set(index, new Plan.Work(caller.place(), caller.startsAt(), fewer));
+            return plan.with(work, plan.faults());
           });
     }
   }
 
-  private interface Cut {
+  private interface Removal {
     Plan without(int from, int to);
   }
 
-  /** Tries to do without each piece of the list, from halves to single elements. */
-  private void leaveOut(int size, Cut cut) {
-    int left = size;
-    for (int piece = Math.max(1, left / 2); piece >= 1; piece /= 2) {
-      for (int from = 0; from < left; ) {
-        int to = Math.min(left, from + piece);
-        if (failsAlike(cut.without(from, to))) {
-          left -= to - from;
+  /** Tries to remove each chunk of a list, from halves down to single elements. */
+  private void removeChunks(int size, Removal removal) {
+    int remaining = size;
+    for (int chunk = Math.max(1, remaining / 2); chunk >= 1; chunk /= 2) {
+      for (int from = 0; from < remaining; ) {
+        int to = Math.min(remaining, from + chunk);
+        if (acceptIfStillFailing(removal.without(from, to))) {
+          remaining -= to - from;
         } else {
           from = to;
         }
@@ -89,12 +88,12 @@ final class Shrinker {
     }
   }
 
-  private boolean failsAlike(Plan smaller) {
-    if (runs >= MOST_RUNS) {
+  private boolean acceptIfStillFailing(Plan smaller) {
+    if (runs >= MAX_RUNS) {
       return false;
     }
     runs++;
-    Violation violation = SimulationRun.run(smaller, false, tolerated::contains, plant).violation();
+    Violation violation = SimulationRun.run(smaller, false, tolerated::contains, bug).violation();
     if (violation == null || !violation.signature().equals(signature)) {
       return false;
     }

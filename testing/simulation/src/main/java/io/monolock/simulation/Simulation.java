@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import io.monolock.simulation.check.Sometimes.State;
+import io.monolock.simulation.check.Coverage.State;
 import io.monolock.simulation.check.Violation;
 import io.monolock.simulation.redis.LuaInterpreter;
 import java.io.PrintWriter;
@@ -28,19 +28,19 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/** The command line: runs seeds, or tells the story of one. */
+/** The command line: runs a range of seeds, or prints the trace of one seed. */
 @Command(
     name = "simulation",
     description = {
-      "Runs deployments of lockers, servers and callers in virtual time, lets go wrong what can, and "
-          + "checks after every event that no promise is broken. A seed decides everything.",
+      "Runs lockers, servers and callers in virtual time, injects faults, and "
+          + "checks the invariants after every event. The seed determines the whole run.",
       ""
     },
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:no promise was broken, but those that are known to be",
-      "1:a promise was broken, or a rare state was never reached",
-      "2:an option is wrong",
+      "0:no invariant was violated, except by known failures",
+      "1:an invariant was violated, or a rare state was never reached",
+      "2:an option is invalid",
       "3:the native Lua library is not available on this platform"
     },
     sortOptions = false,
@@ -48,52 +48,52 @@ import reactor.core.scheduler.Schedulers;
 @SuppressWarnings({"NullAway.Init", "UnusedVariable"}) // picocli sets the fields
 public final class Simulation implements Callable<Integer> {
 
-  static final int BROKEN = 1;
+  static final int VIOLATED = 1;
   private static final int UNSUPPORTED = 3;
 
-  private static final int PROGRESS_EACH = 1_000;
+  private static final int PROGRESS_INTERVAL = 1_000;
   private static final int SEEDS_AHEAD_PER_THREAD = 16;
-  private static final long A_DAY = 100_000;
+  private static final long SEEDS_PER_DAY = 100_000;
 
   @Option(
       names = "--seeds",
       defaultValue = "1000",
       description =
-          "How many seeds from 1, or FROM..TO, or today, for 100000 that no other day has;"
+          "A number of seeds from 1, FROM..TO, or today for 100000 seeds unique to the date;"
               + " default: ${DEFAULT-VALUE}.")
   private String seeds;
 
-  @Option(names = "--quorums", description = "Only seeds whose run has a quorum: every third.")
+  @Option(names = "--quorums", description = "Runs only quorum scenarios (every third seed).")
   private boolean quorums;
 
-  @Option(names = "--load", description = "Only seeds with a load scenario: every eighth.")
+  @Option(names = "--load", description = "Runs only load scenarios (every eighth seed).")
   private boolean load;
 
   @Option(names = "--threads", description = "How many seeds run at a time; default: one per core.")
   private int threads = Runtime.getRuntime().availableProcessors();
 
-  @Option(names = "--replay", description = "Tells the story of this seed.")
+  @Option(names = "--replay", description = "Prints the trace of this seed.")
   private @Nullable Long replay;
 
-  @Option(names = "--about", description = "Only lines of the story that name this word.")
+  @Option(names = "--about", description = "Prints only trace lines that contain this word.")
   private @Nullable String about;
 
-  @Option(names = "--whole", description = "Tells the whole story, and not one that was cut down.")
+  @Option(names = "--whole", description = "Prints the full trace, without minimizing it.")
   private boolean whole;
 
   @Option(
       names = "--plant",
       defaultValue = "NONE",
-      description = "Plants a fault that has to be found: ${COMPLETION-CANDIDATES}.")
-  private Plant plant;
+      description = "Injects a bug that an invariant must detect: ${COMPLETION-CANDIDATES}.")
+  private InjectedBug bug;
 
   @Option(
       names = "--tolerate",
       split = ",",
-      description = "Signatures that are not to be reported, beside those that are known.")
+      description = "Violation signatures to ignore, in addition to the known failures.")
   private List<String> tolerated = List.of();
 
-  @Option(names = "--strict", description = "Reports what is known, too.")
+  @Option(names = "--strict", description = "Also reports known failures.")
   private boolean strict;
 
   @Option(names = "--help", usageHelp = true, description = "Shows this help.")
@@ -107,7 +107,7 @@ public final class Simulation implements Callable<Integer> {
    * @param args the options; {@code --help} lists them
    */
   public static void main(String[] args) {
-    Hooks.onErrorDropped(e -> {}); // of bodies that fail after they were cancelled
+    Hooks.onErrorDropped(e -> {}); // from bodies that fail after cancellation
     int exitCode = commandLine().execute(args);
     if (exitCode != 0) {
       System.exit(exitCode);
@@ -120,9 +120,9 @@ public final class Simulation implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    Optional<String> obstacle = LuaInterpreter.whyUnavailable();
-    if (obstacle.isPresent()) {
-      say("%s", obstacle.get());
+    Optional<String> unavailableReason = LuaInterpreter.whyUnavailable();
+    if (unavailableReason.isPresent()) {
+      print("%s", unavailableReason.get());
       return UNSUPPORTED;
     }
     Set<String> ignored = new LinkedHashSet<>(tolerated);
@@ -139,21 +139,21 @@ public final class Simulation implements Callable<Integer> {
 
   private int replay(long seed, Set<String> ignored) {
     Plan plan = Plan.of(seed);
-    SimulationRun.Outcome outcome = SimulationRun.run(plan, true, ignored::contains, plant);
+    SimulationRun.Outcome outcome = SimulationRun.run(plan, true, ignored::contains, bug);
     Violation violation = outcome.violation();
     if (violation != null && !whole) {
-      plan = new Shrinker(plan, violation, ignored, plant).shrink();
-      outcome = SimulationRun.run(plan, true, ignored::contains, plant);
+      plan = new Shrinker(plan, violation, ignored, bug).shrink();
+      outcome = SimulationRun.run(plan, true, ignored::contains, bug);
       violation = outcome.violation();
     }
-    String word = about != null ? about : violation == null ? "" : violation.subject();
+    String filter = about != null ? about : violation == null ? "" : violation.subject();
     out().println(plan.swarm());
-    plan.troubles().forEach(out()::println);
+    plan.faults().forEach(out()::println);
     plan.work().forEach(out()::println);
-    outcome.world().story(word).forEach(out()::println);
-    out().println(violation == null ? "No promise was broken." : violation);
+    outcome.world().trace(filter).forEach(out()::println);
+    out().println(violation == null ? "No invariant was violated." : violation);
     out().flush();
-    return violation == null ? 0 : BROKEN;
+    return violation == null ? 0 : VIOLATED;
   }
 
   private int runAll(Set<String> ignored) {
@@ -162,7 +162,7 @@ public final class Simulation implements Callable<Integer> {
           spec.commandLine(), "--threads must be at least 1, was " + threads);
     }
     long[] range = range();
-    Batch batch = new Batch(ignored, plant);
+    Batch batch = new Batch(ignored, bug);
     Scheduler workers = Schedulers.fromExecutorService(Executors.newFixedThreadPool(threads));
     Iterable<Batch.Result> results =
         Flux.fromStream(LongStream.rangeClosed(range[0], range[1]).filter(this::isChosen).boxed())
@@ -172,10 +172,10 @@ public final class Simulation implements Callable<Integer> {
             .toIterable(1);
     try {
       for (Batch.Result result : results) {
-        batch.add(result).ifPresent(found -> say("found by %d: %s", found.seed(), found.text()));
-        if (result.seed() % PROGRESS_EACH == 0) {
-          say(
-              "seed %d, %.1f a second, findings %d",
+        batch.add(result).ifPresent(found -> print("found by %d: %s", found.seed(), found.text()));
+        if (result.seed() % PROGRESS_INTERVAL == 0) {
+          print(
+              "seed %d, %.1f per second, findings %d",
               result.seed(), batch.seedsPerSecond(), batch.findings().size());
         }
       }
@@ -183,13 +183,13 @@ public final class Simulation implements Callable<Integer> {
       workers.dispose();
     }
     batch.known().forEach((signature, known) -> report("KNOWN", known));
-    batch.findings().forEach((signature, found) -> report("BROKEN", found));
-    say("%s", batch.summary());
+    batch.findings().forEach((signature, found) -> report("VIOLATED", found));
+    print("%s", batch.summary());
     List<State> missed = quorums || load ? List.of() : batch.missed();
     if (!missed.isEmpty()) {
-      say("NEVER REACHED %s", missed);
+      print("NEVER REACHED %s", missed);
     }
-    return batch.findings().isEmpty() && missed.isEmpty() ? 0 : BROKEN;
+    return batch.findings().isEmpty() && missed.isEmpty() ? 0 : VIOLATED;
   }
 
   private boolean isChosen(long seed) {
@@ -197,19 +197,19 @@ public final class Simulation implements Callable<Integer> {
         && (!load || Plan.of(seed).load() != null);
   }
 
-  private void report(String how, Batch.Finding found) {
-    say("%s in %d seeds, first in %d: %s", how, found.times(), found.seed(), found.text());
+  private void report(String label, Batch.Finding found) {
+    print("%s in %d seeds, first in %d: %s", label, found.times(), found.seed(), found.text());
   }
 
-  private void say(String format, Object... values) {
+  private void print(String format, Object... values) {
     out().printf(Locale.ROOT, format + "%n", values);
     out().flush();
   }
 
   private long[] range() {
     if (seeds.equals("today")) {
-      long first = LocalDate.now(ZoneOffset.UTC).toEpochDay() * A_DAY;
-      return new long[] {first, first + A_DAY - 1};
+      long first = LocalDate.now(ZoneOffset.UTC).toEpochDay() * SEEDS_PER_DAY;
+      return new long[] {first, first + SEEDS_PER_DAY - 1};
     }
     String[] ends = seeds.split("\\.\\.", 2);
     try {
@@ -219,7 +219,7 @@ public final class Simulation implements Callable<Integer> {
         return new long[] {first, last};
       }
     } catch (NumberFormatException e) {
-      // refused below, like a range that is empty
+      // Rejected below, like an empty range.
     }
     throw new ParameterException(
         spec.commandLine(), "--seeds must be a number, FROM..TO or today, was " + seeds);

@@ -7,13 +7,13 @@ import io.monolock.engine.LockerSnapshot;
 import io.monolock.quorum.QuorumLockStore;
 import io.monolock.quorum.QuorumSnapshot;
 import io.monolock.simulation.check.Call;
+import io.monolock.simulation.check.CallRecorder;
 import io.monolock.simulation.check.Checker;
+import io.monolock.simulation.check.Coverage;
+import io.monolock.simulation.check.Coverage.State;
 import io.monolock.simulation.check.Handle;
 import io.monolock.simulation.check.Load;
-import io.monolock.simulation.check.Sometimes;
-import io.monolock.simulation.check.Sometimes.State;
 import io.monolock.simulation.check.Violation;
-import io.monolock.simulation.check.Watch;
 import io.monolock.simulation.world.Link;
 import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
@@ -34,37 +34,37 @@ import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** Servers, processes with their lockers, and callers in them: one run of one plan. */
+/** One execution of a plan, with its servers, processes, lockers and callers. */
 final class SimulationRun {
 
-  private static final long LONG_AGO = 3_600_000_000_000L;
+  private static final long OLD_SERVER_AGE = 3_600_000_000_000L;
   private static final long LONGEST_WAIT = 3_000_000_000L;
 
-  /** When what was sent at the beginning has arrived, as nothing is wrong before. */
+  /** The time by which the initial {@code declareNew} has arrived. No fault starts earlier. */
   private static final long UNTIL_DECLARED = 1_000_000_000L;
 
   private static final long TICK = 10_000_000;
   private static final long SLICE = 100_000_000;
 
-  /** A run that has sent more is brought to an end before its time. */
-  private static final long MOST_COMMANDS = 2_000;
+  /** A run that has sent more commands ends early. */
+  private static final long MAX_COMMANDS = 2_000;
 
-  private static final long MOST_COMMANDS_UNDER_LOAD = 10_000;
+  private static final long MAX_COMMANDS_UNDER_LOAD = 10_000;
 
   private static final long UNTIL_QUIET = 16_000_000_000L;
 
-  /** Longer than any ttl, as what is in doubt is released again until then. */
+  /** Longer than any TTL, because releases of keys in doubt are repeated until then. */
   private static final long UNTIL_SETTLED = 70_000_000_000L;
 
   private static final long UNTIL_CLOSED = 12_000_000_000L;
-  private static final int MOST_REMEMBERED = 8;
+  private static final int MAX_REMEMBERED = 8;
 
   private final Plan plan;
   private final Swarm swarm;
-  private final Chance random;
-  private final Plant plant;
-  private final Chance plantChance;
-  private final Sometimes sometimes = new Sometimes();
+  private final SeededRandom random;
+  private final InjectedBug bug;
+  private final SeededRandom bugRandom;
+  private final Coverage coverage = new Coverage();
   private final List<Server> servers = new ArrayList<>();
   private final List<Instance> instances = new ArrayList<>();
   private final List<Caller> callers = new ArrayList<>();
@@ -74,55 +74,55 @@ final class SimulationRun {
   private final Checker checker;
   private int started;
   private long beginsAt;
-  private long faults;
+  private long faultCount;
   private boolean over;
 
-  /** How a run went. */
+  /** The result of a run. */
   record Outcome(
       @Nullable Violation violation,
-      Set<String> seen,
-      Sometimes sometimes,
+      Set<String> toleratedSignatures,
+      Coverage coverage,
       long commands,
       long faults,
       World world) {}
 
-  private SimulationRun(Plan plan, boolean isTold, Predicate<String> tolerated, Plant plant) {
+  private SimulationRun(Plan plan, boolean isTraced, Predicate<String> tolerated, InjectedBug bug) {
     this.plan = plan;
     this.swarm = plan.swarm();
-    this.random = new Chance(~plan.seed());
-    this.plant = plant;
-    this.plantChance = new Chance(plan.seed());
+    this.random = new SeededRandom(~plan.seed());
+    this.bug = bug;
+    this.bugRandom = new SeededRandom(plan.seed());
     this.keys = IntStream.range(0, swarm.keys()).mapToObj(i -> "key" + i).toList();
-    this.world = new World(isTold, this::thrown);
+    this.world = new World(isTraced, this::thrown);
     this.checker =
         new Checker(
             world,
             servers,
             new Checker.Settings(
-                swarm.longestHop(),
+                swarm.maxSchedulingDelay(),
                 swarm.tightTimeouts(),
                 swarm.largestTtl(),
                 swarm.servers(),
                 swarm.servers() > 1 && swarm.isNew() && !swarm.isDeclared(),
-                swarm.abilities(),
+                swarm.capabilities(),
                 swarm.tokenAccess() == TokenAccess.READ,
                 swarm.kind(),
                 plan.load()),
-            sometimes,
+            coverage,
             tolerated);
     for (int i = 0; i < swarm.servers(); i++) {
       Server server = new Server(world, checker, "server" + (i + 1), random.rate(), random.split());
-      if (plant == Plant.WRITES_ARE_LOST) {
-        server.loseEach(20);
+      if (bug == InjectedBug.WRITES_ARE_LOST) {
+        server.loseEveryNthWrite(20);
       }
       if (!swarm.isNew()) {
-        server.age(LONG_AGO);
+        server.age(OLD_SERVER_AGE);
       } else if (!swarm.isDeclared()) {
         server.age(Math.max(0, swarm.largestTtl().toNanos() - random.duration(1, LONGEST_WAIT)));
       }
       servers.add(server);
     }
-    for (int i = 0; i < swarm.places(); i++) {
+    for (int i = 0; i < swarm.processes(); i++) {
       instances.add(start(i));
     }
   }
@@ -131,25 +131,25 @@ final class SimulationRun {
     checker.thrown(e);
   }
 
-  /** Runs a plan to its end, or to the first promise that is not kept. */
-  static Outcome run(Plan plan, boolean isTold, Predicate<String> tolerated, Plant plant) {
-    SimulationRun run = new SimulationRun(plan, isTold, tolerated, plant);
+  /** Runs a plan to its end, or to the first violation. */
+  static Outcome run(Plan plan, boolean isTraced, Predicate<String> tolerated, InjectedBug bug) {
+    SimulationRun run = new SimulationRun(plan, isTraced, tolerated, bug);
     run.run();
     return new Outcome(
         run.checker.violation(),
-        run.checker.seen(),
-        run.sometimes,
+        run.checker.toleratedSignatures(),
+        run.coverage,
         run.commands(),
-        run.faults,
+        run.faultCount,
         run.world);
   }
 
-  /** The names of all rules that are looked at. */
-  static List<String> ruleNames() {
+  /** Returns the names of all invariants that are checked. */
+  static List<String> invariantNames() {
     return Stream.of(Workload.BURST, Workload.ACROSS_SLOTS)
-        .map(workload -> workload.plan(new LoadPlanner(1, Catalog.of(1), new Chance(1))))
-        .map(plan -> new SimulationRun(plan, false, any -> false, Plant.NONE))
-        .flatMap(run -> run.checker.ruleNames().stream())
+        .map(workload -> workload.plan(new LoadPlanner(1, Catalog.of(1), new SeededRandom(1))))
+        .map(plan -> new SimulationRun(plan, false, any -> false, InjectedBug.NONE))
+        .flatMap(run -> run.checker.invariantNames().stream())
         .distinct()
         .toList();
   }
@@ -158,22 +158,21 @@ final class SimulationRun {
     return servers.stream().mapToLong(Server::commands).sum();
   }
 
-  private Instance start(int place) {
+  private Instance start(int processIndex) {
     SimulatedProcess process =
         new SimulatedProcess(
-            world, "p" + ++started, random.rate(), swarm.longestHop(), random.split());
+            world, "p" + ++started, random.rate(), swarm.maxSchedulingDelay(), random.split());
     Swarm.Settings settings = random.pick(swarm.settings());
     List<Link> links = new ArrayList<>();
     List<LockStore> stores = new ArrayList<>();
     for (Server server : servers) {
-      Link link = new Link(world, process, server, checker, speedAt(place), random.split());
+      Link link =
+          new Link(world, process, server, checker, latencyOf(processIndex), random.split());
       links.add(link);
       SimulatedStore store =
-          SimulatedStore.on(link, swarm.abilities(), swarm.parking() == Parking.ON);
+          SimulatedStore.on(link, swarm.capabilities(), swarm.parking() == Parking.ON);
       stores.add(
-          plant == Plant.NONE
-              ? store
-              : new PlantedStore(store, plant, plantChance, process.timer()));
+          bug == InjectedBug.NONE ? store : new BuggyStore(store, bug, bugRandom, process.timer()));
     }
     ReactiveLocker locker =
         ReactiveLocker.builder(
@@ -184,10 +183,10 @@ final class SimulationRun {
             .turn(settings.turn())
             .observer(
                 new RecordingObserver(
-                    sometimes, checker, swarm.observed(), swarm.observedSneakily()))
+                    coverage, checker, swarm.observerThrows(), swarm.observerThrowsChecked()))
             .build();
     return new Instance(
-        place,
+        processIndex,
         process,
         locker,
         new LockerSnapshot(locker, random.split()),
@@ -195,13 +194,13 @@ final class SimulationRun {
         memberTimeout(settings));
   }
 
-  private Link.Speed speedAt(int place) {
+  private Link.Latency latencyOf(int processIndex) {
     Load load = plan.load();
     if (load == null) {
-      return swarm.speed();
+      return swarm.latency();
     }
-    long latency = load.latencies().get(place);
-    return new Link.Speed(latency * 8 / 10, latency, 0, 1, false);
+    long latency = load.latencies().get(processIndex);
+    return new Link.Latency(latency * 8 / 10, latency, 0, 1, false);
   }
 
   private static Duration memberTimeout(Swarm.Settings settings) {
@@ -210,12 +209,12 @@ final class SimulationRun {
 
   private LockStore quorum(
       List<LockStore> stores, SimulatedProcess process, Swarm.Settings settings) {
-    sometimes.reached(State.QUORUM);
+    coverage.reached(State.QUORUM);
     QuorumLockStore.Builder builder =
         QuorumLockStore.builder(stores, swarm.largestTtl())
             .timer(process.timer())
             .memberTimeout(memberTimeout(settings));
-    QuorumLockStore quorum = QuorumSnapshot.draw(builder, random.split()).build();
+    QuorumLockStore quorum = QuorumSnapshot.withRandom(builder, random.split()).build();
     if (beginsAt == 0 && swarm.isNew() && swarm.isDeclared()) {
       beginsAt = UNTIL_DECLARED;
       var unused = process.after(0, () -> quorum.declareNew().subscribe(any -> {}, e -> {}));
@@ -228,29 +227,29 @@ final class SimulationRun {
     for (Plan.Work work : plan.work()) {
       Caller caller = new Caller(this, work.place(), work.steps());
       callers.add(caller);
-      var unused = world.after(beginsAt + work.startsAt(), caller::goOn);
+      var unused = world.after(beginsAt + work.startsAt(), caller::scheduleNextStep);
     }
-    for (Plan.Trouble trouble : plan.troubles()) {
-      var unused = world.after(beginsAt + trouble.time(), () -> apply(trouble));
+    for (Plan.Trouble scheduled : plan.faults()) {
+      var unused = world.after(beginsAt + scheduled.time(), () -> apply(scheduled));
     }
     Load load = plan.load();
     long duration = load == null ? Plan.DURATION : load.duration();
-    long mostCommands = load == null ? MOST_COMMANDS : MOST_COMMANDS_UNDER_LOAD;
-    while (world.now() < duration && commands() < mostCommands && isRunning()) {
+    long maxCommands = load == null ? MAX_COMMANDS : MAX_COMMANDS_UNDER_LOAD;
+    while (world.now() < duration && commands() < maxCommands && isRunning()) {
       world.runUntil(world.now() + SLICE);
     }
     over = true;
     long end = world.now();
     phase(() -> callers.forEach(Caller::finish), end + UNTIL_QUIET);
-    phase(checker::whenQuiet, end + UNTIL_SETTLED);
+    phase(checker::onQuiet, end + UNTIL_SETTLED);
     phase(
         () -> {
-          checker.whenSettled();
+          checker.onSettled();
           instances.forEach(this::close);
         },
         end + UNTIL_SETTLED + UNTIL_CLOSED);
     if (isRunning()) {
-      checker.atEnd();
+      checker.onEnd();
     }
   }
 
@@ -270,21 +269,22 @@ final class SimulationRun {
     }
   }
 
-  private void apply(Plan.Trouble trouble) {
-    faults++;
-    trouble.fault().apply(this, new Chance(trouble.seed()));
+  private void apply(Plan.Trouble scheduled) {
+    faultCount++;
+    scheduled.fault().apply(this, new SeededRandom(scheduled.seed()));
   }
 
   void close(Instance instance) {
     if (!instance.isClosing() && !instance.process().isDead()) {
       if (random.oneIn(2)) {
         Call last = call(Call.Kind.INSPECT, instance, null);
-        Mono<Holder> asked = instance.locker().inspect(keys.get(0));
-        Watch.mono(Mono.fromDirect(signals(last.kind(), asked, instance)), checker, () -> last)
+        Mono<Holder> inspection = instance.locker().inspect(keys.get(0));
+        CallRecorder.mono(
+                Mono.fromDirect(signals(last.kind(), inspection, instance)), checker, () -> last)
             .subscribe(value -> {}, e -> {});
       }
       Call call = call(Call.Kind.CLOSE, instance, null);
-      Watch.mono(instance.locker().close(), checker, () -> call).subscribe();
+      CallRecorder.mono(instance.locker().close(), checker, () -> call).subscribe();
     }
   }
 
@@ -294,10 +294,10 @@ final class SimulationRun {
     return new Call(kind, instance, keys, options, handle, 0);
   }
 
-  /** Gives a lock back that a caller still has. */
-  void giveBack(Handle handle) {
+  /** Releases a lock that a caller still holds. */
+  void releaseHandle(Handle handle) {
     if (!handle.instance().process().isDead()) {
-      Watch.mono(
+      CallRecorder.mono(
               handle.lock().release(),
               checker,
               () -> call(Call.Kind.RELEASE, handle.instance(), handle))
@@ -305,33 +305,35 @@ final class SimulationRun {
     }
   }
 
-  /** Ends a process without notice, and starts another one in its place. */
+  /** Kills a process and starts a replacement. */
   void crash(Instance instance) {
     if (!instance.process().isDead()) {
-      sometimes.reached(State.CRASHED);
+      coverage.reached(State.CRASHED);
       instance.process().kill();
       instance.links().forEach(Link::cut);
       replace(instance);
     }
   }
 
-  /** Starts another process in its place, after a while. */
+  /** Starts a replacement for a process after a delay. */
   void replace(Instance instance) {
-    int place = instance.place();
+    int processIndex = instance.processIndex();
     var unused =
         world.after(
             300_000_000,
             () -> {
-              if (instances.get(place) == instance) {
-                instances.set(place, start(place));
-                callers.stream().filter(one -> one.place() == place).forEach(Caller::goOn);
+              if (instances.get(processIndex) == instance) {
+                instances.set(processIndex, start(processIndex));
+                callers.stream()
+                    .filter(caller -> caller.processIndex() == processIndex)
+                    .forEach(Caller::scheduleNextStep);
               }
             });
   }
 
-  /** The signals of a call as its subscriber gets them. */
+  /** Returns the signals of a call, as altered by the injected bug. */
   <T> Flux<T> signals(Call.Kind kind, Publisher<T> source, Instance instance) {
-    return plant.signals(kind, Flux.from(source), plantChance, instance.process());
+    return bug.signals(kind, Flux.from(source), bugRandom, instance.process());
   }
 
   Swarm swarm() {
@@ -346,47 +348,47 @@ final class SimulationRun {
     return checker;
   }
 
-  Sometimes sometimes() {
-    return sometimes;
+  Coverage coverage() {
+    return coverage;
   }
 
   List<Server> servers() {
     return servers;
   }
 
-  /** The process that is at a place now. */
-  Instance instance(int place) {
-    return instances.get(place);
+  /** Returns the current instance with the given process index. */
+  Instance instance(int processIndex) {
+    return instances.get(processIndex);
   }
 
-  /** The ways between all processes and all servers. */
+  /** Returns the links between all processes and all servers. */
   List<Link> links() {
     return instances.stream().flatMap(instance -> instance.links().stream()).toList();
   }
 
-  Instance anyInstance(Chance chance) {
-    return chance.pick(instances);
+  Instance anyInstance(SeededRandom random) {
+    return random.pick(instances);
   }
 
   List<String> keys() {
     return keys;
   }
 
-  /** Whether nothing new is to be begun. */
+  /** Returns whether the run is ending, so that no new operation may start. */
   boolean isOver() {
     return over;
   }
 
-  /** Remembers a handle for one who attaches to it. */
+  /** Remembers a handle so that another caller can attach to it. */
   void remember(Handle handle) {
     remembered.add(handle);
-    if (remembered.size() > MOST_REMEMBERED) {
+    if (remembered.size() > MAX_REMEMBERED) {
       remembered.remove(0);
     }
   }
 
-  /** A handle that was given out lately, if there is one. */
-  @Nullable Handle someHandle(Chance chance) {
-    return remembered.isEmpty() ? null : chance.pick(remembered);
+  /** Returns a recently delivered handle, or null if there is none. */
+  @Nullable Handle recentHandle(SeededRandom random) {
+    return remembered.isEmpty() ? null : random.pick(remembered);
   }
 }

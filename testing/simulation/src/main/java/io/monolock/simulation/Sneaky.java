@@ -3,18 +3,18 @@ package io.monolock.simulation;
 
 import java.io.IOException;
 
-/** Throws checked exceptions where none are declared, as code in Kotlin does. */
+/** Throws undeclared checked exceptions, as Kotlin code can. */
 final class Sneaky {
 
   private Sneaky() {}
 
-  /** Throws. */
-  @SuppressWarnings("TypeParameterUnusedInFormals") // stands where any value is expected
+  /** Throws an {@link IOException}. */
+  @SuppressWarnings("TypeParameterUnusedInFormals") // usable as an expression of any type
   static <R> R rethrow() {
     return Sneaky.<RuntimeException, R>rethrow(new IOException("a checked exception"));
   }
 
-  @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // that is the trick
+  @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // erasure hides the checked type
   private static <E extends Exception, R> R rethrow(Exception e) throws E {
     throw (E) e;
   }

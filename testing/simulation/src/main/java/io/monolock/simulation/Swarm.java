@@ -10,34 +10,34 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What one run is like: which of all that could be there is there. A run that had everything would
- * never reach some states.
+ * The configuration of one run. As in swarm testing, it enables only a random subset of the
+ * features, because a run with all of them would never reach some states.
  *
- * @param servers 1, or the members of a quorum
- * @param places how many processes
- * @param observed whether lockers have observers, which throw at times
- * @param observedSneakily whether they throw checked exceptions, too
- * @param isNew whether the quorum begins with this run
- * @param isDeclared whether a new one is declared, or else has to wait
- * @param tightTimeouts whether commands may be given up though nothing is wrong
- * @param longestHop how long a signal waits for a thread at most, in nanoseconds
- * @param modes of the locks, from which each caller draws
+ * @param servers 1, or the number of quorum members
+ * @param processes the number of processes
+ * @param observerThrows whether the observers throw occasionally
+ * @param observerThrowsChecked whether they also throw checked exceptions
+ * @param isNew whether the quorum is created at the start of this run
+ * @param isDeclared whether a new quorum calls {@code declareNew}; otherwise it has to wait
+ * @param tightTimeouts whether commands may time out without a fault
+ * @param maxSchedulingDelay the longest scheduling delay of a signal, in nanoseconds
+ * @param modes the lock modes from which each call draws
  * @param tokenAccess whether every caller reads its token
- * @param settings of the lockers, from which each process draws its own
+ * @param settings the locker settings from which each process draws
  */
 record Swarm(
     Catalog catalog,
     int servers,
-    int places,
+    int processes,
     int keys,
-    SimulatedStore.Abilities abilities,
-    boolean observed,
-    boolean observedSneakily,
+    SimulatedStore.Capabilities capabilities,
+    boolean observerThrows,
+    boolean observerThrowsChecked,
     boolean isNew,
     boolean isDeclared,
     boolean tightTimeouts,
-    long longestHop,
-    Link.Speed speed,
+    long maxSchedulingDelay,
+    Link.Latency latency,
     List<Mode> modes,
     TokenAccess tokenAccess,
     Parking parking,
@@ -57,7 +57,7 @@ record Swarm(
   private static final long MICRO = 1_000;
   private static final long MILLI = 1_000_000;
 
-  /** Of one locker. */
+  /** The settings of one locker. */
   record Settings(Duration commandTimeout, Duration turn) {}
 
   private static Duration millis(long millis) {
@@ -65,30 +65,30 @@ record Swarm(
   }
 
   /**
-   * Draws one.
+   * Draws a configuration.
    *
-   * @param ofModes decides the modes of locks, the access to tokens, parking and weights, and
-   *     nothing else
-   * @param ofSlots decides only whether the keys are in different slots
+   * @param modeRandom decides only the lock modes, token access, parking and weights
+   * @param slotRandom decides only whether the keys are in different slots
    */
-  static Swarm draw(Catalog catalog, Chance random, Chance ofModes, Chance ofSlots) {
+  static Swarm draw(
+      Catalog catalog, SeededRandom random, SeededRandom modeRandom, SeededRandom slotRandom) {
     boolean mayBeQuorum = random.oneIn(3);
-    List<Mode> modes = modes(mayBeQuorum, ofModes);
-    TokenAccess tokenAccess = catalog.pick(TokenAccess.READ, ofModes);
-    Parking parking = catalog.pick(Parking.OFF, ofModes);
+    List<Mode> modes = modes(mayBeQuorum, modeRandom);
+    TokenAccess tokenAccess = catalog.pick(TokenAccess.READ, modeRandom);
+    Parking parking = catalog.pick(Parking.OFF, modeRandom);
     // An attempt is parked only if many conditions hold, which independent draws rarely meet.
-    boolean parksOften = parking == Parking.ON && ofModes.oneIn(4);
+    boolean parksOften = parking == Parking.ON && modeRandom.oneIn(4);
     boolean quorum = mayBeQuorum && !parksOften;
     boolean tight = random.oneIn(4) && !parksOften;
-    Link.Speed speed = speed(random, parksOften);
+    Link.Latency latency = latency(random, parksOften);
     boolean partitions =
-        !quorum && catalog.pick(Slots.ONE, ofSlots) == Slots.SEVERAL && ofSlots.oneIn(2);
+        !quorum && catalog.pick(Slots.ONE, slotRandom) == Slots.SEVERAL && slotRandom.oneIn(2);
     return new Swarm(
         catalog,
         !quorum ? 1 : random.oneIn(8) ? 5 : 3,
         random.between(2, 5),
         parksOften ? 1 : random.pick(List.of(1, 1, 2, 3, 4)),
-        new SimulatedStore.Abilities(
+        new SimulatedStore.Capabilities(
             !random.oneIn(3),
             !random.oneIn(4),
             !quorum && !parksOften && random.oneIn(6),
@@ -100,12 +100,12 @@ record Swarm(
         !random.oneIn(3),
         tight,
         random.pick(List.of(0L, 50 * MICRO, 2 * MILLI)),
-        speed,
-        parksOften ? withOrderedMode(modes, ofModes) : modes,
+        latency,
+        parksOften ? withOrderedMode(modes, modeRandom) : modes,
         tokenAccess,
         parking,
-        catalog.pick(Weights.UNIFORM, ofModes),
-        settings(tight, parksOften ? 2_000 : longestCommand(speed, quorum), random),
+        catalog.pick(Weights.UNIFORM, modeRandom),
+        settings(tight, parksOften ? 2_000 : longestCommand(latency, quorum), random),
         random.subset(catalog.values(Operation.class), 60),
         random.subset(catalog.values(Use.class), 60),
         random.subset(catalog.values(Body.class), 40),
@@ -122,20 +122,25 @@ record Swarm(
 
   /** Returns one server with notifications, for callers that bring their own options. */
   static Swarm forLoad(
-      Catalog catalog, int processes, int keys, Link.Speed speed, Duration turn, Parking parking) {
+      Catalog catalog,
+      int processes,
+      int keys,
+      Link.Latency latency,
+      Duration turn,
+      Parking parking) {
     return new Swarm(
         catalog,
         1,
         processes,
         keys,
-        new SimulatedStore.Abilities(true, true, false, false, keys > 1),
+        new SimulatedStore.Capabilities(true, true, false, false, keys > 1),
         false,
         false,
         false,
         false,
         false,
         50 * MICRO,
-        speed,
+        latency,
         List.of(Mode.EXCLUSIVE),
         TokenAccess.UNREAD,
         parking,
@@ -153,35 +158,35 @@ record Swarm(
         List.of());
   }
 
-  /** Half of all deployments have exclusive locks only. */
-  private static List<Mode> modes(boolean quorum, Chance random) {
+  /** Half of all scenarios use only exclusive locks. */
+  private static List<Mode> modes(boolean quorum, SeededRandom random) {
     if (random.oneIn(2)) {
       return List.of(Mode.EXCLUSIVE);
     }
     Mode shared = new Mode(Mode.UNLIMITED, false);
     Mode permits = new Mode(random.between(2, 4), false);
-    Mode more = new Mode(permits.permits() + 1, false);
-    Mode alone = quorum || random.oneIn(2) ? Mode.EXCLUSIVE : new Mode(1, true);
+    Mode morePermits = new Mode(permits.permits() + 1, false);
+    Mode exclusive = quorum || random.oneIn(2) ? Mode.EXCLUSIVE : new Mode(1, true);
     List<List<Mode>> mixed =
         List.of(
             List.of(shared),
-            List.of(shared, alone),
-            List.of(shared, shared, shared, alone),
+            List.of(shared, exclusive),
+            List.of(shared, shared, shared, exclusive),
             List.of(permits),
-            List.of(permits, alone),
-            List.of(permits, more),
-            List.of(permits, shared, alone),
-            List.of(alone),
-            List.of(alone, Mode.EXCLUSIVE));
+            List.of(permits, exclusive),
+            List.of(permits, morePermits),
+            List.of(permits, shared, exclusive),
+            List.of(exclusive),
+            List.of(exclusive, Mode.EXCLUSIVE));
     return random.pick(quorum ? mixed.subList(0, 3) : mixed);
   }
 
-  private static List<Mode> withOrderedMode(List<Mode> modes, Chance random) {
+  private static List<Mode> withOrderedMode(List<Mode> modes, SeededRandom random) {
     Mode ordered = random.oneIn(2) ? new Mode(1, true) : new Mode(2, false);
     return Stream.concat(Stream.of(ordered, ordered, ordered), modes.stream()).toList();
   }
 
-  private static List<Fault> faults(Catalog catalog, boolean parksOften, Chance random) {
+  private static List<Fault> faults(Catalog catalog, boolean parksOften, SeededRandom random) {
     List<Fault> faults = new ArrayList<>(random.subset(catalog.values(Fault.class), 25));
     if (parksOften) {
       faults.addAll(List.of(Fault.WHILE_PARKED, Fault.WHILE_PARKED));
@@ -189,13 +194,14 @@ record Swarm(
     return List.copyOf(faults);
   }
 
-  /** A time within which a command is answered when nothing is wrong. */
-  private static long longestCommand(Link.Speed speed, boolean quorum) {
-    long roundTrip = 2 * speed.most() * speed.waitFactor() * (speed.spikes() > 0 ? 6 : 1);
+  /** Returns the longest time that a command takes without faults, in milliseconds. */
+  private static long longestCommand(Link.Latency latency, boolean quorum) {
+    long roundTrip =
+        2 * latency.maxLatency() * latency.waitFactor() * (latency.spikes() > 0 ? 6 : 1);
     return Math.min(20_000, 300 + (quorum ? 20 : 8) * roundTrip / MILLI);
   }
 
-  private static List<Settings> settings(boolean tight, long longest, Chance random) {
+  private static List<Settings> settings(boolean tight, long longest, SeededRandom random) {
     List<Settings> settings = new ArrayList<>();
     for (int i = random.between(1, 2); i > 0; i--) {
       settings.add(
@@ -206,11 +212,12 @@ record Swarm(
     return List.copyOf(settings);
   }
 
-  private static Link.Speed speed(Chance random, boolean isNear) {
+  private static Link.Latency latency(SeededRandom random, boolean isNear) {
     long drawn = random.pick(List.of(300 * MICRO, 300 * MICRO, 2 * MILLI, 20 * MILLI, 80 * MILLI));
-    long most = isNear ? Math.min(drawn, 2 * MILLI) : drawn;
+    long maxLatency = isNear ? Math.min(drawn, 2 * MILLI) : drawn;
     int waitFactor = random.oneIn(4) ? random.between(2, 8) : 1;
-    return new Link.Speed(most / 10, most, random.oneIn(3) ? 5 : 0, waitFactor, random.oneIn(8));
+    return new Link.Latency(
+        maxLatency / 10, maxLatency, random.oneIn(3) ? 5 : 0, waitFactor, random.oneIn(8));
   }
 
   private static List<Ending> withWaiting(List<Ending> endings) {
@@ -219,15 +226,15 @@ record Swarm(
     return List.copyOf(all);
   }
 
-  /** Which kind of store it is, in words; empty for one server without replicas. */
+  /** Describes the store for violation signatures; empty for one server without replicas. */
   String kind() {
     if (servers == 1) {
-      return abilities.isReplicated() ? " with a replica" : "";
+      return capabilities.isReplicated() ? " with a replica" : "";
     }
     return isNew ? " in a new quorum" : " in an old quorum";
   }
 
-  /** How long a lock may live at most. */
+  /** Returns the longest time for which a lock can be stored without an extension. */
   Duration largestTtl() {
     Duration largest = ttls.stream().max(Duration::compareTo).orElseThrow();
     return features.contains(CallOptions.Feature.HOLD_AT_LEAST)

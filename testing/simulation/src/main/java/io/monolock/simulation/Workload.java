@@ -5,7 +5,7 @@ import io.monolock.store.Mode;
 import java.util.List;
 import java.util.function.Function;
 
-/** Patterns of load, for the invariants of progress. */
+/** Load patterns for the progress invariants. */
 enum Workload {
   /** Callers arrive faster than they can be served, and the surplus times out. */
   OVERLOAD(plan -> plan.mode(plan.anyLimited()).timeOutAfter(300, 1_000).arrivals(2, 10).build()),
@@ -20,7 +20,7 @@ enum Workload {
   /** Many callers arrive at once; with many processes, the queue in Redis overflows. */
   BURST(plan -> plan.mode(plan.anyLimited()).burst(plan.between(2, 10)).build()),
 
-  /** Each process asks again as soon as it has released. */
+  /** Each process acquires again as soon as it has released. */
   CLOSED_LOOP(plan -> plan.mode(plan.anyLimited()).loops().build()),
 
   /** Each process queues callers of two modes behind each other. */

@@ -11,7 +11,7 @@
  * <p>A {@code Caller} runs one {@code Operation} after another, each in an {@code
  * OperationContext}, with random {@code CallOptions}, {@code Use}, {@code Body} and {@code Ending}.
  * {@code Fault} lists what can go wrong, {@code Shrinker} minimizes a failing plan, and {@code
- * Plant} lists injected bugs that the invariants must find.
+ * InjectedBug} lists the bugs that the invariants must find.
  *
  * <p>Subpackages: {@code redis} executes the scripts, {@code world} has time, servers and links,
  * and {@code check} has one class for each invariant.

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class CatalogTest {
 
   @Test
-  void aSeedHasTheAlternativesAboveIt() {
+  void pinnedSeedUsesAlternativesListedAboveIt() {
     Map<Long, Catalog> pinned =
         Catalog.parse(List.of("Fault: CUT", "Use: TTL", "1", "Fault: CUT CRASH", "2"));
 
@@ -25,16 +25,16 @@ class CatalogTest {
   }
 
   @Test
-  void anOptionThatIsNewerThanThePinDrawsNothing() {
+  void optionAddedAfterPinningConsumesNoRandomNumber() {
     Catalog pinned = Catalog.parse(List.of("Fault: CUT", "1")).get(1L);
-    Chance random = new Chance(7);
+    SeededRandom random = new SeededRandom(7);
 
     assertThat(pinned.pick(TokenAccess.READ, random)).isEqualTo(TokenAccess.READ);
-    assertThat(random.seed()).isEqualTo(new Chance(7).seed());
+    assertThat(random.seed()).isEqualTo(new SeededRandom(7).seed());
   }
 
   @Test
-  void appendingASeedKeepsItsScenario() {
+  void appendedSeedKeepsItsScenario() {
     List<String> lines = new ArrayList<>(Resources.lines("regression-seeds.txt"));
     lines.add("1");
     Catalog appended = Catalog.parse(lines).get(1L);
@@ -45,7 +45,8 @@ class CatalogTest {
           .isEqualTo(describe(Plan.of(seed)));
     }
     assertThat(appended.values(Command.Kind.class)).containsExactly(Command.Kind.values());
-    assertThat(appended.values(Server.Trouble.class)).containsExactly(Server.Trouble.values());
+    assertThat(appended.values(Server.ErrorState.class))
+        .containsExactly(Server.ErrorState.values());
     assertThat(appended.values(TokenAccess.class)).containsExactly(TokenAccess.values());
   }
 
@@ -73,8 +74,11 @@ class CatalogTest {
                 620039215));
   }
 
-  /** Calls and faults are drawn last, so they change with every draw before them. */
+  /**
+   * Calls and faults are drawn last, so they change with every draw before them. The result also
+   * contains the names of the records, their components, and the operations and faults.
+   */
   private static String describe(Plan plan) {
-    return plan.swarm().modes() + " " + plan.work() + " " + plan.troubles();
+    return plan.swarm().modes() + " " + plan.work() + " " + plan.faults();
   }
 }

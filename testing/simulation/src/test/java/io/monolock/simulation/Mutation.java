@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-/** A one-line fault in a script or a waiting class of the core module. */
+/** A one-line bug in a script or a waiting class of the core module. */
 enum Mutation {
   ACQUIRE_WITHOUT_NX("redis/acquire.lua", "value, 'NX', 'PX', ttl)", "value, 'PX', ttl)"),
   WAKE_UP_DURING_ATTEMPT_IS_DROPPED(
@@ -55,7 +55,7 @@ enum Mutation {
     this.replacement = replacement;
   }
 
-  /** Where the search starts, which only saves time: a seed that is known to show the fault. */
+  /** Returns where the search starts, to save time: a seed that is known to expose the bug. */
   int firstSeed() {
     return switch (this) {
       case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 175;
@@ -74,7 +74,7 @@ enum Mutation {
     };
   }
 
-  /** Whether a load shows the fault so much sooner that random scenarios are not worth running. */
+  /** Returns whether loads expose the bug so much sooner that random scenarios are skipped. */
   boolean needsLoad() {
     return switch (this) {
       case WAKE_UP_DURING_ATTEMPT_IS_DROPPED,

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Random seeds find one-line faults in the production code. */
+/** Random seeds find one-line bugs in the production code. */
 @ExtendWith(LuaAvailable.class)
 class MutationTest {
   private static final int MAX_SEEDS = 600;
@@ -43,7 +43,8 @@ class MutationTest {
 
     static Optional<String> signature(long seed) {
       return Optional.ofNullable(
-              SimulationRun.run(Plan.of(seed), false, KnownFailures.load()::contains, Plant.NONE)
+              SimulationRun.run(
+                      Plan.of(seed), false, KnownFailures.load()::contains, InjectedBug.NONE)
                   .violation())
           .map(Violation::signature);
     }
@@ -52,7 +53,7 @@ class MutationTest {
   @Tag("thorough")
   @ParameterizedTest
   @EnumSource
-  void isFound(Mutation mutation, @TempDir Path folder) throws Exception {
+  void mutationCausesViolation(Mutation mutation, @TempDir Path folder) throws Exception {
     try (MutantLoader loader = MutantLoader.of(mutation, folder)) {
       Supplier<?> search =
           (Supplier<?>)
@@ -72,7 +73,7 @@ class MutationTest {
 
   @ParameterizedTest
   @EnumSource
-  void stillMatchesTheSource(Mutation mutation) throws IOException {
+  void mutationStillMatchesProductionSource(Mutation mutation) throws IOException {
     assertThat(MutantLoader.mutate(mutation)).contains(mutation.replacement);
   }
 }

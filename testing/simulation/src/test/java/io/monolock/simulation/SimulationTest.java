@@ -14,15 +14,15 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
-/** The command line, as it is used. */
+/** Runs the simulation through its command line. */
 @ExtendWith(LuaAvailable.class)
 class SimulationTest {
 
-  /** A fault that is found soon. */
-  private static final String PLANTED = "EXTENDED_AFTER_RELEASE";
+  /** A bug that the first few seeds expose. */
+  private static final String INJECTED_BUG = "EXTENDED_AFTER_RELEASE";
 
-  private static final int SHORT = 60;
-  private static final int LONG = SHORT + 500;
+  private static final int LAST_QUICK_SEED = 60;
+  private static final int LAST_THOROUGH_SEED = LAST_QUICK_SEED + 500;
 
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();
@@ -34,31 +34,31 @@ class SimulationTest {
     return commandLine.execute(args);
   }
 
-  private void keepsEveryPromise(long from, long to) {
+  private void assertNoViolation(long from, long to) {
     int exitCode = run("--seeds", from + ".." + to, "--threads", "1");
     System.out.println(out);
     assertThat(exitCode).as("%s%s", out, err).isZero();
   }
 
-  /** And the deployments are as large as they are to be. */
+  /** The medians show that the scenarios have their intended size. */
   @Test
-  void everyPromiseIsKept() {
-    keepsEveryPromise(1, SHORT);
+  void invariantsHoldInFirstSeeds() {
+    assertNoViolation(1, LAST_QUICK_SEED);
     assertThat(out.toString())
-        .containsPattern("in the median [5-9]\\d\\d commands and [5-9] faults");
+        .containsPattern("median of the random scenarios: [5-9]\\d\\d commands and [5-9] faults");
   }
 
   @Test
   @Tag("thorough")
-  void everyPromiseIsKeptInMoreScenarios() {
-    keepsEveryPromise(SHORT + 1, LONG);
+  void invariantsHoldInFurtherSeeds() {
+    assertNoViolation(LAST_QUICK_SEED + 1, LAST_THOROUGH_SEED);
   }
 
   @ParameterizedTest
   @MethodSource("io.monolock.simulation.Catalog#pinnedSeeds")
   @Tag("thorough")
-  void guaranteesHoldInRareScenarios(long seed) {
-    keepsEveryPromise(seed, seed);
+  void invariantsHoldInRegressionSeeds(long seed) {
+    assertNoViolation(seed, seed);
   }
 
   @Test
@@ -67,14 +67,16 @@ class SimulationTest {
     KnownFailures.seedsBySignature()
         .forEach(
             (signature, seed) ->
-                assertThat(SimulationRun.run(Plan.of(seed), false, any -> true, Plant.NONE).seen())
+                assertThat(
+                        SimulationRun.run(Plan.of(seed), false, any -> true, InjectedBug.NONE)
+                            .toleratedSignatures())
                     .as("Seed %d; remove the line if the defect is fixed", seed)
                     .contains(signature));
   }
 
-  /** The same commands and events on every JVM: this number changes only with the library. */
+  /** The fingerprint covers commands and events. It changes only with the library, not the JVM. */
   @Test
-  void seedsRepeat() {
+  void fingerprintIsIndependentOfThreadCount() {
     run("--seeds", "1..8", "--threads", "1");
     String first = fingerprint();
     out.getBuffer().setLength(0);
@@ -91,40 +93,40 @@ class SimulationTest {
   }
 
   @Test
-  void storiesAreCutDownAndRepeat() {
-    String seed = firstBroken();
+  void replayOfViolationIsMinimizedAndRepeatable() {
+    String seed = firstFailingSeed();
     out.getBuffer().setLength(0);
-    assertThat(run("--replay", seed, "--plant", PLANTED)).isEqualTo(Simulation.BROKEN);
-    String story = out.toString();
-    assertThat(story).contains("BROKEN OwnerOnly", "EXTEND [key");
-    assertThat(story.lines().filter(line -> line.startsWith("Work[")).count()).isLessThan(4);
+    assertThat(run("--replay", seed, "--plant", INJECTED_BUG)).isEqualTo(Simulation.VIOLATED);
+    String trace = out.toString();
+    assertThat(trace).contains("VIOLATED NoExtensionAfterEnd", "EXTEND [key");
+    assertThat(trace.lines().filter(line -> line.startsWith("Work[")).count()).isLessThan(4);
 
     out.getBuffer().setLength(0);
-    run("--replay", seed, "--plant", PLANTED);
-    assertThat(out.toString()).isEqualTo(story);
+    run("--replay", seed, "--plant", INJECTED_BUG);
+    assertThat(out.toString()).isEqualTo(trace);
   }
 
-  private String firstBroken() {
-    assertThat(run("--seeds", "1..6", "--plant", PLANTED)).isEqualTo(Simulation.BROKEN);
+  private String firstFailingSeed() {
+    assertThat(run("--seeds", "1..6", "--plant", INJECTED_BUG)).isEqualTo(Simulation.VIOLATED);
     return out.toString()
-        .replaceAll("(?s).*BROKEN in \\d+ seeds?, first in (\\d+): OwnerOnly.*", "$1");
+        .replaceAll("(?s).*VIOLATED in \\d+ seeds?, first in (\\d+): NoExtensionAfterEnd.*", "$1");
   }
 
   @Test
-  void whatIsNotBrokenIsToldInFull() {
+  void replayOfPassingSeedPrintsTrace() {
     assertThat(run("--replay", "2")).isZero();
-    assertThat(out.toString()).contains("ACQUIRE [key", "No promise was broken.");
+    assertThat(out.toString()).contains("ACQUIRE [key", "No invariant was violated.");
   }
 
   @Test
-  void zeroThreadsAreRefused() {
+  void zeroThreadsAreRejected() {
     assertThat(run("--threads", "0")).isEqualTo(CommandLine.ExitCode.USAGE);
     assertThat(err.toString()).contains("--threads must be at least 1, was 0");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"many", "1..", "5..x", "7..3"})
-  void wrongRangesAreRefused(String seeds) {
+  void invalidSeedRangeIsRejected(String seeds) {
     assertThat(run("--seeds", seeds)).isEqualTo(CommandLine.ExitCode.USAGE);
     assertThat(err.toString()).contains("--seeds must be", seeds);
   }

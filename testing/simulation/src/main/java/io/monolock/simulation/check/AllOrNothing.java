@@ -7,21 +7,21 @@ import io.monolock.simulation.world.Server;
 import io.monolock.store.Grant;
 import org.jspecify.annotations.Nullable;
 
-/** Keys are granted together or not at all, and a handle has the keys that were asked for. */
-final class AllOrNothing extends Rule {
+/** Keys are granted together or not at all, and a handle has exactly the requested keys. */
+final class AllOrNothing extends Invariant {
 
   AllOrNothing(Checker checker) {
     super(checker);
   }
 
   @Override
-  void executed(Server server, Command command, @Nullable Object answer) {
-    if (answer instanceof Grant.Granted) {
+  void executed(Server server, Command command, @Nullable Object result) {
+    if (result instanceof Grant.Granted) {
       String token = command.next().isEmpty() ? command.token() : command.next();
       for (String key : command.keys().asList()) {
         Entry entry = server.data().get(key);
         if (entry == null || !entry.isHeldBy(token, command.permits() > 1)) {
-          broken("granted without all keys", key, command.toString());
+          violated("granted without all keys", key, command.toString());
         }
       }
     }
@@ -30,7 +30,8 @@ final class AllOrNothing extends Rule {
   @Override
   void delivered(Handle handle) {
     if (!handle.keys.equals(handle.call.keys)) {
-      broken("a handle of other keys", handle.token, handle + " for " + handle.call);
+      violated(
+          "handle has other keys than requested", handle.token, handle + " for " + handle.call);
     }
   }
 }

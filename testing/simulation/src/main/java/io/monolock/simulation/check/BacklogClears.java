@@ -4,7 +4,7 @@ package io.monolock.simulation.check;
 import java.util.List;
 
 /** Far below capacity, callers wait only briefly again some time after a drain or an outage. */
-final class BacklogClears extends ProgressRule {
+final class BacklogClears extends ProgressInvariant {
   /** Random arrivals at under a third of the capacity practically never queue this deep. */
   private static final int MAX_CYCLES = 12;
 
@@ -20,10 +20,10 @@ final class BacklogClears extends ProgressRule {
       return;
     }
     Call oldest = waiting.get(0);
-    long waited = now - oldest.askedAt;
+    long waited = now - oldest.requestedAt;
     if (waited
         > load.idleBound() + MAX_CYCLES * (load.hold() + Load.switchTime(load.latencies()))) {
-      broken(
+      violated(
           "callers still queue for " + modeOf(oldest),
           "",
           oldest + " for " + waited / 1_000_000 + " ms");

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One run of a body under a lock: what it said, and whether it was stopped. */
+/** One execution of a body: its signals, and whether it was cancelled. */
 public final class BodyRun {
 
   final Handle handle;
@@ -16,19 +16,19 @@ public final class BodyRun {
   long endedAt;
   @Nullable Throwable error;
 
-  /** One that begins. */
+  /** Starts recording a body that runs under the given handle. */
   public BodyRun(Handle handle) {
     this.handle = handle;
   }
 
-  /** It emits something. */
+  /** Records an element. */
   public void emitted(Object value) {
     if (!isOver()) {
       values.add(value);
     }
   }
 
-  /** It ends, with an error or null. */
+  /** Records the terminal signal: an error, or null for completion. */
   public void ended(@Nullable Throwable problem, long now) {
     if (!isOver()) {
       error = problem;
@@ -38,7 +38,7 @@ public final class BodyRun {
     }
   }
 
-  /** It is told to stop. */
+  /** Records a cancellation. */
   public void cancelled() {
     if (!isOver()) {
       cancelled = true;

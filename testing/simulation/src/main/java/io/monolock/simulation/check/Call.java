@@ -9,10 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One subscription to something of the library's, and what it was signalled. */
+/** One subscription to a publisher of the library, and the signals that it received. */
 public final class Call {
 
-  /** What was subscribed to. */
+  /** The method that returned the publisher. */
   public enum Kind {
     ACQUIRE,
     TRY_ACQUIRE,
@@ -35,12 +35,12 @@ public final class Call {
   final @Nullable Handle handle;
   final long longestPause;
   final List<Object> values = new ArrayList<>();
-  long askedAt;
-  long askedOrder;
+  long requestedAt;
+  long requestOrder;
   boolean cancelled;
   boolean waits;
 
-  /** Those that had to wait when a single attempt was asked for. */
+  /** The callers that were already waiting when this single attempt subscribed. */
   List<Call> overtaken = List.of();
 
   boolean completed;
@@ -48,14 +48,14 @@ public final class Call {
   @Nullable BodyRun body;
   long freeSeen = World.NEVER;
 
-  /** When it was last seen in a state in which no notification is owed to it. */
+  /** The last time at which it could not expect a notification. */
   long unnotifiedAt;
 
   /**
-   * A call that is not subscribed yet.
+   * Creates a call that is not subscribed yet.
    *
-   * @param handle the handle it was made on, null if on a locker
-   * @param longestPause the longest pause of its retry spec in nanoseconds
+   * @param handle the handle on which it was made; null for a call on a locker
+   * @param longestPause the longest backoff of its retry spec, in nanoseconds
    */
   public Call(
       Kind kind,
@@ -72,12 +72,11 @@ public final class Call {
     this.longestPause = longestPause;
   }
 
-  /** What it is. */
   public Kind kind() {
     return kind;
   }
 
-  /** The locker has said that it has to wait. */
+  /** Records that the locker has reported this call as waiting. */
   public void waits() {
     waits = true;
   }
@@ -94,8 +93,8 @@ public final class Call {
     return body != null || !values.isEmpty();
   }
 
-  /** Whether it stands in a line of its locker. */
-  boolean isInLine() {
+  /** Returns whether it is in a wait queue of its locker. */
+  boolean isQueued() {
     return isWaiting() && options.token().isEmpty();
   }
 
@@ -103,13 +102,13 @@ public final class Call {
     return wantsLock() && !isOver() && !hasLock() && !options.waitAtMost().isZero();
   }
 
-  /** Whether its ttl may be over before it hears of a grant. */
-  boolean isTooShort() {
-    return options.ttl().toNanos() < 10 * instance.usualDelay();
+  /** Returns whether its TTL may expire before a grant reaches it. */
+  boolean isTtlTooShort() {
+    return options.ttl().toNanos() < 10 * instance.normalLatency();
   }
 
-  boolean isInLineOf(Call other) {
-    return instance.equals(other.instance) && keys.equals(other.keys) && isInLine();
+  boolean isInSameQueue(Call other) {
+    return instance.equals(other.instance) && keys.equals(other.keys) && isQueued();
   }
 
   String outcome() {
@@ -118,6 +117,6 @@ public final class Call {
 
   @Override
   public String toString() {
-    return kind + " #" + askedOrder + " " + keys + " in " + instance;
+    return kind + " #" + requestOrder + " " + keys + " in " + instance;
   }
 }

@@ -5,12 +5,12 @@ import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.engine.handle.HandleSnapshot;
 import io.monolock.simulation.Instance;
-import io.monolock.simulation.check.Sometimes.State;
+import io.monolock.simulation.check.Coverage.State;
 import io.monolock.simulation.world.Command;
 import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.simulation.world.SimulatedStore;
-import io.monolock.simulation.world.Witness;
+import io.monolock.simulation.world.StoreListener;
 import io.monolock.simulation.world.World;
 import io.monolock.store.Grant;
 import java.time.Duration;
@@ -25,98 +25,98 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Knows what happened so far, and lets every {@link Rule} look at it. */
-public final class Checker implements Witness {
+/** Records the history of a run, and passes each event to every {@link Invariant}. */
+public final class Checker implements StoreListener {
 
   private static final int TOKEN_LENGTH = 22;
 
   final World world;
   final List<Server> servers;
-  final Losses losses;
-  final Sometimes sometimes;
+  final DataLosses dataLosses;
+  final Coverage coverage;
   final Settings settings;
   final List<Call> calls = new ArrayList<>();
   final List<Handle> open = new ArrayList<>();
-  final Map<String, TokenFacts> tokens = new LinkedHashMap<>();
+  final Map<String, TokenHistory> tokens = new LinkedHashMap<>();
   private final LateReleases lateReleases = new LateReleases();
-  private final Rule[] rules;
+  private final Invariant[] invariants;
   private final Predicate<String> tolerated;
-  private final Set<String> seen = new LinkedHashSet<>();
+  private final Set<String> toleratedSignatures = new LinkedHashSet<>();
   private final Disturbances disturbances = new Disturbances();
   private long order;
   private @Nullable Violation violation;
 
   /**
-   * What a run is like, as far as rules depend on it.
+   * The properties of a run on which the invariants depend.
    *
-   * @param longestHop how long a signal waits for a thread at most, in nanoseconds
-   * @param tightTimeouts whether commands may be given up though nothing is wrong
-   * @param largestTtl how long a lock may live at most
-   * @param servers how many there will be
-   * @param isNew whether members of a quorum are first asked now, so that some may not vote yet
-   * @param abilities the features of the store
+   * @param maxSchedulingDelay the longest scheduling delay of a signal, in nanoseconds
+   * @param tightTimeouts whether commands may time out without a fault
+   * @param largestTtl the longest time for which a lock can be stored without an extension
+   * @param servers the number of servers
+   * @param isNew whether the quorum members are new, so that some may not vote yet
+   * @param capabilities the features of the store
    * @param readsTokens whether every caller reads its token
-   * @param kind of store, in words
-   * @param load null unless the invariants of progress apply
+   * @param kind the description of the store in violation signatures
+   * @param load null unless the progress invariants apply
    */
   public record Settings(
-      long longestHop,
+      long maxSchedulingDelay,
       boolean tightTimeouts,
       Duration largestTtl,
       int servers,
       boolean isNew,
-      SimulatedStore.Abilities abilities,
+      SimulatedStore.Capabilities capabilities,
       boolean readsTokens,
       String kind,
       @Nullable Load load) {}
 
   /**
-   * A checker that has seen nothing yet.
+   * Creates a checker with an empty history.
    *
-   * @param tolerated signatures that are not reported
+   * @param tolerated the signatures that are not reported
    */
   public Checker(
       World world,
       List<Server> servers,
       Settings settings,
-      Sometimes sometimes,
+      Coverage coverage,
       Predicate<String> tolerated) {
     this.world = world;
     this.servers = servers;
-    this.losses = new Losses(settings.servers, settings.largestTtl);
-    this.sometimes = sometimes;
+    this.dataLosses = new DataLosses(settings.servers, settings.largestTtl);
+    this.coverage = coverage;
     this.settings = settings;
     this.tolerated = tolerated;
-    this.rules =
-        Stream.concat(Stream.of(rules(this)), progressRules(this, settings.load))
-            .toArray(Rule[]::new);
+    this.invariants =
+        Stream.concat(Stream.of(invariants(this)), progressInvariants(this, settings.load))
+            .toArray(Invariant[]::new);
   }
 
-  private static Rule[] rules(Checker checker) {
-    return new Rule[] {
-      new Exclusion(checker),
-      new Limit(checker),
-      new Backed(checker),
+  private static Invariant[] invariants(Checker checker) {
+    return new Invariant[] {
+      new MutualExclusion(checker),
+      new PermitLimit(checker),
+      new ValidLockIsStored(checker),
       new Fencing(checker),
-      new OwnerOnly(checker),
+      new NoExtensionAfterEnd(checker),
       new AllOrNothing(checker),
       new HoldAtLeast(checker),
-      new TruthfulRelease(checker),
-      new ToldInTime(checker),
-      new ResultOfTheBody(checker),
-      new OneSignal(checker),
-      new OwnThreads(checker),
-      new OrderInLine(checker),
-      new Turns(checker),
+      new ReleaseResult(checker),
+      new TimelyNotification(checker),
+      new BodyResult(checker),
+      new SingleTermination(checker),
+      new CallbackThreads(checker),
+      new LocalFifoOrder(checker),
+      new CrossProcessFifoOrder(checker),
       new Starvation(checker),
       new NoIdleWaiter(checker),
-      new NeedlessFailure(checker),
-      new FewCommands(checker),
-      new NothingLeft(checker)
+      new NoSpuriousTimeout(checker),
+      new BoundedCommands(checker),
+      new NoLeaks(checker)
     };
   }
 
-  private static Stream<Rule> progressRules(Checker checker, @Nullable Load load) {
+  private static Stream<Invariant> progressInvariants(Checker checker, @Nullable Load load) {
     if (load == null) {
       return Stream.empty();
     }
@@ -130,23 +130,25 @@ public final class Checker implements Witness {
             new SemaphoreLoad(checker, load));
   }
 
-  /** The names of all rules, in the order in which they look. */
-  public List<String> ruleNames() {
-    return Arrays.stream(rules).map(rule -> rule.getClass().getSimpleName()).toList();
+  /** Returns the names of all invariants, in the order in which they are checked. */
+  public List<String> invariantNames() {
+    return Arrays.stream(invariants)
+        .map(invariant -> invariant.getClass().getSimpleName())
+        .toList();
   }
 
-  void broken(String signature, String subject, String detail) {
+  void violated(String signature, String subject, String detail) {
     if (tolerated.test(signature)) {
-      seen.add(signature);
+      toleratedSignatures.add(signature);
     } else if (violation == null) {
       String word = subject.length() == TOKEN_LENGTH ? Command.shortened(subject) : subject;
       violation = new Violation(signature, word, detail, world.now());
-      world.tell("checker", () -> "BROKEN " + signature + ": " + detail);
+      world.trace("checker", () -> "VIOLATED " + signature + ": " + detail);
       world.stop();
     }
   }
 
-  /** Something was thrown where nothing may be thrown. */
+  /** Reports an exception that escaped from an event. */
   public void thrown(Throwable e) {
     String where = "the world";
     for (StackTraceElement frame : e.getStackTrace()) {
@@ -155,141 +157,141 @@ public final class Checker implements Witness {
         break;
       }
     }
-    broken("Thrown: " + e.getClass().getSimpleName() + " in " + where, "", e.toString());
+    violated("Thrown: " + e.getClass().getSimpleName() + " in " + where, "", e.toString());
   }
 
-  /** The signatures that were tolerated. */
-  public Set<String> seen() {
-    return seen;
+  /** Returns the signatures of the tolerated violations that occurred. */
+  public Set<String> toleratedSignatures() {
+    return toleratedSignatures;
   }
 
-  /** The first promise that was not kept, null if there is none. */
+  /** Returns the first violation, or null if there is none. */
   public @Nullable Violation violation() {
     return violation;
   }
 
-  /** Whether a call takes its keys slot by slot, and so may give way to later callers. */
+  /** Returns whether a call acquires its keys slot by slot, and so may yield to later callers. */
   boolean spansSlots(Call call) {
-    return settings.abilities.partitions() && call.keys.size() > 1;
+    return settings.capabilities.partitions() && call.keys.size() > 1;
   }
 
-  TokenFacts facts(String token) {
-    return tokens.computeIfAbsent(token, any -> new TokenFacts());
+  TokenHistory history(String token) {
+    return tokens.computeIfAbsent(token, any -> new TokenHistory());
   }
 
-  /** Whether a majority of servers, and the ways to them, have been as usual since then. */
-  boolean isCalm(Instance instance, long since) {
-    int calm = 0;
+  /** Returns whether a majority of the servers and their links had no fault since that time. */
+  boolean isHealthy(Instance instance, long since) {
+    int healthy = 0;
     for (Server server : servers) {
-      calm += isCalm(server, instance, since) ? 1 : 0;
+      healthy += isHealthy(server, instance, since) ? 1 : 0;
     }
-    return calm >= losses.majority();
+    return healthy >= dataLosses.majority();
   }
 
-  /** Whether all servers, and the ways to them, have been as usual since then. */
-  boolean isUntroubled(Instance instance, long since) {
-    return servers.stream().allMatch(server -> isCalm(server, instance, since));
+  /** Returns whether all servers and their links had no fault since that time. */
+  boolean isFullyHealthy(Instance instance, long since) {
+    return servers.stream().allMatch(server -> isHealthy(server, instance, since));
   }
 
-  boolean isCalm(Server server, Instance instance, long since) {
-    return isCalm(server, instance.process(), since);
+  boolean isHealthy(Server server, Instance instance, long since) {
+    return isHealthy(server, instance.process(), since);
   }
 
-  boolean isCalm(Server server, SimulatedProcess process, long since) {
+  boolean isHealthy(Server server, SimulatedProcess process, long since) {
     return disturbances.until(server, process) < since;
   }
 
   /**
-   * Whether two may hold a key that must not: it was forgotten, or no process can know that its
-   * host was suspended, or that another gave the token back.
+   * Returns whether a documented limit lets both handles hold the key: a server lost it, a host was
+   * suspended, or another process released the token. The holder cannot detect these.
    */
   boolean isExcused(Handle first, Handle second, String key) {
     return first.instance().process().wasSuspended()
         || second.instance().process().wasSuspended()
         || first.wasReleasedElsewhere()
         || second.wasReleasedElsewhere()
-        || losses.excuse(key, Math.min(first.since(), second.since()), world.now());
+        || dataLosses.excusesOverlap(key, Math.min(first.since(), second.since()), world.now());
   }
 
-  /** Whether the process has run all the time since then, and had threads for signals. */
-  boolean isAwakeSince(Instance instance, long time) {
-    return instance.process().isAwakeSince(time);
+  /** Returns whether the process has run, and could deliver signals, ever since that time. */
+  boolean isResponsiveSince(Instance instance, long time) {
+    return instance.process().isResponsiveSince(time);
   }
 
-  /** A caller subscribes. */
-  public void asked(Call call) {
-    call.askedAt = world.now();
-    call.askedOrder = order++;
+  /** Records that a caller subscribes. */
+  public void subscribed(Call call) {
+    call.requestedAt = world.now();
+    call.requestOrder = order++;
     calls.add(call);
-    call.options.token().ifPresent(token -> facts(token).isUsers = true);
+    call.options.token().ifPresent(token -> history(token).isTokenSupplied = true);
     switch (call.kind) {
-      case ATTACH -> call.options.token().ifPresent(token -> facts(token).attaching++);
+      case ATTACH -> call.options.token().ifPresent(token -> history(token).attaching++);
       case FORCE_RELEASE -> {
-        sometimes.reached(State.FORCED);
-        losses.forced(call.keys.asList().get(0));
+        coverage.reached(State.FORCE_RELEASED);
+        dataLosses.forced(call.keys.asList().get(0));
       }
       case CLOSE -> close(call.instance);
       case RELEASE -> {
         if (call.handle != null) {
-          releaseAsked(call.handle);
+          releaseRequested(call.handle);
         }
       }
       default -> {}
     }
-    world.tell(call.instance, () -> "asks " + call + " " + call.options);
-    for (Rule rule : rules) {
-      rule.asked(call);
+    world.trace(call.instance, () -> "subscribes to " + call + " " + call.options);
+    for (Invariant invariant : invariants) {
+      invariant.subscribed(call);
     }
   }
 
   private void close(Instance instance) {
     instance.close();
-    if (calls.stream().anyMatch(one -> one.instance.equals(instance) && one.isInLine())) {
-      sometimes.reached(State.CLOSED_WITH_WAITERS);
+    if (calls.stream().anyMatch(call -> call.instance.equals(instance) && call.isQueued())) {
+      coverage.reached(State.CLOSED_WITH_WAITERS);
     }
   }
 
-  /** Whether a locker of the process was told to close, which leaves late grants to their ttl. */
+  /** Returns whether a locker of the process is closing, which leaves late grants to expire. */
   boolean isClosing(SimulatedProcess process) {
     return calls.stream()
         .anyMatch(call -> call.instance.process() == process && call.instance.isClosing());
   }
 
-  /** A caller, or the end of a scope, gives a lock back. */
-  public void releaseAsked(Handle handle) {
+  /** Records that a caller, or the end of a scope, releases a lock. */
+  public void releaseRequested(Handle handle) {
     if (!handle.released) {
       handle.released = true;
-      handle.releaseAskedAt = world.now();
+      handle.releaseRequestedAt = world.now();
     }
-    handle.facts.releaseAsked = true;
-    handle.facts.releasedIn.add(handle.instance());
+    handle.history.releaseRequested = true;
+    handle.history.releasedIn.add(handle.instance());
   }
 
-  /** A body begins. */
-  public BodyRun begins(Call call, Handle handle) {
-    userCode("a body");
+  /** Records the start of a body. */
+  public BodyRun onBodyStarted(Call call, Handle handle) {
+    onApplicationCode("a body");
     BodyRun run = new BodyRun(handle);
     call.body = run;
     return run;
   }
 
-  /** A body has ended by itself, with an error or null. */
+  /** Records the terminal signal of a body: an error, or null for completion. */
   public void bodyEnded(BodyRun run, @Nullable Throwable problem) {
     run.ended(problem, world.now());
-    releaseAsked(run.handle);
+    releaseRequested(run.handle);
   }
 
-  /** A body is told to stop. */
+  /** Records the cancellation of a body. */
   public void bodyCancelled(BodyRun run) {
-    userCode("the cancel of a body");
+    onApplicationCode("the cancellation of a body");
     run.cancelled();
-    releaseAsked(run.handle);
+    releaseRequested(run.handle);
   }
 
-  /** The library calls something of its user's. */
-  public void userCode(String what) {
-    for (Rule rule : rules) {
-      rule.userCode(what);
+  /** Records that the library calls application code. */
+  public void onApplicationCode(String what) {
+    for (Invariant invariant : invariants) {
+      invariant.onApplicationCode(what);
     }
   }
 
@@ -297,9 +299,9 @@ public final class Checker implements Witness {
     return settings.readsTokens ? lock.token() : HandleSnapshot.tokenOf(lock);
   }
 
-  /** The handle of a lock. */
+  /** Returns the handle that was recorded for a lock. */
   public Handle handleOf(Lock lock) {
-    for (Handle handle : facts(tokenOf(lock)).handles) {
+    for (Handle handle : history(tokenOf(lock)).handles) {
       if (handle.lock == lock) {
         return handle;
       }
@@ -309,42 +311,42 @@ public final class Checker implements Witness {
 
   void ended(Call call) {
     if (call.kind == Call.Kind.ATTACH) {
-      call.options.token().ifPresent(token -> facts(token).attaching--);
+      call.options.token().ifPresent(token -> history(token).attaching--);
     }
     if (call.error instanceof LockStoreException e) {
-      sometimes.reached(
+      coverage.reached(
           switch (e.reason()) {
             case NOT_REPLICATED -> State.NOT_REPLICATED;
             case MISUSE -> State.OTHER_MODE;
             default -> State.STORE_FAILED;
           });
     }
-    world.tell(call.instance, () -> call + call.outcome());
-    for (Rule rule : rules) {
-      rule.ended(call);
+    world.trace(call.instance, () -> call + call.outcome());
+    for (Invariant invariant : invariants) {
+      invariant.ended(call);
     }
   }
 
-  /** A caller was given a handle. */
+  /** Records that a caller has received a lock. */
   public Handle delivered(Lock lock, Call call) {
-    TokenFacts facts = facts(tokenOf(lock));
-    Handle handle = new Handle(lock, tokenOf(lock), call, facts);
-    if (!facts.handles.isEmpty() && !facts.isUsers && !handle.isUsers) {
-      sometimes.reached(State.LOCAL_HANDOFF);
+    TokenHistory history = history(tokenOf(lock));
+    Handle handle = new Handle(lock, tokenOf(lock), call, history);
+    if (!history.handles.isEmpty() && !history.isTokenSupplied && !handle.isTokenSupplied) {
+      coverage.reached(State.LOCAL_HANDOFF);
     }
-    facts.handles.add(handle);
-    facts.isUsers |= handle.isUsers;
-    if (!facts.isUsers) {
-      // what attempts before this one gave back
-      facts.freedAt.clear();
-      facts.freedBy.clear();
+    history.handles.add(handle);
+    history.isTokenSupplied |= handle.isTokenSupplied;
+    if (!history.isTokenSupplied) {
+      // Discard the releases of earlier attempts.
+      history.freedAt.clear();
+      history.freedBy.clear();
     }
     if (call.kind == Call.Kind.ATTACH) {
-      sometimes.reached(State.ATTACHED);
+      coverage.reached(State.ATTACHED);
     }
-    world.tell(call.instance, () -> "has " + handle);
-    for (Rule rule : rules) {
-      rule.delivered(handle);
+    world.trace(call.instance, () -> "has " + handle);
+    for (Invariant invariant : invariants) {
+      invariant.delivered(handle);
     }
     open.add(handle);
     return handle;
@@ -352,74 +354,75 @@ public final class Checker implements Witness {
 
   @Override
   public void sent(Command command) {
-    world.tell(command.process(), () -> "sends " + command);
-    TokenFacts facts = facts(command.token());
-    if (facts.firstAskedAt < 0) {
-      facts.firstAskedAt = world.now();
-      facts.process = command.process();
+    world.trace(command.process(), () -> "sends " + command);
+    TokenHistory history = history(command.token());
+    if (history.firstSentAt < 0) {
+      history.firstSentAt = world.now();
+      history.process = command.process();
     }
     if (command.kind() == Command.Kind.RELEASE) {
-      facts.releaseSentAt = world.now();
+      history.releaseSentAt = world.now();
       lateReleases.onSent(command, world.now());
     } else if (command.kind() == Command.Kind.TRANSFER) {
-      facts(command.next()).keys.addAll(command.keys().asList());
+      history(command.next()).keys.addAll(command.keys().asList());
     }
-    facts.keys.addAll(command.keys().asList());
-    for (Rule rule : rules) {
-      rule.sent(command);
+    history.keys.addAll(command.keys().asList());
+    for (Invariant invariant : invariants) {
+      invariant.sent(command);
     }
   }
 
   @Override
-  public void tookEffect(Server server, Command command, @Nullable Object answer) {
-    TokenFacts facts = facts(command.token());
-    sometimes.executed(command, answer);
-    if (answer instanceof Grant.Busy && server.data().overflows(command.keys().asList().get(0))) {
-      sometimes.reached(State.QUEUE_OVERFLOWED);
+  public void tookEffect(Server server, Command command, @Nullable Object result) {
+    TokenHistory history = history(command.token());
+    coverage.executed(command, result);
+    if (result instanceof Grant.Busy && server.data().overflows(command.keys().asList().get(0))) {
+      coverage.reached(State.QUEUE_OVERFLOWED);
     }
-    boolean yes = Boolean.TRUE.equals(answer);
+    boolean succeeded = Boolean.TRUE.equals(result);
     switch (command.kind()) {
       case ACQUIRE -> {
-        if (answer instanceof Grant.Granted granted) {
-          onGranted(facts, server, command, granted);
+        if (result instanceof Grant.Granted granted) {
+          onGranted(history, server, command, granted);
         }
       }
       case TRANSFER -> {
-        if (answer != null) {
-          facts.freed(server, command, world.now());
-          if (answer instanceof Grant.Granted granted) {
-            onGranted(facts(command.next()), server, command, granted);
+        if (result != null) {
+          history.freed(server, command, world.now());
+          if (result instanceof Grant.Granted granted) {
+            onGranted(history(command.next()), server, command, granted);
           }
         }
       }
       case RELEASE -> {
-        facts.releasedLate |= lateReleases.onExecuted(command, facts.grantedAt);
-        if (yes) {
-          facts.freed(server, command, world.now());
+        history.releasedLate |= lateReleases.onExecuted(command, history.grantedAt);
+        if (succeeded) {
+          history.freed(server, command, world.now());
         } else {
-          facts.notFreedAt.put(server, world.now());
+          history.notFreedAt.put(server, world.now());
         }
       }
       case EXTEND -> {
-        if (yes) {
-          facts.written(server, command, world.now());
+        if (succeeded) {
+          history.written(server, command, world.now());
         }
       }
       default -> {}
     }
   }
 
-  private void onGranted(TokenFacts facts, Server server, Command command, Grant.Granted grant) {
-    facts.granted(server, command, world.now(), grant.fresh() ? order++ : facts.grantedOrder);
+  private void onGranted(
+      TokenHistory history, Server server, Command command, Grant.Granted grant) {
+    history.granted(server, command, world.now(), grant.fresh() ? order++ : history.grantedOrder);
     if (grant.fresh()) {
-      facts.freshlyGranted(server, command, world.now());
+      history.freshlyGranted(server, command, world.now());
     }
   }
 
   @Override
-  public void executed(Server server, Command command, @Nullable Object answer) {
-    for (Rule rule : rules) {
-      rule.executed(server, command, answer);
+  public void executed(Server server, Command command, @Nullable Object result) {
+    for (Invariant invariant : invariants) {
+      invariant.executed(server, command, result);
     }
   }
 
@@ -430,45 +433,45 @@ public final class Checker implements Witness {
 
   @Override
   public void late(Command command) {
-    sometimes.reached(State.EXECUTED_LATE);
+    coverage.reached(State.EXECUTED_LATE);
     if (command.kind() == Command.Kind.RELEASE || command.kind() == Command.Kind.TRANSFER) {
-      facts(command.token()).releasedLate = true;
+      history(command.token()).releasedLate = true;
     }
   }
 
   @Override
   public void sentAgain(Command command) {
-    sometimes.reached(State.SENT_AGAIN);
+    coverage.reached(State.SENT_AGAIN);
   }
 
   @Override
   public void unparked(boolean granted) {
-    sometimes.reached(granted ? State.PARKED_ATTEMPT_GRANTED : State.PARKED_ATTEMPT_REFUSED);
+    coverage.reached(granted ? State.PARKED_ATTEMPT_GRANTED : State.PARKED_ATTEMPT_REFUSED);
   }
 
   @Override
   public void cutWhileParked() {
-    sometimes.reached(State.CUT_WHILE_PARKED);
+    coverage.reached(State.CUT_WHILE_PARKED);
   }
 
   @Override
   public void taken(String key) {
-    for (Rule rule : rules) {
-      rule.taken(key);
+    for (Invariant invariant : invariants) {
+      invariant.taken(key);
     }
   }
 
   @Override
   public void denied(Command command) {
-    facts(command.token()).denied |= command.kind() == Command.Kind.RELEASE;
-    for (Rule rule : rules) {
-      rule.denied(command);
+    history(command.token()).denied |= command.kind() == Command.Kind.RELEASE;
+    for (Invariant invariant : invariants) {
+      invariant.denied(command);
     }
   }
 
   @Override
-  public void forgot(Server server, Set<String> keys) {
-    losses.forgot(server, keys, world.now());
+  public void onDataLoss(Server server, Set<String> keys) {
+    dataLosses.onDataLoss(server, keys, world.now());
     disturbed(server, null, world.now());
   }
 
@@ -477,7 +480,7 @@ public final class Checker implements Witness {
     disturbances.add(server, process, Math.max(until, world.now()));
   }
 
-  private void forgetEnded() {
+  private void removeInvalidHandles() {
     for (int i = open.size() - 1; i >= 0; i--) {
       Handle handle = open.get(i);
       if (!handle.isValid()) {
@@ -487,32 +490,32 @@ public final class Checker implements Witness {
     }
   }
 
-  /** To be called every few milliseconds. */
+  /** Runs the periodic checks. Call it every few milliseconds. */
   public void tick() {
-    forgetEnded();
-    for (Rule rule : rules) {
-      rule.tick();
+    removeInvalidHandles();
+    for (Invariant invariant : invariants) {
+      invariant.tick();
     }
   }
 
-  /** To be called when all callers have come to an end. */
-  public void whenQuiet() {
-    for (Rule rule : rules) {
-      rule.whenQuiet();
+  /** Runs the checks for the time when all callers have finished. */
+  public void onQuiet() {
+    for (Invariant invariant : invariants) {
+      invariant.onQuiet();
     }
   }
 
-  /** To be called when all ttl's are over, too. */
-  public void whenSettled() {
-    for (Rule rule : rules) {
-      rule.whenSettled();
+  /** Runs the checks for the time when all TTLs have expired as well. */
+  public void onSettled() {
+    for (Invariant invariant : invariants) {
+      invariant.onSettled();
     }
   }
 
-  /** To be called when all lockers have closed. */
-  public void atEnd() {
-    for (Rule rule : rules) {
-      rule.atEnd();
+  /** Runs the checks for the time when all lockers have closed. */
+  public void onEnd() {
+    for (Invariant invariant : invariants) {
+      invariant.onEnd();
     }
   }
 }

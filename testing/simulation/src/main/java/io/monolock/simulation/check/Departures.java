@@ -29,27 +29,27 @@ final class Departures {
   }
 
   /**
-   * Returns whether the handle may come from the turn of a waiter that had asked by the given time.
-   * An entry cannot move while an earlier attempt is in flight.
+   * Returns whether the handle may come from the queue entry of a waiter that had subscribed by the
+   * given time. An entry cannot move while an earlier attempt is in flight.
    */
-  boolean inheritsFromOlder(Handle handle, long askedBy) {
-    long hops = 4 * checker.settings.longestHop();
-    long roundTrip = 2 * handle.instance().usualDelay() + hops;
+  boolean inheritsFromOlder(Handle handle, long latestRequestTime) {
+    long hops = 4 * checker.settings.maxSchedulingDelay();
+    long roundTrip = 2 * handle.instance().normalLatency() + hops;
     // With replicas, an attempt finds the keys free, takes them on another connection and waits.
-    long grant = checker.settings.abilities().isReplicated() ? 3 * roundTrip : roundTrip;
+    long grant = checker.settings.capabilities().isReplicated() ? 3 * roundTrip : roundTrip;
     long sentAt = handle.deliveredAt - grant - Math.max(roundTrip, UNTIL_ENTRY_MOVES);
     return byTime.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
         .flatMap(List::stream)
         .anyMatch(
             call ->
-                call.askedAt <= askedBy
+                call.requestedAt <= latestRequestTime
                     && call.instance.equals(handle.instance())
                     && sharesQueue(call, handle));
   }
 
   /** A lock across slots waits in the queue of each of its keys, like a lock on that key alone. */
   private boolean sharesQueue(Call call, Handle handle) {
-    return checker.settings.abilities().partitions()
+    return checker.settings.capabilities().partitions()
         ? !Collections.disjoint(call.keys.asSet(), handle.keys.asSet())
         : call.keys.equals(handle.keys);
   }

@@ -7,20 +7,20 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Until when something is wrong with servers, and with the ways of single processes to them. */
+/** Records until when each server, and each link to it, is affected by a fault. */
 final class Disturbances {
 
-  private record Way(Server server, @Nullable SimulatedProcess process) {}
+  private record Target(Server server, @Nullable SimulatedProcess process) {}
 
-  private final Map<Way, Long> until = new LinkedHashMap<>();
+  private final Map<Target, Long> until = new LinkedHashMap<>();
 
   void add(Server server, @Nullable SimulatedProcess process, long time) {
-    until.merge(new Way(server, process), time, Math::max);
+    until.merge(new Target(server, process), time, Math::max);
   }
 
   long until(Server server, SimulatedProcess process) {
     return Math.max(
-        until.getOrDefault(new Way(server, null), -1L),
-        until.getOrDefault(new Way(server, process), -1L));
+        until.getOrDefault(new Target(server, null), -1L),
+        until.getOrDefault(new Target(server, process), -1L));
   }
 }

@@ -5,14 +5,14 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Fencing numbers of a key increase from token to token, unless a clock has jumped back; all that
- * share a key at one time have one number.
+ * The fencing tokens of a key increase from owner to owner, unless a clock has jumped back.
+ * Concurrent readers have the same fencing token.
  */
-final class Fencing extends Rule {
+final class Fencing extends Invariant {
 
-  private record Given(long number, Handle handle, long time) {}
+  private record Issued(long fencingToken, Handle handle, long time) {}
 
-  private final Map<String, Given> last = new LinkedHashMap<>();
+  private final Map<String, Issued> last = new LinkedHashMap<>();
 
   Fencing(Checker checker) {
     super(checker);
@@ -21,55 +21,56 @@ final class Fencing extends Rule {
   @Override
   void delivered(Handle handle) {
     if (handle.instance().process().wasSuspended()) {
-      return; // it may have ended without its notice
+      return; // the lock may have expired unnoticed
     }
     if (handle.lock.fencingToken().isEmpty()) {
       if (handle.call.options.fenced()) {
-        broken("no number", handle.keys.asList().get(0), handle.toString());
+        violated("no fencing token", handle.keys.asList().get(0), handle.toString());
       }
       return;
     }
-    long number = handle.lock.fencingToken().getAsLong();
+    long fencingToken = handle.lock.fencingToken().getAsLong();
     for (String key : handle.keys.asList()) {
-      Given before = last.get(key);
+      Issued before = last.get(key);
       if (before != null
-          && before.handle.grantedOrder < handle.grantedOrder // else it was delivered late
-          && !isInOrder(before, handle, number)
+          && before.handle.grantedOrder < handle.grantedOrder // otherwise it was delivered late
+          && !isInOrder(before, handle, fencingToken)
           && !before.handle.token.equals(handle.token)
-          && !wasGivenBack(before.handle.token)
-          && !wasGivenBack(handle.token)
+          && !wasReleased(before.handle.token)
+          && !wasReleased(handle.token)
           && !isExcused(key, before.time)) {
         boolean shared = handle.sharesWith(before.handle) && before.handle.isValid();
-        broken(
-            shared ? "two numbers at one time of sharing" : "a number that is not above the last",
+        violated(
+            shared ? "concurrent readers have different tokens" : "token does not increase",
             key,
-            before + " before " + number);
+            before + " before " + fencingToken);
       }
-      if (before == null || before.number < number) {
-        last.put(key, new Given(number, handle, handle.call.askedAt));
+      if (before == null || before.fencingToken < fencingToken) {
+        last.put(key, new Issued(fencingToken, handle, handle.call.requestedAt));
       }
     }
   }
 
-  /** A process that was suspended may not have noticed the end. */
+  /** A process that was suspended may not have noticed the expiry. */
   private static boolean hasEnded(Handle handle) {
     return !handle.isValid() || handle.instance().process().wasSuspended();
   }
 
-  private static boolean isInOrder(Given before, Handle handle, long number) {
+  private static boolean isInOrder(Issued before, Handle handle, long fencingToken) {
     return handle.sharesWith(before.handle)
-        ? before.number == number || (before.number < number && hasEnded(before.handle))
-        : before.number < number;
+        ? before.fencingToken == fencingToken
+            || (before.fencingToken < fencingToken && hasEnded(before.handle))
+        : before.fencingToken < fencingToken;
   }
 
-  /** A user's token whose keys one caller gave back lets a later number overtake its other ones. */
-  private boolean wasGivenBack(String token) {
-    TokenFacts facts = checker.facts(token);
-    return facts.isUsers && (facts.releaseAsked || !facts.freedAt.isEmpty());
+  /** Once a caller releases keys of a supplied token, a later grant can overtake its others. */
+  private boolean wasReleased(String token) {
+    TokenHistory history = checker.history(token);
+    return history.isTokenSupplied && (history.releaseRequested || !history.freedAt.isEmpty());
   }
 
   private boolean isExcused(String key, long since) {
-    return checker.losses.excuse(key, since, checker.world.now())
-        || checker.losses.byMajority(since);
+    return checker.dataLosses.excusesOverlap(key, since, checker.world.now())
+        || checker.dataLosses.majorityLostDataSince(since);
   }
 }

@@ -7,19 +7,19 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import java.util.Map;
 
-/** A lock in a caller's hand. */
+/** A lock that was delivered to a caller. */
 public final class Handle {
 
   final Lock lock;
   final Call call;
   final LockKeys keys;
   final String token;
-  final TokenFacts facts;
+  final TokenHistory history;
 
-  /** The token was given by its user, who may use it elsewhere, too. */
-  final boolean isUsers;
+  /** Whether the caller supplied the token, and so may also use it elsewhere. */
+  final boolean isTokenSupplied;
 
-  /** How many may hold its keys at a time, as its caller sees it. */
+  /** The maximum number of concurrent holders, as its caller specified it. */
   final int permits;
 
   final int weight;
@@ -27,55 +27,54 @@ public final class Handle {
   final long deliveredAt;
   final long grantedAt;
 
-  /** Since when its token has the keys, which another command may have been granted again. */
+  /** When its token first got the keys. A later command may have been granted them again. */
   final long takenAt;
 
-  /** Before which others it was granted. */
+  /** The position of its grant among all grants. */
   final long grantedOrder;
 
   private final Map<String, Long> grantedOrderByKey;
 
   boolean released;
-  long releaseAskedAt;
+  long releaseRequestedAt;
 
-  /** When it was first seen to be invalid, 0 before. */
+  /** When it was first seen to be invalid; 0 until then. */
   long invalidSince;
 
-  /** One that was just delivered. */
-  Handle(Lock lock, String token, Call call, TokenFacts facts) {
+  /** Records a lock that was just delivered. */
+  Handle(Lock lock, String token, Call call, TokenHistory history) {
     this.lock = lock;
     this.call = call;
     this.keys = LockKeys.of(lock.keys());
     this.token = token;
-    this.facts = facts;
+    this.history = history;
     this.deliveredAt = call.instance.process().world().now();
-    this.grantedAt = facts.grantedAt;
-    this.takenAt = facts.freshlyGrantedAt;
-    this.grantedOrder = facts.grantedOrder;
-    this.grantedOrderByKey = Map.copyOf(facts.grantedOrderByKey);
+    this.grantedAt = history.grantedAt;
+    this.takenAt = history.freshlyGrantedAt;
+    this.grantedOrder = history.grantedOrder;
+    this.grantedOrderByKey = Map.copyOf(history.grantedOrderByKey);
     this.permits = call.options.permits();
     this.weight = call.options.weight();
-    this.isUsers = call.options.token().isPresent() || call.kind == Call.Kind.ATTACH;
+    this.isTokenSupplied = call.options.token().isPresent() || call.kind == Call.Kind.ATTACH;
   }
 
-  /** The lock. */
   public Lock lock() {
     return lock;
   }
 
-  /** In which mode it was acquired. */
+  /** Returns the mode in which it was acquired. */
   public Mode mode() {
     return new Mode(permits, call.options.fair());
   }
 
-  /** Where it was acquired. */
+  /** Returns the instance that acquired it. */
   public Instance instance() {
     return call.instance;
   }
 
-  /** From when on a server that forgets its keys forgets this lock. */
+  /** Returns the time from which a server's data loss can affect this lock. */
   long since() {
-    return Math.min(call.askedAt, grantedAt);
+    return Math.min(call.requestedAt, grantedAt);
   }
 
   /** Returns whether it got a key before another handle did. */
@@ -85,7 +84,7 @@ public final class Handle {
 
   /** A supplied token may have got the key in any grant, so its last one counts. */
   private long grantedOrder(String key) {
-    return isUsers ? grantedOrder : grantedOrderByKey.getOrDefault(key, grantedOrder);
+    return isTokenSupplied ? grantedOrder : grantedOrderByKey.getOrDefault(key, grantedOrder);
   }
 
   boolean sharesWith(Handle other) {
@@ -100,15 +99,15 @@ public final class Handle {
     return !call.instance.process().isDead() && lock.isValid();
   }
 
-  /** Whether a call that knows nothing of this handle may have freed its keys. */
+  /** Returns whether a call that is unaware of this handle may have freed its keys. */
   boolean wasReleasedElsewhere() {
-    return (isUsers && facts.releasedLate)
-        || facts.releasedIn.stream().anyMatch(in -> !in.equals(call.instance))
-        || facts.freedBy.stream().anyMatch(by -> by != call.instance.process())
-        || facts.handles.stream().anyMatch(other -> other.isBeingClosedBeside(this));
+    return (isTokenSupplied && history.releasedLate)
+        || history.releasedIn.stream().anyMatch(instance -> !instance.equals(call.instance))
+        || history.freedBy.stream().anyMatch(process -> process != call.instance.process())
+        || history.handles.stream().anyMatch(other -> other.isClosingInOtherInstanceThan(this));
   }
 
-  private boolean isBeingClosedBeside(Handle other) {
+  private boolean isClosingInOtherInstanceThan(Handle other) {
     return call.instance.isClosing() && !call.instance.equals(other.call.instance);
   }
 

@@ -8,13 +8,14 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A lock that was to be held for a while at least is not freed before, if it was delivered. */
-final class HoldAtLeast extends Rule {
+/** A delivered lock is not freed before its {@code holdAtLeast} has passed. */
+final class HoldAtLeast extends Invariant {
 
   private static final long TOLERANCE = 5_000_000;
 
-  /** Keys that a majority has confirmed to keep for a while. */
-  private record Kept(LockKeys keys, String token, long askedAt, long until, boolean isShared) {}
+  /** Keys that a majority has confirmed to keep until a given time. */
+  private record Kept(
+      LockKeys keys, String token, long requestedAt, long until, boolean isShared) {}
 
   private final List<Kept> kept = new ArrayList<>();
 
@@ -23,60 +24,63 @@ final class HoldAtLeast extends Rule {
   }
 
   @Override
-  void executed(Server server, Command command, @Nullable Object answer) {
+  void executed(Server server, Command command, @Nullable Object result) {
     boolean frees =
         command.kind() == Command.Kind.RELEASE
-            ? Boolean.TRUE.equals(answer)
-            : command.kind() == Command.Kind.TRANSFER && answer != null;
-    TokenFacts facts = checker.facts(command.token());
-    if (!frees || facts.isUsers) {
+            ? Boolean.TRUE.equals(result)
+            : command.kind() == Command.Kind.TRANSFER && result != null;
+    TokenHistory history = checker.history(command.token());
+    if (!frees || history.isTokenSupplied) {
       return;
     }
     boolean keeps = command.kind() == Command.Kind.RELEASE && !command.time().isZero();
     long until = checker.world.now() + (keeps ? command.time().toNanos() : 0);
     long promised = until;
-    for (Handle handle : facts.handles) {
-      long least = handle.call.options.holdAtLeast().toNanos();
-      // a member may grant after the handle was delivered
-      boolean isItsOwn = checker.servers.size() > 1 || facts.freshlyGrantedAt <= handle.deliveredAt;
-      if (least > 0 && isItsOwn) {
-        promised = Math.min(promised, handle.takenAt + least);
+    for (Handle handle : history.handles) {
+      long minHold = handle.call.options.holdAtLeast().toNanos();
+      // A quorum member may grant after the handle was delivered.
+      boolean isOwnGrant =
+          checker.servers.size() > 1 || history.freshlyGrantedAt <= handle.deliveredAt;
+      if (minHold > 0 && isOwnGrant) {
+        promised = Math.min(promised, handle.takenAt + minHold);
       }
-      if (least > 0
-          && isItsOwn
-          && checker.servers.size() == 1 // else a majority counts, which is looked at below
-          && until < handle.takenAt + least / 100 * 99 - TOLERANCE) {
+      if (minHold > 0
+          && isOwnGrant
+          && checker.servers.size() == 1 // a quorum is checked by majority, below
+          && until < handle.takenAt + minHold / 100 * 99 - TOLERANCE) {
         String times = " leaves it until " + until + ", granted at " + handle.takenAt;
-        broken(
+        violated(
             "freed too early by " + command.kind(),
             command.token(),
-            command + times + " for at least " + least);
-        kept.removeIf(one -> one.token.equals(command.token()));
+            command + times + " for at least " + minHold);
+        kept.removeIf(retained -> retained.token.equals(command.token()));
       }
     }
-    if (keeps && facts.freedAt.size() >= checker.losses.majority()) {
-      long surely = promised - (promised - checker.world.now()) / 50 - TOLERANCE;
+    if (keeps && history.freedAt.size() >= checker.dataLosses.majority()) {
+      long keptUntil = promised - (promised - checker.world.now()) / 50 - TOLERANCE;
       boolean isShared = command.permits() > 1;
-      kept.add(new Kept(command.keys(), command.token(), facts.firstAskedAt, surely, isShared));
+      kept.add(new Kept(command.keys(), command.token(), history.firstSentAt, keptUntil, isShared));
     }
   }
 
   @Override
   void delivered(Handle handle) {
-    kept.removeIf(one -> one.until <= checker.world.now());
-    if (handle.isUsers || !handle.isValid() || handle.instance().process().wasSuspended()) {
-      return; // it may not be backed by anything, which another rule looks at
+    kept.removeIf(retained -> retained.until <= checker.world.now());
+    if (handle.isTokenSupplied || !handle.isValid() || handle.instance().process().wasSuspended()) {
+      return; // it may not be stored at all, which another invariant checks
     }
-    for (Kept one : kept) {
-      for (String key : one.keys.asList()) {
+    for (Kept retained : kept) {
+      for (String key : retained.keys.asList()) {
         if (handle.keys.asSet().contains(key)
-            && !handle.token.equals(one.token)
-            && !(one.isShared && handle.permits > 1)
-            && !checker.facts(one.token).isUsers
-            && !checker.losses.excuse(
-                key, Math.min(one.askedAt, handle.since()), checker.world.now())) {
-          broken(
-              "granted while it was to be kept" + checker.settings.kind(), key, one + " " + handle);
+            && !handle.token.equals(retained.token)
+            && !(retained.isShared && handle.permits > 1)
+            && !checker.history(retained.token).isTokenSupplied
+            && !checker.dataLosses.excusesOverlap(
+                key, Math.min(retained.requestedAt, handle.since()), checker.world.now())) {
+          violated(
+              "granted before holdAtLeast has passed" + checker.settings.kind(),
+              key,
+              retained + " " + handle);
         }
       }
     }

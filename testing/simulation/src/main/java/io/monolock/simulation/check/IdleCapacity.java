@@ -19,11 +19,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Capacity that a waiter could use is not idle for longer than {@link Load#idleBound}. A waiter
- * could use it if its rank among all waiters fits, and those before it in its locker could too.
+ * could use it if its rank among all waiters fits, and the waiters ahead of it in its locker could
+ * too.
  *
- * <p>The signature names what preceded a violation, so that a known fault does not hide another.
+ * <p>The signature names what preceded a violation, so that a known defect does not hide another.
  */
-final class IdleCapacity extends ProgressRule {
+final class IdleCapacity extends ProgressInvariant {
   private static final int MAX_ATTEMPTS_PER_LOCKER = 32;
   private static final int MANY_REFUSALS = 60;
   private static final long RECENT = 1_000_000_000;
@@ -45,11 +46,11 @@ final class IdleCapacity extends ProgressRule {
   }
 
   @Override
-  void executed(Server server, Command command, @Nullable Object answer) {
-    if (answer instanceof Grant.Granted) {
+  void executed(Server server, Command command, @Nullable Object result) {
+    if (result instanceof Grant.Granted) {
       refusals.remove(command.process());
       tick();
-    } else if (answer instanceof Grant.Busy) {
+    } else if (result instanceof Grant.Busy) {
       refusals.merge(command.process(), 1, Integer::sum);
     }
   }
@@ -61,7 +62,7 @@ final class IdleCapacity extends ProgressRule {
     Entry held =
         waiting.isEmpty() ? null : checker.servers.get(0).data().get(keyOf(waiting.get(0)));
     eligibleSince = eligible(waiting, held, now);
-    // The first waiter changes while waiters time out, so a free key has a clock of its own.
+    // The first waiter changes while waiters time out, so a free key is timed separately.
     freeSince = waiting.isEmpty() || held != null ? World.NEVER : Math.min(freeSince, now);
     if (freeSince != World.NEVER) {
       check(waiting.get(0), freeSince, false);
@@ -105,16 +106,17 @@ final class IdleCapacity extends ProgressRule {
 
   /** The store orders callers of different processes only to within latency and clock drift. */
   private boolean isTiedWithWriter(Call call, List<Call> writers) {
-    long drift = (checker.world.now() - call.askedAt) / 100;
-    long tiedUntil = call.askedAt + Load.switchTime(load.latencies()) + drift;
+    long drift = (checker.world.now() - call.requestedAt) / 100;
+    long tiedUntil = call.requestedAt + Load.switchTime(load.latencies()) + drift;
     return writers.stream()
-        .anyMatch(writer -> writer.askedAt < tiedUntil && !writer.instance.equals(call.instance));
+        .anyMatch(
+            writer -> writer.requestedAt < tiedUntil && !writer.instance.equals(call.instance));
   }
 
   private void check(Call call, long since, boolean isBehindPermit) {
     long idle = checker.world.now() - since;
     if (idle > load.idleBound() && hasRecoveredBy(since)) {
-      broken(
+      violated(
           modeOf(call) + circumstance(call, since, isBehindPermit),
           keyOf(call),
           call + " for " + idle / 1_000_000 + " ms");

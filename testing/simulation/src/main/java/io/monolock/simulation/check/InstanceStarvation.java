@@ -15,7 +15,7 @@ import java.util.Map;
  * overload nearly every grant is inherited, and goes to the process that had the oldest waiter a
  * moment earlier. That favors no process, but one can be unlucky many times in a row.
  */
-final class InstanceStarvation extends ProgressRule {
+final class InstanceStarvation extends ProgressInvariant {
 
   /** The overtakes since a process was last served, or last had no waiter. */
   private record Overtakes(long since, int count) {}
@@ -33,9 +33,9 @@ final class InstanceStarvation extends ProgressRule {
     heads.remove(handle.instance());
     overtakes.keySet().retainAll(heads.keySet());
     for (Call head : heads.values()) {
-      long tiedUntil = head.askedAt + Load.switchTime(load.latencies());
+      long tiedUntil = head.requestedAt + Load.switchTime(load.latencies());
       if (load.mode() != null
-          && tiedUntil < handle.call.askedAt
+          && tiedUntil < handle.call.requestedAt
           && !departures.inheritsFromOlder(handle, tiedUntil)) {
         onOvertaken(head);
       }
@@ -49,7 +49,7 @@ final class InstanceStarvation extends ProgressRule {
     if (now - before.since > load.starvationBound()
         && before.count >= 2 * load.latencies().size()
         && hasRecoveredBy(before.since)) {
-      broken(
+      violated(
           "a process is overtaken for " + modeOf(head),
           "",
           head.instance + " for " + (now - before.since) / 1_000_000 + " ms");

@@ -7,14 +7,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the invariants of progress know about a load. Times are in nanoseconds.
+ * The parameters of a load that the progress invariants need. Times are in nanoseconds.
  *
  * @param latencies the one-way latency of each process
- * @param mode that of all calls; null if they differ
+ * @param mode the mode of all calls; null if they differ
  * @param hold how long a body takes, if all have one mode
  * @param turn the time slice of the lockers
  * @param clearsBy when the backlog of an interruption must be gone
- * @param keys the number of keys, each in a slot of its own
+ * @param keys the number of keys, each in a different slot
  * @param nests whether a caller nests locks against the order of the slots
  */
 public record Load(

@@ -18,20 +18,20 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The first one of a line does not stand beside free keys: if its own locker has freed them, it has
- * them after a step back and some round trips; while notifications work, within {@link
- * Load#idleBound}; else at the latest after its retry pause.
+ * The head of a wait queue does not keep waiting for free keys. If its own locker freed them, it
+ * gets them after yielding to other processes and a few round trips. While notifications work, it
+ * gets them within {@link Load#idleBound}, and otherwise after its retry backoff at the latest.
  */
-final class NoIdleWaiter extends Rule {
+final class NoIdleWaiter extends Invariant {
 
-  private static final long LONGEST_STEP_BACK = 20_000_000;
+  private static final long LONGEST_YIELD = 20_000_000;
   private static final long SLACK = 100_000_000;
 
-  /** What a disturbance may take from the age that a server knows of a waiter. */
-  private static final long LATE = 1_000_000_000;
+  /** How much a fault can reduce the waiting time that a server has recorded for a waiter. */
+  private static final long FAULT_DELAY = 1_000_000_000;
 
-  /** Several who ask a quorum at once may take its members from each other for a while. */
-  private static final long MEMBERS = 1_000_000_000;
+  /** Concurrent attempts on a quorum may split the votes for this long. */
+  private static final long SPLIT_VOTE_TIME = 1_000_000_000;
 
   /** How long a default waiter defers to a waiter that has crashed. */
   private static final long LONGEST_STALL = 250_000_000;
@@ -42,8 +42,8 @@ final class NoIdleWaiter extends Rule {
   private final List<Call> waiting = new ArrayList<>();
   private final Map<LockKeys, Freed> freed = new LinkedHashMap<>();
 
-  /** From when on each knows which servers answer: from its first lock on, or a while later. */
-  private final Map<SimulatedProcess, Long> acquaintedAt = new HashMap<>();
+  /** From when each process knows which servers reply: its first lock, or a while later. */
+  private final Map<SimulatedProcess, Long> membersKnownAt = new HashMap<>();
 
   /** After a grant that no replica confirmed, or that came too late, the retry spec decides. */
   private final Map<SimulatedProcess, Long> failedAt = new HashMap<>();
@@ -56,7 +56,7 @@ final class NoIdleWaiter extends Rule {
   }
 
   @Override
-  void asked(Call call) {
+  void subscribed(Call call) {
     if (call.wantsLock() && !call.options.waitAtMost().isZero()) {
       waiting.add(call);
     }
@@ -64,41 +64,42 @@ final class NoIdleWaiter extends Rule {
 
   @Override
   void ended(Call call) {
-    if (call.wantsLock() && call.isTooShort()) {
+    if (call.wantsLock() && call.isTtlTooShort()) {
       failedAt.put(call.instance.process(), checker.world.now());
     }
   }
 
   @Override
-  void executed(Server server, Command command, @Nullable Object answer) {
-    if (answer instanceof Grant.Busy) { // by a holder or a waiter of another process
+  void executed(Server server, Command command, @Nullable Object result) {
+    if (result
+        instanceof Grant.Busy) { // refused because of a holder or a waiter in another process
       freed.computeIfPresent(
           command.keys(),
           (any, last) -> last.command.process().equals(command.process()) ? null : last);
     }
-    if (answer instanceof Grant.Busy busy && busy.ahead() > 0 && !isQueued(server, command)) {
+    if (result instanceof Grant.Busy busy && busy.ahead() > 0 && !hasQueueEntry(server, command)) {
       waiting.stream()
           .filter(call -> call.instance.process().equals(command.process()))
           .filter(call -> call.keys.equals(command.keys()) && isDefault(call))
           .forEach(call -> deferredAt.put(call, checker.world.now()));
     }
-    if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(answer)) {
+    if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(result)) {
       failedAt.put(command.process(), checker.world.now());
       for (Call call : waiting) {
         if (call.instance.process().equals(command.process()) && call.keys.equals(command.keys())) {
-          call.freeSeen = World.NEVER; // it was granted, and no replica has that
+          call.freeSeen = World.NEVER; // granted, but not replicated
         }
       }
     }
-    if (answer instanceof Grant.Granted || command.kind() == Command.Kind.FORCE_RELEASE) {
+    if (result instanceof Grant.Granted || command.kind() == Command.Kind.FORCE_RELEASE) {
       freed.keySet().removeIf(keys -> !Collections.disjoint(keys.asSet(), command.keys().asSet()));
     }
-    if (command.kind() == Command.Kind.RELEASE && Boolean.TRUE.equals(answer)) {
-      List<Handle> handles = checker.facts(command.token()).handles;
+    if (command.kind() == Command.Kind.RELEASE && Boolean.TRUE.equals(result)) {
+      List<Handle> handles = checker.history(command.token()).handles;
       boolean isFree =
           command.keys().asList().stream().allMatch(key -> server.data().get(key) == null);
       if (handles.isEmpty() || !isFree) {
-        return; // others share it, or no caller had it, such as a grant that no replica has
+        return; // still shared, or never delivered, like a grant that was not replicated
       }
       boolean attached = false;
       for (Handle handle : handles) {
@@ -108,7 +109,7 @@ final class NoIdleWaiter extends Rule {
     }
   }
 
-  private static boolean isQueued(Server server, Command command) {
+  private static boolean hasQueueEntry(Server server, Command command) {
     return server.data().waitersFor(command.keys().asList().get(0)).contains(command.token());
   }
 
@@ -120,8 +121,9 @@ final class NoIdleWaiter extends Rule {
   void delivered(Handle handle) {
     Instance instance = handle.instance();
     long now = checker.world.now();
-    long silence = checker.isUntroubled(instance, 0) ? 0 : 3 * instance.memberTimeout().toNanos();
-    acquaintedAt.putIfAbsent(instance.process(), now + silence);
+    long discoveryTime =
+        checker.isFullyHealthy(instance, 0) ? 0 : 3 * instance.memberTimeout().toNanos();
+    membersKnownAt.putIfAbsent(instance.process(), now + discoveryTime);
   }
 
   @Override
@@ -134,12 +136,12 @@ final class NoIdleWaiter extends Rule {
     waiting.removeIf(call -> call.isOver() || call.hasLock() || call.instance.process().isDead());
     if (checker.settings.tightTimeouts()
         || checker.settings.isNew()
-        || checker.losses.mayBarMembers(checker.world.now())) {
+        || checker.dataLosses.mayExcludeMembers(checker.world.now())) {
       return;
     }
     for (int i = 0; i < waiting.size(); i++) {
       Call call = waiting.get(i);
-      if (!isFirst(i) || call.instance.isClosing() || !isAcquainted(call) || !isFree(call)) {
+      if (!isFirst(i) || call.instance.isClosing() || !knowsMembers(call) || !isFree(call)) {
         call.freeSeen = World.NEVER;
       } else if (call.freeSeen == World.NEVER) {
         call.freeSeen = checker.world.now();
@@ -150,7 +152,7 @@ final class NoIdleWaiter extends Rule {
   }
 
   /**
-   * Whether no older waiter of its locker wants any of the keys: it may have to leave them to it.
+   * Returns whether no older waiter of its locker, to which it may yield, wants any of the keys.
    */
   private boolean isFirst(int index) {
     Call call = waiting.get(index);
@@ -164,103 +166,110 @@ final class NoIdleWaiter extends Rule {
     return true;
   }
 
-  /** Until a process knows the members of a quorum, it waits for all of them, even silent ones. */
-  private boolean isAcquainted(Call call) {
+  /** Until a process knows the quorum members, it waits for all of them, even unresponsive ones. */
+  private boolean knowsMembers(Call call) {
     return checker.servers.size() == 1
-        || acquaintedAt.getOrDefault(call.instance.process(), World.NEVER) <= call.askedAt;
+        || membersKnownAt.getOrDefault(call.instance.process(), World.NEVER) <= call.requestedAt;
   }
 
-  /** Whether it may have the keys at a majority of the servers, which nothing is wrong with. */
+  /** Returns whether the call could get the keys on a majority of healthy servers. */
   private boolean isFree(Call call) {
     int free = 0;
     int permits = call.options.permits();
     long waited = ageOf(call);
     for (Server server : checker.servers) {
-      boolean all = true;
+      boolean allKeysFree = true;
       for (String key : call.keys.asList()) {
         Entry held = server.data().get(key);
-        all &=
+        allKeysFree &=
             held == null
                 || (permits > 1 && held.isOpenTo(permits, call.options.weight()))
                 || isAttempt(held, server);
-        all &= !server.data().isAwaited(key, waited);
+        allKeysFree &= !server.data().isAwaited(key, waited);
       }
-      free += all && checker.isCalm(server, call.instance, checker.world.now()) ? 1 : 0;
+      free += allKeysFree && checker.isHealthy(server, call.instance, checker.world.now()) ? 1 : 0;
     }
-    return free >= checker.losses.majority()
+    return free >= checker.dataLosses.majority()
         && deferredAt.getOrDefault(call, Long.MIN_VALUE) < checker.world.now() - LONGEST_STALL;
   }
 
   /**
-   * Whether only an attempt has it that is under way, of a process that may give it back; one that
-   * had no lock yet may wait for a silent server first.
+   * Returns whether the key is held only by an attempt in flight, whose process can release it. A
+   * process that has not had a lock yet may first wait for an unresponsive server.
    */
   private boolean isAttempt(Entry held, Server server) {
     return checker.servers.size() > 1
         && held.shares().stream()
-            .map(share -> checker.facts(share.token()))
+            .map(share -> checker.history(share.token()))
             .allMatch(
-                facts ->
-                    facts.handles.isEmpty()
-                        && !facts.denied // a vote whose release was rejected stays until it expires
-                        && facts.process != null
-                        && acquaintedAt.containsKey(facts.process)
-                        && !facts.process.isDead()
-                        && !checker.isClosing(facts.process)
-                        && checker.isCalm(server, facts.process, checker.world.now()));
+                history ->
+                    history.handles.isEmpty()
+                        && !history
+                            .denied // a vote whose release was rejected stays until it expires
+                        && history.process != null
+                        && membersKnownAt.containsKey(history.process)
+                        && !history.process.isDead()
+                        && !checker.isClosing(history.process)
+                        && checker.isHealthy(server, history.process, checker.world.now()));
   }
 
-  /** How long the servers know it to wait, at least. */
+  /** Returns a lower bound of the waiting time that the servers have recorded for the call. */
   private long ageOf(Call call) {
     if (isDefault(call)) {
-      return 0; // as a locker goes to the back of the queue for a default lock after each turn
+      return 0; // a locker goes to the back of a default lock's queue after each turn
     }
-    if (call.options.token().isPresent() || !checker.isAwakeSince(call.instance, call.askedAt)) {
-      return 0; // as all that wait with one token have one place, and a clock that stood still lags
+    if (call.options.token().isPresent()
+        || !checker.isResponsiveSince(call.instance, call.requestedAt)) {
+      return 0; // waiters with one token share an entry, and a suspended clock lags
     }
-    boolean isUntroubled =
-        checker.isUntroubled(call.instance, call.askedAt)
-            && !call.instance.wasLateSince(call.askedAt);
-    long late = isUntroubled ? 2 * call.instance.usualDelay() : LATE;
-    return Math.max(0, checker.world.now() - call.askedAt - late);
+    boolean isFullyHealthy =
+        checker.isFullyHealthy(call.instance, call.requestedAt)
+            && !call.instance.hadLatencySpikeSince(call.requestedAt);
+    long late = isFullyHealthy ? 2 * call.instance.normalLatency() : FAULT_DELAY;
+    return Math.max(0, checker.world.now() - call.requestedAt - late);
   }
 
   private void check(Call call) {
     if (!isNotified(call)) {
       call.unnotifiedAt = checker.world.now();
     }
-    long idle = checker.world.now() - call.freeSeen - byMembers(call);
-    long roundTrips = SLACK + 40 * call.instance.usualDelay() + 10 * checker.settings.longestHop();
-    if (call.isTooShort() || !checker.isAwakeSince(call.instance, call.freeSeen)) {
+    long idle = checker.world.now() - call.freeSeen - quorumDelay(call);
+    long roundTrips =
+        SLACK + 40 * call.instance.normalLatency() + 10 * checker.settings.maxSchedulingDelay();
+    if (call.isTtlTooShort() || !checker.isResponsiveSince(call.instance, call.freeSeen)) {
       return;
     }
     Freed last = freed.get(call.keys);
     long notifiedBound =
-        Load.idleBound(call.instance.usualDelay()) + 10 * checker.settings.longestHop();
-    long ownBound = roundTrips + LONGEST_STEP_BACK;
+        Load.idleBound(call.instance.normalLatency()) + 10 * checker.settings.maxSchedulingDelay();
+    long ownBound = roundTrips + LONGEST_YIELD;
     if (last != null
         && isOwn(last, call)
         && idle > ownBound
-        && checker.isCalm(call.instance, last.time)) {
-      String whose = last.wasAttached ? " when a lock that was attached ended" : "";
-      broken("beside keys that its own locker freed" + whose, subject(call), call + " for " + idle);
+        && checker.isHealthy(call.instance, last.time)) {
+      String circumstance = last.wasAttached ? " after an attached lock ended" : "";
+      violated(
+          "waits for keys that its own locker freed" + circumstance,
+          subject(call),
+          call + " for " + idle);
     } else if (Math.min(idle, checker.world.now() - call.unnotifiedAt) > notifiedBound) {
-      broken("although notifications work", subject(call), call + " for " + idle);
+      violated("waits although notifications work", subject(call), call + " for " + idle);
     } else if (idle > roundTrips + 2 * call.longestPause
-        && checker.isCalm(call.instance, call.freeSeen)) {
-      broken("longer than its retry pause", subject(call), call + " for " + idle);
+        && checker.isHealthy(call.instance, call.freeSeen)) {
+      violated("waits longer than its retry backoff", subject(call), call + " for " + idle);
     }
   }
 
   /** Under a load, {@link IdleCapacity} checks this instead. */
   private boolean isNotified(Call call) {
-    return checker.settings.abilities().pushes()
+    return checker.settings.capabilities().pushes()
         && checker.settings.load() == null
-        && failedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE) < call.askedAt - LATE
+        && failedAt.getOrDefault(call.instance.process(), Long.MIN_VALUE)
+            < call.requestedAt - FAULT_DELAY
         && checker.servers.size() == 1
-        && checker.isUntroubled(call.instance, Math.max(0, call.askedAt - LATE))
-        && checker.isAwakeSince(call.instance, call.askedAt)
-        && !call.instance.wasLateSince(call.askedAt)
+        && checker.isFullyHealthy(call.instance, Math.max(0, call.requestedAt - FAULT_DELAY))
+        && checker.isResponsiveSince(call.instance, call.requestedAt)
+        && !call.instance.hadLatencySpikeSince(call.requestedAt)
         && checker.open.stream().noneMatch(handle -> isLocalHolder(handle, call));
   }
 
@@ -271,18 +280,18 @@ final class NoIdleWaiter extends Rule {
         && handle.keys.overlaps(call.keys);
   }
 
-  /** How long the members of a quorum may hold an attempt up: a silent one could decide it. */
-  private long byMembers(Call call) {
+  /** Returns how long a quorum may delay an attempt. An unresponsive member may decide the vote. */
+  private long quorumDelay(Call call) {
     if (checker.servers.size() == 1) {
       return 0;
     }
-    boolean isSilent = !checker.isUntroubled(call.instance, call.askedAt);
-    return MEMBERS + (isSilent ? call.instance.memberTimeout().toNanos() : 0);
+    boolean mayBeUnresponsive = !checker.isFullyHealthy(call.instance, call.requestedAt);
+    return SPLIT_VOTE_TIME + (mayBeUnresponsive ? call.instance.memberTimeout().toNanos() : 0);
   }
 
   private static boolean isOwn(Freed last, Call call) {
     return last.command.process().equals(call.instance.process())
-        && last.time >= call.askedAt
+        && last.time >= call.requestedAt
         && last.time <= call.freeSeen
         && call.options.token().isEmpty();
   }

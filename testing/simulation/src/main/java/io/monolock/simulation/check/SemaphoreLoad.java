@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
  * The load that a semaphore puts on the server grows with processes, calls and grants, and not with
  * the number of waiters or permits. A process that only waits has two entries in its queue.
  */
-final class SemaphoreLoad extends ProgressRule {
+final class SemaphoreLoad extends ProgressInvariant {
 
   private static final long SECOND = 1_000_000_000;
 
@@ -27,7 +27,7 @@ final class SemaphoreLoad extends ProgressRule {
   private static final int PER_GRANT = 25;
   private static final int PER_CALL = 5;
 
-  /** A waiter with a token of its own leaves the queue with its next periodic attempt. */
+  /** A waiter with a supplied token leaves the queue with its next periodic attempt. */
   private static final long UNTIL_NEXT_ATTEMPT = SECOND;
 
   private final Map<SimulatedProcess, Long> activeAt = new HashMap<>();
@@ -74,7 +74,7 @@ final class SemaphoreLoad extends ProgressRule {
       int forWaiting = WINDOW_SECONDS * PER_PROCESS * load.latencies().size();
       int surplus = commands - forWaiting - allowance - earlierAllowance;
       if (surplus > 0) {
-        broken("too many commands", "", surplus + " more than allowed");
+        violated("too many commands", "", surplus + " more than allowed");
       }
       checkEntries(now);
     }
@@ -88,7 +88,7 @@ final class SemaphoreLoad extends ProgressRule {
     long settledIn = load.idleBound() + (hasSuppliedTokens ? UNTIL_NEXT_ATTEMPT : 0);
     String key = waiting().get(0).keys.asList().get(0);
     checker.servers.get(0).data().waitersFor(key).stream()
-        .map(token -> checker.facts(token).process)
+        .map(token -> checker.history(token).process)
         .filter(Objects::nonNull)
         .collect(Collectors.groupingBy(process -> process, Collectors.counting()))
         .entrySet()
@@ -98,6 +98,6 @@ final class SemaphoreLoad extends ProgressRule {
         .map(entries -> entries.getKey() + " has " + entries.getValue())
         .sorted()
         .findFirst()
-        .ifPresent(detail -> broken("too many entries", key, detail));
+        .ifPresent(detail -> violated("too many entries", key, detail));
   }
 }

@@ -12,17 +12,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * In one locker, callers that came later get keys of the oldest waiter eight times at most, once it
- * was refused, and what was under way by then. What they get while it lacks another key, or while
- * others than them have one or wait in front of it, does not count. Nor does what they get beside
- * the rest of a lock that has lost one key, until that is freed, too.
+ * Within a locker, once the oldest waiter has been refused, later callers get its keys at most
+ * eight times, plus the grants that were in flight by then. Grants do not count while it lacks
+ * another key, or while other callers hold one of its keys or are queued ahead of it. Nor do they
+ * count while the rest of a lock that has lost one key is not freed yet.
  */
-final class Starvation extends Rule {
+final class Starvation extends Invariant {
 
-  private static final int MOST = 8;
+  private static final int MAX_OVERTAKES = 8;
   private static final long SLACK = 100_000_000;
 
-  /** One that waits, and how often others went before it. */
+  /** A waiting call, and how often it was overtaken. */
   private static final class Waiter {
     final Call call;
     int overtaken;
@@ -43,15 +43,15 @@ final class Starvation extends Rule {
   }
 
   @Override
-  void asked(Call call) {
-    if (call.isInLine() && !checker.spansSlots(call)) {
+  void subscribed(Call call) {
+    if (call.isQueued() && !checker.spansSlots(call)) {
       waiting.add(new Waiter(call));
     }
   }
 
   @Override
-  void executed(Server server, Command command, @Nullable Object answer) {
-    if (answer instanceof Grant.Busy) {
+  void executed(Server server, Command command, @Nullable Object result) {
+    if (result instanceof Grant.Busy) {
       for (Waiter waiter : waiting) {
         Call call = waiter.call;
         if (waiter.refusedAt == World.NEVER
@@ -65,19 +65,19 @@ final class Starvation extends Rule {
 
   @Override
   void delivered(Handle handle) {
-    held.removeIf(one -> one.released ? !isKept(one) : !one.isValid());
+    held.removeIf(other -> other.released ? !isKept(other) : !other.isValid());
     held.add(handle);
-    waiting.removeIf(one -> !one.call.isInLine() || one.call.instance.process().isDead());
+    waiting.removeIf(other -> !other.call.isQueued() || other.call.instance.process().isDead());
     noteOldest();
-    if (handle.isUsers) {
+    if (handle.isTokenSupplied) {
       return;
     }
     for (int i = 0; i < waiting.size(); i++) {
       Waiter waiter = waiting.get(i);
       if (isBefore(waiter.call, handle.call) && handle.grantedAt >= waiter.oldestSince) {
         if (isOldest(i)
-            && !lacksAnother(waiter.call, handle)
-            && checker.world.now() - waiter.refusedAt > underWay(waiter.call)) {
+            && !lacksAnotherKey(waiter.call, handle)
+            && checker.world.now() - waiter.refusedAt > inFlightTime(waiter.call)) {
           overtaken(waiter, handle);
         } else {
           waiter.overtaken = 0;
@@ -96,7 +96,7 @@ final class Starvation extends Rule {
   }
 
   private static boolean isBefore(Call waiter, Call served) {
-    return waiter.askedOrder < served.askedOrder
+    return waiter.requestOrder < served.requestOrder
         && overlap(waiter, served)
         && !(waiter.options.shared() && served.options.shared());
   }
@@ -115,12 +115,12 @@ final class Starvation extends Rule {
     return true;
   }
 
-  /** Whether its keys stay taken for a while after its release. */
+  /** Returns whether {@code holdAtLeast} keeps its keys after the release. */
   private boolean isKept(Handle handle) {
     return checker.world.now() - handle.deliveredAt < handle.call.options.holdAtLeast().toNanos();
   }
 
-  private boolean lacksAnother(Call waiter, Handle handle) {
+  private boolean lacksAnotherKey(Call waiter, Handle handle) {
     boolean isHeldByOthers =
         held.stream()
             .anyMatch(
@@ -128,7 +128,7 @@ final class Starvation extends Rule {
                     !Collections.disjoint(other.keys.asSet(), waiter.keys.asSet())
                         && (other.released
                             || !other.call.instance.equals(waiter.instance)
-                            || other.call.askedOrder < waiter.askedOrder));
+                            || other.call.requestOrder < waiter.requestOrder));
     return isHeldByOthers
         || checker.servers.stream()
             .anyMatch(
@@ -139,56 +139,58 @@ final class Starvation extends Rule {
 
   private boolean isTakenAt(Server server, String key, Call waiter, Handle handle) {
     Entry entry = server.data().get(key);
-    return server.data().isAwaited(key, checker.world.now() - waiter.askedAt)
+    return server.data().isAwaited(key, checker.world.now() - waiter.requestedAt)
         || (entry != null
             && (!handle.keys.asSet().contains(key)
                 || entry.shares().stream()
-                    .anyMatch(share -> isOthers(checker.facts(share.token()), server, waiter))));
+                    .anyMatch(share -> isForeign(checker.history(share.token()), server, waiter))));
   }
 
-  /** Whether it is the token of another process, or of what is left of a lock. */
-  private static boolean isOthers(TokenFacts facts, Server server, Call waiter) {
-    return facts.wasNotFreed(server)
-        || (facts.process != null && !facts.process.equals(waiter.instance.process()));
+  /** Returns whether the token belongs to another process, or to the rest of a lost lock. */
+  private static boolean isForeign(TokenHistory history, Server server, Call waiter) {
+    return history.wasNotFreed(server)
+        || (history.process != null && !history.process.equals(waiter.instance.process()));
   }
 
-  /** How long what was asked before may take to come. */
-  private long underWay(Call call) {
-    return SLACK + 40 * call.instance.usualDelay() + 10 * checker.settings.longestHop();
+  /** Returns how long a grant that is already in flight may take to arrive. */
+  private long inFlightTime(Call call) {
+    return SLACK + 40 * call.instance.normalLatency() + 10 * checker.settings.maxSchedulingDelay();
   }
 
   private void overtaken(Waiter waiter, Handle handle) {
     Call call = waiter.call;
     long now = checker.world.now();
-    if (++waiter.overtaken == MOST) {
+    if (++waiter.overtaken == MAX_OVERTAKES) {
       waiter.since = now;
     }
-    if (waiter.overtaken > MOST && now - waiter.since > underWay(call)) {
+    if (waiter.overtaken > MAX_OVERTAKES && now - waiter.since > inFlightTime(call)) {
       String detail = call + " by " + handle + ", the " + waiter.overtaken + "th time";
       var unused =
-          checker.world.after(4 * checker.settings.longestHop(), () -> suspect(waiter, detail));
+          checker.world.after(
+              4 * checker.settings.maxSchedulingDelay(),
+              () -> reportIfStillWaiting(waiter, detail));
     }
   }
 
   /**
-   * It may have ended already, and just not been told; or it misses each turn that it gets, as its
-   * ttl is over before it hears of a grant.
+   * The waiter may have ended without being notified yet. It may also miss every turn because its
+   * TTL expires before a grant reaches it.
    */
-  private void suspect(Waiter waiter, String detail) {
+  private void reportIfStillWaiting(Waiter waiter, String detail) {
     Call call = waiter.call;
-    if (call.isInLine()
-        && !call.isTooShort()
-        && !isTooShortForTroubledQuorum(waiter)
-        && checker.isAwakeSince(call.instance, waiter.since)) {
-      broken("the oldest waiter is overtaken again and again", call.keys.asList().get(0), detail);
+    if (call.isQueued()
+        && !call.isTtlTooShort()
+        && !isTtlTooShortForDegradedQuorum(waiter)
+        && checker.isResponsiveSince(call.instance, waiter.since)) {
+      violated("the oldest waiter is overtaken repeatedly", call.keys.asList().get(0), detail);
     }
   }
 
-  /** An attempt that waits for a silent member takes up to the member timeout. */
-  private boolean isTooShortForTroubledQuorum(Waiter waiter) {
+  /** An attempt that waits for an unresponsive member takes up to the member timeout. */
+  private boolean isTtlTooShortForDegradedQuorum(Waiter waiter) {
     Call call = waiter.call;
     return checker.servers.size() > 1
         && call.options.ttl().compareTo(call.instance.memberTimeout()) < 0
-        && !checker.isUntroubled(call.instance, waiter.since);
+        && !checker.isFullyHealthy(call.instance, waiter.since);
   }
 }

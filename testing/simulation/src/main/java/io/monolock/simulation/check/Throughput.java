@@ -4,8 +4,8 @@ package io.monolock.simulation.check;
 import io.monolock.store.Mode;
 import java.util.List;
 
-/** While callers wait without a break, the key serves at least half of what it could. */
-final class Throughput extends ProgressRule {
+/** While callers are waiting continuously, a key serves at least half of its capacity. */
+final class Throughput extends ProgressInvariant {
   private static final long MIN_WINDOW = 1_000_000_000;
   private static final int MIN_CYCLES = 10;
 
@@ -34,7 +34,7 @@ final class Throughput extends ProgressRule {
       long capacity = mode.permits() * (now - windowStart) / cycle;
       if (grants < capacity / 2 && hasRecoveredBy(windowStart)) {
         String circumstance = departures.hasAnySince(windowStart) ? " while waiters time out" : "";
-        broken(
+        violated(
             modeOf(waiting.get(0)) + " serves less than half of its capacity" + circumstance,
             "",
             grants + " of " + capacity);

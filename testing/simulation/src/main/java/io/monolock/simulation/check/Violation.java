@@ -2,12 +2,12 @@
 package io.monolock.simulation.check;
 
 /**
- * A promise that was not kept.
+ * A violation of an invariant.
  *
- * @param signature the rule and, in few words, how it was broken: the same for the same defect
- * @param subject a key or token, by which the story is found
- * @param detail what exactly happened, with its numbers
- * @param time when, in nanoseconds
+ * @param signature the invariant and a short description, which are the same for the same defect
+ * @param subject a key or token by which to filter the trace
+ * @param detail the values involved
+ * @param time the virtual time, in nanoseconds
  */
 public record Violation(String signature, String subject, String detail, long time) {
 

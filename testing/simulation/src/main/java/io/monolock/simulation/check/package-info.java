@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What must hold. The {@link io.monolock.simulation.check.Checker} is told of each {@link
- * io.monolock.simulation.check.Call}, each {@link io.monolock.simulation.check.Handle} and each
- * command, and lets every {@link io.monolock.simulation.check.Rule} look at it: one class for one
- * promise, whose first sentence is the promise. {@link io.monolock.simulation.check.Losses} knows
- * what servers have forgotten, which excuses much.
+ * The invariants. The {@link io.monolock.simulation.check.Checker} records each {@link
+ * io.monolock.simulation.check.Call}, {@link io.monolock.simulation.check.Handle} and command, and
+ * passes it to every {@link io.monolock.simulation.check.Invariant}. Each invariant is one class,
+ * whose first sentence states the guarantee. {@link io.monolock.simulation.check.DataLosses}
+ * records the data that servers have lost, which excuses many violations.
  */
 @NullMarked
 package io.monolock.simulation.check;

@@ -16,15 +16,15 @@ public final class Keyspace {
   /** Longer than any simulated replication lag. */
   private static final long HISTORY_NANOS = 1_000_000_000;
 
-  /** The time of a server. */
+  /** The clocks of a server. */
   public interface Clock {
-    /** Returns the time of day, which can drift and jump. */
+    /** Returns the wall-clock time, which can drift and jump. */
     long micros();
 
     /** Returns the true time, by which changes are ordered. */
     long nanos();
 
-    /** Runs a task soon after so many milliseconds, as the active expiry of Redis would. */
+    /** Runs a task soon after the given delay, as the active expiry of Redis would. */
     void afterMillis(long millis, Runnable task);
   }
 
@@ -116,7 +116,7 @@ public final class Keyspace {
     }
   }
 
-  /** Reschedules the expiry of tracked keys after the time of day has jumped. */
+  /** Reschedules the expiry of tracked keys after the wall clock has jumped. */
   public void onClockStep() {
     scheduledExpiries.clear();
     new TreeSet<>(trackers.keySet()).forEach(this::scheduleExpiry);
@@ -146,7 +146,7 @@ public final class Keyspace {
   }
 
   /** Injects a fault that no real server has: every nth write is lost. */
-  public void loseEach(int nth) {
+  public void loseEveryNthWrite(int nth) {
     lostWriteInterval = nth;
   }
 }

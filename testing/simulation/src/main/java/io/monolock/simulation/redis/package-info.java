@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * As much of Redis as the lock scripts use, on any clock. {@link LuaInterpreter} runs a script,
- * whose calls {@link RedisCommands} applies to a {@link Keyspace}. Nothing here knows about locks.
+ * The subset of Redis that the lock scripts use, on any clock. {@link LuaInterpreter} runs a
+ * script, whose calls {@link RedisCommands} applies to a {@link Keyspace}. Nothing here knows about
+ * locks.
  */
 @NullMarked
 package io.monolock.simulation.redis;

@@ -43,7 +43,7 @@ final class BlockedClients {
     }
   }
 
-  /** Forgets all connections, as a server that goes down does. */
+  /** Drops all connections, as a server that goes down does. */
   void clear() {
     clients.clear();
   }

@@ -6,13 +6,13 @@ import io.monolock.store.Mode;
 import java.time.Duration;
 
 /**
- * A command on its way.
+ * A store command, as the invariants see it.
  *
- * @param token whose keys it is about; empty when that does not matter
- * @param next the token that is to have them after a transfer, else empty
- * @param time the ttl, or how long to keep the keys
- * @param permits how many may hold the keys at a time, as its sender sees it
- * @param process the one that sent it
+ * @param token the owner token; empty if the command has none
+ * @param next the new owner token of a transfer; otherwise empty
+ * @param time the TTL, or how long a release keeps the keys
+ * @param permits the maximum number of concurrent holders, as the sender specified it
+ * @param process the sender
  */
 public record Command(
     Kind kind,
@@ -23,7 +23,7 @@ public record Command(
     int permits,
     SimulatedProcess process) {
 
-  /** Which script it runs. */
+  /** The operation that a command performs. */
   public enum Kind {
     ACQUIRE,
     EXTEND,
@@ -40,7 +40,7 @@ public record Command(
     SIGNAL
   }
 
-  /** Of a token that the story is to tell apart. */
+  /** Abbreviates a token for the trace. */
   public static String shortened(String token) {
     return token.substring(0, Math.min(4, token.length()));
   }

@@ -12,16 +12,16 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.MonoSink;
 
 /**
- * One connection: requests arrive in the order in which they were sent, and so do answers, neither
- * ordered against another connection. It is opened when it is first needed, and anew after a cut. A
- * script that the server does not know is sent again, behind what was sent meanwhile.
+ * One connection. Requests and replies each keep their order, but are not ordered relative to other
+ * connections. It opens on first use, and again after a cut. A script that the server has not
+ * cached is sent again, after the requests that were sent in the meantime.
  */
 public final class Connection implements Keyspace.Tracker {
 
   /** Beyond this, requests become events, so that the checker can end a busy loop. */
   private static final int MAX_SYNCHRONOUS_BURST = 10_000;
 
-  private static final long LATEST_AFTER_A_CUT = 900_000_000;
+  private static final long MAX_DELAY_AFTER_CUT = 900_000_000;
 
   private enum State {
     CLOSED,
@@ -29,7 +29,7 @@ public final class Connection implements Keyspace.Tracker {
     OPEN
   }
 
-  /** A command, and what has become of it. */
+  /** A request and its progress. */
   private static final class Call {
     final Request request;
     final MonoSink<Object> sink;
@@ -37,7 +37,7 @@ public final class Connection implements Keyspace.Tracker {
     boolean executed;
     boolean survives;
     boolean hasPopped;
-    boolean over;
+    boolean finished;
 
     Call(Request request, MonoSink<Object> sink) {
       this.request = request;
@@ -49,9 +49,9 @@ public final class Connection implements Keyspace.Tracker {
   private final World world;
   private final String name;
   private final List<Call> unsent = new ArrayList<>();
-  private final List<Call> unanswered = new ArrayList<>();
+  private final List<Call> inFlight = new ArrayList<>();
   private @Nullable InvalidationListener listener;
-  private Consumer<Boolean> whenEnded = wasOpen -> {};
+  private Consumer<Boolean> onEnded = wasOpen -> {};
   private boolean isTracking;
 
   /** Redis reports the changes that a script makes to its own connection after the reply. */
@@ -61,8 +61,8 @@ public final class Connection implements Keyspace.Tracker {
   private int generation;
   private long lastRequest;
   private int burst;
-  private long lastAnswer;
-  private long answeredAt;
+  private long lastReply;
+  private long lastReceivedAt;
 
   Connection(Link link, String name) {
     this.link = link;
@@ -74,21 +74,21 @@ public final class Connection implements Keyspace.Tracker {
   /**
    * Makes this the connection for waiters.
    *
-   * @param ended is told whether the connection that has ended was open
+   * @param ended called when the connection ends, with whether it was open
    */
   void listen(InvalidationListener target, boolean tracks, Consumer<Boolean> ended) {
     listener = target;
     isTracking = tracks;
-    whenEnded = ended;
+    onEnded = ended;
   }
 
   boolean isOpen() {
     return state == State.OPEN;
   }
 
-  /** Whether nothing is on its way. */
+  /** Returns whether no request is pending or in flight. */
   boolean isIdle() {
-    return unsent.isEmpty() && unanswered.isEmpty();
+    return unsent.isEmpty() && inFlight.isEmpty();
   }
 
   void send(Request request, MonoSink<Object> sink) {
@@ -104,14 +104,15 @@ public final class Connection implements Keyspace.Tracker {
   void open() {
     if (state == State.CLOSED) {
       state = State.OPENING;
-      int opening = generation;
-      long opened = link.isInstant() ? world.now() : link.arrival(this, true) + link.usual();
-      link.process.arriveAt(opened < 0 ? World.NEVER : opened, () -> opened(opening));
+      int openedGeneration = generation;
+      long opened =
+          link.isInstant() ? world.now() : link.arrival(this, true) + link.normalLatency();
+      link.process.arriveAt(opened < 0 ? World.NEVER : opened, () -> opened(openedGeneration));
     }
   }
 
-  private void opened(int opening) {
-    if (opening != generation) {
+  private void opened(int openedGeneration) {
+    if (openedGeneration != generation) {
       return;
     }
     if (link.refuses()) {
@@ -119,7 +120,7 @@ public final class Connection implements Keyspace.Tracker {
       return;
     }
     state = State.OPEN;
-    answeredAt = world.now();
+    lastReceivedAt = world.now();
     List<Call> toSend = List.copyOf(unsent);
     unsent.clear();
     toSend.forEach(this::write);
@@ -130,48 +131,48 @@ public final class Connection implements Keyspace.Tracker {
 
   private void write(Call call) {
     call.sentAt = world.now();
-    unanswered.add(call);
-    int sending = generation;
+    inFlight.add(call);
+    int sentGeneration = generation;
     burst = world.now() == lastRequest ? burst + 1 : 0;
     if (link.isInstant() && burst < MAX_SYNCHRONOUS_BURST) {
       lastRequest = Math.max(lastRequest, world.now());
-      execute(call, sending);
+      execute(call, sentGeneration);
     } else {
       lastRequest = Math.max(lastRequest, link.arrival(this, true));
-      world.plan(lastRequest, () -> 0, World.Role.NONE, () -> execute(call, sending));
+      world.schedule(lastRequest, () -> 0, World.Role.NONE, () -> execute(call, sentGeneration));
     }
   }
 
-  private void execute(Call call, int sending) {
-    if (sending != generation && !call.survives) {
+  private void execute(Call call, int sentGeneration) {
+    if (sentGeneration != generation && !call.survives) {
       return;
     }
     if (call.request.isParked() && !call.hasPopped) {
       call.hasPopped = true;
       link.onParked();
-      link.server.blocked.pop(call.request.parkedOn(), () -> execute(call, sending));
+      link.server.blocked.pop(call.request.parkedOn(), () -> execute(call, sentGeneration));
       return;
     }
     if (!link.server.knowsScript(call.request)) {
-      if (sending == generation) {
-        answer(sending, () -> sendAgain(call));
+      if (sentGeneration == generation) {
+        reply(sentGeneration, () -> sendAgain(call));
       }
       return;
     }
     List<String> invalidated = new ArrayList<>();
     afterReply = invalidated;
-    Object answer = executed(call, sending == generation);
+    Object reply = executed(call, sentGeneration == generation);
     afterReply = null;
-    if (sending == generation) {
-      answer(sending, () -> end(call, answer));
+    if (sentGeneration == generation) {
+      reply(sentGeneration, () -> end(call, reply));
       invalidated.forEach(this::onInvalidated);
     }
   }
 
   private void sendAgain(Call call) {
-    if (!call.over) {
-      call.request.commands().forEach(link.witness::sentAgain);
-      unanswered.remove(call);
+    if (!call.finished) {
+      call.request.commands().forEach(link.storeListener::sentAgain);
+      inFlight.remove(call);
       write(call);
     }
   }
@@ -185,35 +186,35 @@ public final class Connection implements Keyspace.Tracker {
     }
   }
 
-  /** Lets something come back, unless the connection is cut meanwhile. */
-  private void answer(int sending, Runnable arrived) {
+  /** Delivers a reply, unless the connection is cut first. */
+  private void reply(int sentGeneration, Runnable arrived) {
     if (link.isInstant()) {
       arrived.run();
       return;
     }
-    lastAnswer = Math.max(lastAnswer, link.arrival(this, false));
+    lastReply = Math.max(lastReply, link.arrival(this, false));
     link.process.arriveAt(
-        lastAnswer,
+        lastReply,
         () -> {
-          if (sending == generation) {
-            answeredAt = world.now();
+          if (sentGeneration == generation) {
+            lastReceivedAt = world.now();
             arrived.run();
           }
         });
   }
 
-  private void end(Call call, @Nullable Object answer) {
-    if (call.over) {
+  private void end(Call call, @Nullable Object reply) {
+    if (call.finished) {
       return;
     }
-    call.over = true;
-    unanswered.remove(call);
-    if (answer instanceof StoreFailure failure) {
+    call.finished = true;
+    inFlight.remove(call);
+    if (reply instanceof StoreFailure failure) {
       call.sink.error(failure);
-    } else if (answer == null) {
+    } else if (reply == null) {
       call.sink.success();
     } else {
-      call.sink.success(answer);
+      call.sink.success(reply);
     }
   }
 
@@ -233,29 +234,29 @@ public final class Connection implements Keyspace.Tracker {
   private void push(Consumer<InvalidationListener> message) {
     InvalidationListener target = listener;
     if (isOpen() && isTracking && target != null) {
-      int pushing = generation;
-      lastAnswer = Math.max(lastAnswer, link.arrival(this, false));
+      int pushedGeneration = generation;
+      lastReply = Math.max(lastReply, link.arrival(this, false));
       link.process.arriveAt(
-          lastAnswer,
+          lastReply,
           () -> {
-            if (pushing == generation) {
-              answeredAt = world.now();
+            if (pushedGeneration == generation) {
+              lastReceivedAt = world.now();
               message.accept(target);
             }
           });
     }
   }
 
-  /** Ends it; what was sent may be carried out all the same, now or later, once or twice. */
+  /** Closes the connection. Requests in flight may still execute, now or later, once or twice. */
   void cut() {
-    List<Call> lost = List.copyOf(unanswered);
+    List<Call> lost = List.copyOf(inFlight);
     List<Call> neverSent = List.copyOf(unsent);
     State before = state;
     forget();
     if (before != State.CLOSED) {
-      whenEnded.accept(before == State.OPEN);
+      onEnded.accept(before == State.OPEN);
     }
-    lost.forEach(this::decideFate);
+    lost.forEach(this::maybeExecuteAfterCut);
     link.process.arriveAt(
         world.now(),
         () -> {
@@ -264,31 +265,31 @@ public final class Connection implements Keyspace.Tracker {
         });
   }
 
-  /** Ends it without a word to its callers. */
+  /** Closes the connection without notifying its callers. */
   void forget() {
     link.server.untrack(this);
     generation++;
     state = State.CLOSED;
-    unanswered.clear();
+    inFlight.clear();
     unsent.clear();
   }
 
-  private void decideFate(Call call) {
+  private void maybeExecuteAfterCut(Call call) {
     if (call.hasPopped && !call.executed) {
-      link.witness.cutWhileParked();
+      link.storeListener.cutWhileParked();
     }
-    int fate = link.random.nextInt(10);
-    if (!call.executed && fate < 3) {
+    int draw = link.random.nextInt(10);
+    if (!call.executed && draw < 3) {
       call.survives = true;
-    } else if (fate < (call.executed ? 1 : 5)) {
-      var unused = world.after(link.random.nextLong(LATEST_AFTER_A_CUT), () -> executeLate(call));
+    } else if (draw < (call.executed ? 1 : 5)) {
+      var unused = world.after(link.random.nextLong(MAX_DELAY_AFTER_CUT), () -> executeLate(call));
     }
   }
 
   private void executeLate(Call call) {
     if (!link.server.isDown()) {
-      world.tell(link.server, () -> "late: " + call.request);
-      call.request.commands().forEach(link.witness::late);
+      world.trace(link.server, () -> "late: " + call.request);
+      call.request.commands().forEach(link.storeListener::late);
       var unused = executed(call, false);
     }
   }
@@ -297,12 +298,12 @@ public final class Connection implements Keyspace.Tracker {
     return new StoreFailure(reason, true, this + " was cut", null);
   }
 
-  /** Gives it up if it has answered nothing for that long though it was asked. */
+  /** Cuts the connection if a request is pending and nothing was received within the timeout. */
   void overdue(long timeout) {
     if (isOpen()
-        && !unanswered.isEmpty()
-        && world.now() - unanswered.get(0).sentAt >= timeout
-        && world.now() - answeredAt >= timeout) {
+        && !inFlight.isEmpty()
+        && world.now() - inFlight.get(0).sentAt >= timeout
+        && world.now() - lastReceivedAt >= timeout) {
       cut();
     }
   }

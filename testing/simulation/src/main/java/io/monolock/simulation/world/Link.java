@@ -6,51 +6,52 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 
-/** The way between one process and one server, and its connections. */
+/** The network path between one process and one server, and its connections. */
 public final class Link {
 
   /**
-   * How long a message takes one way.
+   * The one-way latency of a link.
    *
-   * @param least the least, in nanoseconds
-   * @param most the most it usually takes
-   * @param spikes how many of a thousand take up to ten times as long
-   * @param waitFactor how many times longer it takes over the wait connection
-   * @param isInstant whether a call is answered while it is made
+   * @param minLatency the lowest latency, in nanoseconds
+   * @param maxLatency the highest latency, except for spikes
+   * @param spikes how many messages in a thousand take up to ten times as long
+   * @param waitFactor the latency multiplier of the wait connection
+   * @param isInstant whether replies arrive synchronously
    */
-  public record Speed(long least, long most, int spikes, int waitFactor, boolean isInstant) {}
+  public record Latency(
+      long minLatency, long maxLatency, int spikes, int waitFactor, boolean isInstant) {}
 
   final World world;
   final SimulatedProcess process;
   final Server server;
-  final Witness witness;
+  final StoreListener storeListener;
   final Connection work;
   final Connection wait;
   final Connection grants;
   final List<Connection> parking;
   final SplittableRandom random;
-  private final Speed speed;
+  private final Latency latency;
   private final List<Runnable> onParking = new ArrayList<>();
   private long mutedUntil;
   private boolean mutesRequests;
-  private boolean mutesAnswers;
+  private boolean mutesReplies;
   private long refusedUntil;
-  private double slowness = 1;
+  private double latencyFactor = 1;
   private long lateUntil = -1;
 
-  /** A way that works. */
+  /** Creates a healthy link. */
   public Link(
       World world,
       SimulatedProcess process,
       Server server,
-      Witness witness,
-      Speed speed,
+      StoreListener storeListener,
+      Latency latency,
       SplittableRandom random) {
     this.world = world;
     this.process = process;
     this.server = server;
-    this.witness = witness;
-    this.speed = speed;
+    this.storeListener = storeListener;
+    this.latency = latency;
     this.random = random;
     this.work = new Connection(this, "work");
     this.wait = new Connection(this, "wait");
@@ -73,88 +74,93 @@ public final class Link {
   }
 
   boolean isInstant() {
-    return speed.isInstant && world.now() >= mutedUntil;
+    return latency.isInstant && world.now() >= mutedUntil;
   }
 
   boolean refuses() {
     return world.now() < refusedUntil || server.isDown();
   }
 
-  /** When a message that is sent now arrives. */
-  long arrival(Connection over, boolean isRequest) {
-    long delay = (long) ((speed.least + random.nextLong(speed.most - speed.least + 1)) * slowness);
-    if (random.nextInt(1_000) < speed.spikes) {
+  /** Returns the arrival time of a message that is sent now. */
+  long arrival(Connection connection, boolean isRequest) {
+    long delay =
+        (long)
+            ((latency.minLatency + random.nextLong(latency.maxLatency - latency.minLatency + 1))
+                * latencyFactor);
+    if (random.nextInt(1_000) < latency.spikes) {
       delay *= 1 + random.nextInt(10);
-      lateUntil = Math.max(lateUntil, world.now() + delay * speed.waitFactor);
+      lateUntil = Math.max(lateUntil, world.now() + delay * latency.waitFactor);
     }
-    boolean isMuted = world.now() < mutedUntil && (isRequest ? mutesRequests : mutesAnswers);
+    boolean isMuted = world.now() < mutedUntil && (isRequest ? mutesRequests : mutesReplies);
     long start = isMuted ? mutedUntil : world.now();
-    return start == World.NEVER ? start : start + delay * (over == wait ? speed.waitFactor : 1);
+    return start == World.NEVER
+        ? start
+        : start + delay * (connection == wait ? latency.waitFactor : 1);
   }
 
-  /** The longest time that a message usually takes. */
-  public long usual() {
-    return (long) (speed.most * slowness * speed.waitFactor);
+  /** Returns the highest current latency, except for spikes. */
+  public long normalLatency() {
+    return (long) (latency.maxLatency * latencyFactor * latency.waitFactor);
   }
 
-  /** Whether a single message that takes far longer than usual was under way since then. */
-  public boolean wasLateSince(long time) {
+  /** Returns whether a message with a latency spike was in flight since the given time. */
+  public boolean hadLatencySpikeSince(long time) {
     return lateUntil >= time;
   }
 
-  /** Whether it ends at the same server as the other one. */
+  /** Returns whether both links lead to the same server. */
   public boolean leadsTo(Link other) {
     return server.equals(other.server);
   }
 
-  /** Whether nothing is on its way. */
+  /** Returns whether no request is pending or in flight. */
   public boolean isIdle() {
     return connections().stream().allMatch(Connection::isIdle);
   }
 
-  /** Ends its connections. */
+  /** Closes all connections. */
   public void cut() {
-    story("cut");
+    trace("cut");
     connections().forEach(Connection::cut);
     disturbed(Math.max(world.now(), refusedUntil));
   }
 
-  /** Ends one connection. */
+  /** Closes either the work connection or the wait connection. */
   public void cut(boolean onlyWork) {
-    story(onlyWork ? "work connection cut" : "wait connection cut");
+    trace(onlyWork ? "work connection cut" : "wait connection cut");
     (onlyWork ? work : wait).cut();
     disturbed(world.now());
   }
 
-  /** Messages of one direction, or both, only arrive when this time is over. */
-  public void mute(long until, boolean requests, boolean answers) {
-    story("mute until " + until + (requests ? " there" : "") + (answers ? " back" : ""));
+  /** Holds back the messages of one or both directions until the given time. */
+  public void mute(long until, boolean requests, boolean replies) {
+    trace("mute until " + until + (requests ? " requests" : "") + (replies ? " replies" : ""));
     mutedUntil = until;
     mutesRequests = requests;
-    mutesAnswers = answers;
+    mutesReplies = replies;
     disturbed(until);
   }
 
-  /** Ends its connections, and lets none be opened until then. */
+  /** Closes all connections, and refuses new ones until the given time. */
   public void refuse(long until) {
     refusedUntil = until;
     cut();
   }
 
-  /** Messages take longer for a while. */
+  /** Multiplies the latency for a while. */
   public void slowDown(double factor, long duration) {
-    story("slower by " + factor);
-    slowness = factor;
-    disturbed(world.now() + duration + 20 * usual());
-    var unused = world.after(duration, () -> slowness = 1);
+    trace("slower by " + factor);
+    latencyFactor = factor;
+    disturbed(world.now() + duration + 20 * normalLatency());
+    var unused = world.after(duration, () -> latencyFactor = 1);
   }
 
   private void disturbed(long until) {
-    witness.disturbed(server, process, until);
+    storeListener.disturbed(server, process, until);
   }
 
-  private void story(String text) {
-    world.tell(this, () -> text);
+  private void trace(String text) {
+    world.trace(this, () -> text);
   }
 
   @Override

@@ -92,7 +92,9 @@ public final class LockState {
     return keyspace.peek(key + KeyNames.OVERFLOW) != null;
   }
 
-  /** Returns whether another waiter may be ahead of one that has waited so many nanoseconds. */
+  /**
+   * Returns whether another waiter may be ahead of a caller that has waited this many nanoseconds.
+   */
   public boolean isAwaited(String key, long waited) {
     long arrival = keyspace.micros() - waited / 1_000 + waited / 50_000 + 1_000;
     return queue(key).stream().filter(waiter -> waiter.arrival <= arrival).count() > 1;

@@ -15,11 +15,11 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is sent to a server, with the store calls that it stands for, which are what the invariants
- * see. A batched script stands for several.
+ * A request to a server, with the store commands that it represents for the invariants. A batched
+ * script represents several.
  *
  * @param script null for {@code WAIT}
- * @param parkedOn the lists of the {@code BLPOP} in front of the script; empty if there is none
+ * @param parkedOn the lists of the {@code BLPOP} that precedes the script; empty if there is none
  */
 record Request(@Nullable ScriptRequest script, List<Command> commands, List<String> parkedOn) {
 
@@ -92,7 +92,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands, List<Stri
     String token = args.getOrDefault("token", "");
     String from = args.get("from");
     int limit = Integer.parseInt(args.getOrDefault("permits", "0"));
-    boolean shares = name.endsWith("_shared") || name.endsWith("_readers");
+    boolean isShared = name.endsWith("_shared") || name.endsWith("_readers");
     String millis = args.getOrDefault("ttl", args.getOrDefault("keepFor", "0"));
     return new Command(
         from != null ? Kind.TRANSFER : kindOf(name),
@@ -100,7 +100,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands, List<Stri
         from != null ? from : token,
         from != null ? token : "",
         Duration.ofMillis(Long.parseLong(millis)),
-        limit > 0 ? limit : shares ? Mode.UNLIMITED : 1,
+        limit > 0 ? limit : isShared ? Mode.UNLIMITED : 1,
         process);
   }
 
@@ -122,7 +122,7 @@ record Request(@Nullable ScriptRequest script, List<Command> commands, List<Stri
   }
 
   /** Returns what a reply means for one of the commands; null if that command did nothing. */
-  @Nullable Object answer(int index, Object reply) {
+  @Nullable Object result(int index, Object reply) {
     Kind kind = commands.get(index).kind();
     if (script == null
         || kind == Kind.INSPECT

@@ -27,11 +27,11 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One Redis with a time of day of its own, and what may become of it. */
+/** One Redis server with its own wall clock, and the faults that it can have. */
 public final class Server {
 
-  /** What a server may be unable to do for a while. */
-  public enum Trouble {
+  /** A temporary state in which a server rejects some or all commands. */
+  public enum ErrorState {
     LOADING,
     OUT_OF_MEMORY,
     READ_ONLY,
@@ -39,14 +39,14 @@ public final class Server {
     NO_PERMISSION
   }
 
-  /** Something that is to happen with the nth command of a kind. */
-  private record Ambush(Kind kind, long nth, boolean before, Runnable action) {}
+  /** An action that runs before or after the nth command of a kind. */
+  private record CommandHook(Kind kind, long nth, boolean before, Runnable action) {}
 
   private static final long QUEUE_ENTRY_TTL = 3_000_000_000L;
-  private static final long LATEST_PUSH_OF_AN_END = 20_000_000;
+  private static final long MAX_EXPIRY_DELAY = 20_000_000;
 
   private final World world;
-  private final Witness witness;
+  private final StoreListener storeListener;
   private final String name;
   private final double rate;
   private final SplittableRandom random;
@@ -54,7 +54,7 @@ public final class Server {
   private final LockState data = new LockState(keyspace);
   final BlockedClients blocked;
   private final List<Connection> connections = new ArrayList<>();
-  private final List<Ambush> ambushes = new ArrayList<>();
+  private final List<CommandHook> hooks = new ArrayList<>();
   private final Map<Kind, Long> executed = new EnumMap<>(Kind.class);
   private final Set<String> scriptCache = new HashSet<>();
   private boolean hasAllScripts = true;
@@ -64,42 +64,43 @@ public final class Server {
   private int run = 1;
   private long confirmedAt = -1;
   private long downUntil;
-  private @Nullable Trouble trouble;
-  private long troubledUntil;
+  private @Nullable ErrorState errorState;
+  private long errorStateUntil;
 
   /**
-   * A server that runs from now on, and is empty.
+   * Creates a running, empty server.
    *
-   * @param rate how many microseconds of its clock one true microsecond has
+   * @param rate the speed of its clock relative to true time
    */
-  public Server(World world, Witness witness, String name, double rate, SplittableRandom random) {
+  public Server(
+      World world, StoreListener storeListener, String name, double rate, SplittableRandom random) {
     this.world = world;
-    this.witness = witness;
+    this.storeListener = storeListener;
     this.name = name;
     this.rate = rate;
     this.random = random;
     this.blocked = new BlockedClients(world, keyspace, random);
   }
 
-  /** How many commands it has been sent. */
+  /** Returns the number of requests that it has received. */
   public long commands() {
     return commands;
   }
 
-  /** It has run for so long before the world began. */
+  /** Pretends that the server had been running for this long before the simulation started. */
   public void age(long nanos) {
     String marker = (stepMicros - nanos / 1_000) + " " + replicationId();
     keyspace.put(ScriptSender.MARKER, Value.string(marker, Value.NO_EXPIRY));
   }
 
-  /** What it keeps. */
+  /** Returns a view of its locks and queues. */
   public LockState data() {
     return data;
   }
 
   /** Injects a fault that no real server has: every nth write is lost. */
-  public void loseEach(int nth) {
-    keyspace.loseEach(nth);
+  public void loseEveryNthWrite(int nth) {
+    keyspace.loseEveryNthWrite(nth);
   }
 
   private final class Clock implements Keyspace.Clock {
@@ -116,7 +117,7 @@ public final class Server {
     @Override
     public void afterMillis(long millis, Runnable task) {
       long delay = (long) (millis * 1_000_000.0 / rate);
-      world.inBackground(delay + random.nextLong(LATEST_PUSH_OF_AN_END), task);
+      world.inBackground(delay + random.nextLong(MAX_EXPIRY_DELAY), task);
     }
   }
 
@@ -142,8 +143,8 @@ public final class Server {
     return hasAllScripts || script == null || !scriptCache.add(script.script().hash());
   }
 
-  /** Loses its scripts, as by SCRIPT FLUSH. */
-  public void forgetScripts() {
+  /** Empties the script cache, like {@code SCRIPT FLUSH}. */
+  public void flushScripts() {
     hasAllScripts = false;
     scriptCache.clear();
   }
@@ -158,16 +159,16 @@ public final class Server {
     List<Command> all = request.commands();
     Kind kind = all.get(0).kind();
     long nth = executed.merge(kind, 1L, Long::sum);
-    spring(kind, nth, true);
+    runHook(kind, nth, true);
     Object reply;
     try {
       reply = reply(request, tracker);
     } catch (ErrorReplyException e) {
-      world.tell(
+      world.trace(
           this, () -> "refuses " + request + " of " + all.get(0).process() + ": " + e.getMessage());
       ErrorReply error = ErrorReply.of(e.getMessage());
       if (error.reason() == Reason.PERMISSION) {
-        all.forEach(witness::denied);
+        all.forEach(storeListener::denied);
       } else if (error.reason() == Reason.SERVER_STATE && !error.isTransient()) {
         throw new IllegalStateException(request + " failed: " + e.getMessage(), e);
       }
@@ -175,38 +176,38 @@ public final class Server {
           error.reason(), error.isTransient(), name + ": " + e.getMessage(), null);
     }
     // The commands of a batch take effect together, so none is checked before all are known.
-    List<@Nullable Object> answers = new ArrayList<>();
+    List<@Nullable Object> results = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
-      answers.add(request.answer(i, reply));
-      witness.tookEffect(this, all.get(i), answers.get(i));
+      results.add(request.result(i, reply));
+      storeListener.tookEffect(this, all.get(i), results.get(i));
     }
     for (int i = 0; i < all.size(); i++) {
       Command command = all.get(i);
-      Object answer = answers.get(i);
-      world.tell(
+      Object result = results.get(i);
+      world.trace(
           this,
-          () -> command + " of " + command.process() + ": " + (answer == null ? "-" : answer));
-      witness.executed(this, command, answer);
+          () -> command + " of " + command.process() + ": " + (result == null ? "-" : result));
+      storeListener.executed(this, command, result);
       if (request.isParked()) {
-        witness.unparked(answer instanceof Grant.Granted);
+        storeListener.unparked(result instanceof Grant.Granted);
       }
     }
     if (kind == Kind.SIGNAL) {
       var unused = world.after(0, blocked::serve);
     }
-    spring(kind, nth, false);
+    runHook(kind, nth, false);
     return reply;
   }
 
   private Object reply(Request request, Keyspace.@Nullable Tracker tracker) {
-    Trouble present = world.now() < troubledUntil ? trouble : null;
+    ErrorState activeError = world.now() < errorStateUntil ? errorState : null;
     Writes writes =
-        present == null
+        activeError == null
             ? Writes.ALL
-            : switch (present) {
+            : switch (activeError) {
               case OUT_OF_MEMORY -> Writes.OUT_OF_MEMORY;
               case READ_ONLY -> Writes.READ_ONLY;
-              case LOADING, BUSY -> throw new ErrorReplyException(present + " try again later");
+              case LOADING, BUSY -> throw new ErrorReplyException(activeError + " try again later");
               case NO_PERMISSION -> throw new ErrorReplyException("NOPERM for this user");
             };
     ScriptRequest script = request.script();
@@ -217,113 +218,115 @@ public final class Server {
                 script, new RedisCommands(keyspace, replicationId(), writes, tracker)));
   }
 
-  /** Whether a replica has what was written so far; it often does. */
+  /** Decides whether a replica has all writes so far, which is true nine times in ten. */
   boolean isReplicated() {
     boolean reached = random.nextInt(10) > 0;
     confirmedAt = reached ? world.now() : confirmedAt;
     return reached;
   }
 
-  /** Does something right before or after the nth command of a kind from now on. */
-  public void ambush(Kind kind, int nth, boolean before, Runnable action) {
-    ambushes.add(new Ambush(kind, executed.getOrDefault(kind, 0L) + nth, before, action));
+  /** Runs an action right before or after the nth command of a kind, counted from now. */
+  public void addCommandHook(Kind kind, int nth, boolean before, Runnable action) {
+    hooks.add(new CommandHook(kind, executed.getOrDefault(kind, 0L) + nth, before, action));
   }
 
-  private void spring(Kind kind, long nth, boolean before) {
-    for (int i = 0; i < ambushes.size(); i++) {
-      Ambush ambush = ambushes.get(i);
-      if (ambush.kind == kind && ambush.nth == nth && ambush.before == before) {
-        ambushes.remove(i);
-        ambush.action.run();
+  private void runHook(Kind kind, long nth, boolean before) {
+    for (int i = 0; i < hooks.size(); i++) {
+      CommandHook addCommandHook = hooks.get(i);
+      if (addCommandHook.kind == kind
+          && addCommandHook.nth == nth
+          && addCommandHook.before == before) {
+        hooks.remove(i);
+        addCommandHook.action.run();
         return;
       }
     }
   }
 
-  /** Ends the connections to it, and takes no new ones until then. */
+  /** Closes all connections, and refuses new ones until the given time. */
   public void goDown(long until) {
-    world.tell(this, () -> "is down until " + until);
+    world.trace(this, () -> "is down until " + until);
     downUntil = until;
     blocked.clear();
     connections.forEach(Connection::cut);
-    witness.disturbed(this, null, until);
+    storeListener.disturbed(this, null, until);
   }
 
-  /** Is killed and started again, with what it had or without. */
+  /** Restarts the server, with or without its data. */
   public void restart(long duration, boolean empty) {
     goDown(world.now() + duration);
     run++;
-    forgetScripts();
+    flushScripts();
     if (empty) {
       flush();
     } else {
-      witness.forgot(this, Set.of());
+      storeListener.onDataLoss(this, Set.of());
     }
   }
 
-  /** Loses everything. */
+  /** Deletes all data. */
   public void flush() {
-    world.tell(this, () -> "loses everything");
+    world.trace(this, () -> "loses all data");
     Set<String> lost = data.keys();
     keyspace.flush();
     connections.forEach(Connection::onFlushed);
-    witness.forgot(this, lost);
+    storeListener.onDataLoss(this, lost);
   }
 
-  /** Another one takes over, which lacks what was written last, but what it has confirmed. */
+  /** Promotes a replica that lacks the latest writes, except those that it has confirmed. */
   public void failOver(long lag, long duration) {
     goDown(world.now() + duration);
     run++;
-    forgetScripts();
+    flushScripts();
     Set<String> undone = keyspace.undoSince(Math.max(confirmedAt + 1, world.now() - lag));
-    world.tell(this, () -> "is another one now, which lacks the last of " + undone);
+    world.trace(this, () -> "fails over and loses the latest writes to " + undone);
     if (undone.removeIf(key -> key.contains(KeyNames.QUEUE))) {
-      witness.disturbed(this, null, world.now() + QUEUE_ENTRY_TTL);
+      storeListener.disturbed(this, null, world.now() + QUEUE_ENTRY_TTL);
     }
     undone.remove(ScriptSender.MARKER);
-    witness.forgot(
+    storeListener.onDataLoss(
         this,
         undone.stream().map(LockState::lockKeyOf).collect(Collectors.toCollection(TreeSet::new)));
   }
 
-  /** Its time of day jumps. */
+  /** Moves the wall clock forward or backward. */
   public void stepClock(long step) {
-    world.tell(this, () -> "jumps by " + step / 1_000_000 + " ms");
+    world.trace(this, () -> "clock jumps by " + step / 1_000_000 + " ms");
     Set<String> before = data.keys();
     boolean hasQueues = !data.queuedKeys().isEmpty();
     stepMicros += step / 1_000;
     keyspace.onClockStep();
-    witness.forgot(this, before);
-    // places are in an order until then that the ages of their waiters do not explain
-    witness.disturbed(
+    storeListener.onDataLoss(this, before);
+    // Until then, the order of the queue entries does not match the ages of their waiters.
+    storeListener.disturbed(
         this, null, world.now() + (hasQueues ? QUEUE_ENTRY_TTL + Math.max(0, -step) : 0));
   }
 
-  /** Refuses some commands, or all, for a while. */
-  public void trouble(Trouble kind, long duration) {
-    world.tell(this, () -> "is " + kind + " for " + duration / 1_000_000 + " ms");
-    trouble = kind;
-    troubledUntil = world.now() + duration;
-    witness.disturbed(this, null, troubledUntil);
+  /** Rejects some or all commands for a while. */
+  public void enterErrorState(ErrorState kind, long duration) {
+    world.trace(this, () -> "is " + kind + " for " + duration / 1_000_000 + " ms");
+    errorState = kind;
+    errorStateUntil = world.now() + duration;
+    storeListener.disturbed(this, null, errorStateUntil);
   }
 
-  /** A client of another kind writes a key if it is free; zero milliseconds are for ever. */
+  /** Writes a free key as a client other than Monolock. Zero milliseconds mean no TTL. */
   public boolean setIfAbsent(String key, String value, long millis) {
     if (keyspace.get(key) != null) {
       return false;
     }
-    world.tell(this, () -> "SET " + key + " " + value + " NX PX " + millis);
+    world.trace(this, () -> "SET " + key + " " + value + " NX PX " + millis);
     keyspace.put(
         key, Value.string(value, millis == 0 ? Value.NO_EXPIRY : keyspace.millis() + millis));
-    witness.taken(key);
+    storeListener.taken(key);
     return true;
   }
 
-  /** A client of another kind deletes what it wrote. */
+  /** Deletes a key as a client other than Monolock, if it has the given value. */
   public void deleteIf(String key, String value) {
     Entry entry = data.get(key);
     if (entry != null && entry.isHeldBy(value, false)) {
-      world.tell(this, () -> "DEL " + key);
+      world.trace(this, () -> "DEL " + key);
       keyspace.put(key, null);
     }
   }

@@ -7,13 +7,13 @@ import reactor.core.Disposable;
 import reactor.core.scheduler.Scheduler;
 
 /**
- * One JVM with a monotonic clock of its own. While it is paused nothing runs in it, and then
- * everything that was due; once it is dead, nothing any more.
+ * One JVM with its own monotonic clock. While it is paused, nothing runs in it; the tasks that
+ * became due run when it resumes. Once it is dead, nothing runs again.
  */
 public final class SimulatedProcess implements World.Gate {
 
-  /** A locker whose tasks are refused looks this seldom whether they are taken again. */
-  private static final long LONGEST_LOOK = 256_000_000;
+  /** The longest interval at which a locker retries tasks that its scheduler rejected. */
+  private static final long MAX_RESCHEDULE_INTERVAL = 256_000_000;
 
   private final World world;
   private final String name;
@@ -22,49 +22,48 @@ public final class SimulatedProcess implements World.Gate {
   private final VirtualScheduler timer;
   private final VirtualScheduler signals;
   private long pausedUntil;
-  private long troubledUntil;
+  private long signalsDelayedUntil;
   private long suspendedAt = World.NEVER;
   private long suspendedFor;
   private boolean wasSuspended;
   private boolean dead;
 
   /**
-   * A process that runs from now on.
+   * Creates a running process.
    *
-   * @param rate how many of its nanoseconds one true nanosecond has
-   * @param longestHop how long a task waits at most for a thread of the scheduler for signals
+   * @param rate the speed of its clock relative to true time
+   * @param maxSchedulingDelay the longest scheduling delay of its {@code publishOn} scheduler
    */
   public SimulatedProcess(
-      World world, String name, double rate, long longestHop, SplittableRandom random) {
+      World world, String name, double rate, long maxSchedulingDelay, SplittableRandom random) {
     this.world = world;
     this.name = name;
     this.rate = rate;
     this.origin = random.nextLong(1L << 50);
     this.timer = new VirtualScheduler(this, Role.TIMER, 0, random.split());
-    this.signals = new VirtualScheduler(this, Role.SIGNALS, longestHop, random.split());
+    this.signals = new VirtualScheduler(this, Role.SIGNALS, maxSchedulingDelay, random.split());
   }
 
-  /** The world it is in. */
   public World world() {
     return world;
   }
 
-  /** What its clock shows, in nanoseconds. */
+  /** Returns the time on its clock, in nanoseconds. */
   public long now() {
     return origin + (long) ((Math.min(world.now(), suspendedAt) - suspendedFor) * rate);
   }
 
-  /** Its exact timer. */
+  /** Returns its timer, which has no scheduling delay. */
   public Scheduler timer() {
     return timer;
   }
 
-  /** Its threads for signals. */
+  /** Returns the scheduler that delivers signals. */
   public Scheduler publishOn() {
     return signals;
   }
 
-  /** Runs something as a caller's own thread does, after a time on its clock. */
+  /** Runs a task on a caller's thread, after a delay on this process's clock. */
   public Disposable after(long delay, Runnable task) {
     return schedule(delay, this, Role.CALLER, task);
   }
@@ -72,11 +71,11 @@ public final class SimulatedProcess implements World.Gate {
   World.Event schedule(long delay, World.Gate gate, Role role, Runnable task) {
     long wait = delay <= 0 ? 0 : (long) Math.ceil(delay / rate) + 1;
     long now = world.now();
-    return world.plan(wait > World.NEVER - now ? World.NEVER : now + wait, gate, role, task);
+    return world.schedule(wait > World.NEVER - now ? World.NEVER : now + wait, gate, role, task);
   }
 
   void arriveAt(long time, Runnable task) {
-    world.plan(time, this, Role.EVENT_LOOP, task);
+    world.schedule(time, this, Role.EVENT_LOOP, task);
   }
 
   @Override
@@ -84,12 +83,12 @@ public final class SimulatedProcess implements World.Gate {
     return dead ? World.NEVER : pausedUntil;
   }
 
-  /** Stops it for a while; its clock goes on. */
+  /** Pauses the process for a while. Its clock keeps running. */
   public void pause(long duration) {
     pausedUntil = Math.max(pausedUntil, world.now() + duration);
   }
 
-  /** Stops it for a while, and its clock, too, as when the host is suspended. */
+  /** Pauses the process and its clock for a while, as when the host is suspended. */
   public void suspend(long duration) {
     if (suspendedAt == World.NEVER) {
       pause(duration);
@@ -104,37 +103,37 @@ public final class SimulatedProcess implements World.Gate {
     suspendedAt = World.NEVER;
   }
 
-  /** For a while its threads for signals take no task; a locker may see the end of that later. */
-  public void fillUp(long duration) {
+  /** Makes {@link #publishOn} reject tasks for a while. A locker may notice the recovery later. */
+  public void saturateScheduler(long duration) {
     long until = world.now() + duration;
     signals.rejectUntil(until);
-    troubledUntil = Math.max(troubledUntil, until + LONGEST_LOOK);
+    signalsDelayedUntil = Math.max(signalsDelayedUntil, until + MAX_RESCHEDULE_INTERVAL);
   }
 
-  /** Keeps the present thread for signals busy for a while, if this is one. */
+  /** Blocks the current thread for a while, if it belongs to {@link #publishOn}. */
   public void block(long duration) {
     if (world.role() == Role.SIGNALS) {
-      troubledUntil = Math.max(troubledUntil, world.now() + duration);
+      signalsDelayedUntil = Math.max(signalsDelayedUntil, world.now() + duration);
       signals.block(world.now() + duration);
     }
   }
 
-  /** Whether it has run since then without a pause or an end, and has had threads for signals. */
-  public boolean isAwakeSince(long time) {
-    return !dead && Math.max(pausedUntil, troubledUntil) <= time;
+  /** Returns whether it has run, and could deliver signals, ever since the given time. */
+  public boolean isResponsiveSince(long time) {
+    return !dead && Math.max(pausedUntil, signalsDelayedUntil) <= time;
   }
 
-  /** Whether its clock has stood still, so that its locks may have ended without its notice. */
+  /** Returns whether its clock has ever stopped, so that its locks may have expired unnoticed. */
   public boolean wasSuspended() {
     return wasSuspended;
   }
 
-  /** Ends it without notice. */
+  /** Kills the process without any cleanup. */
   public void kill() {
     dead = true;
   }
 
-  /** Whether it was killed, or stands still for ever. */
+  /** Returns whether it was killed or is paused permanently. */
   public boolean isDead() {
     return dead || pausedUntil == World.NEVER;
   }

@@ -21,15 +21,15 @@ import reactor.core.publisher.Mono;
 public final class SimulatedStore extends DelegatingLockStore {
 
   /**
-   * What not every store can do, or does.
+   * The features and behaviors that differ between stores.
    *
-   * @param pushes whether the server can push
-   * @param transfers whether keys are handed over in one step
+   * @param pushes whether the server can push notifications
+   * @param transfers whether a handoff takes a single command
    * @param isReplicated whether a grant counts only once a replica has it
-   * @param closesSilently whether calls under way are never answered once it is closed
-   * @param partitions whether each key is in a hash slot of its own
+   * @param closesSilently whether calls in flight never terminate when the store closes
+   * @param partitions whether each key is in a different hash slot
    */
-  public record Abilities(
+  public record Capabilities(
       boolean pushes,
       boolean transfers,
       boolean isReplicated,
@@ -37,39 +37,41 @@ public final class SimulatedStore extends DelegatingLockStore {
       boolean partitions) {}
 
   private final SimulatedTransport transport;
-  private final Abilities abilities;
+  private final Capabilities capabilities;
   private final Mode mode;
 
   private SimulatedStore(
-      LockStore store, SimulatedTransport transport, Abilities abilities, Mode mode) {
+      LockStore store, SimulatedTransport transport, Capabilities capabilities, Mode mode) {
     super(store);
     this.transport = transport;
-    this.abilities = abilities;
+    this.capabilities = capabilities;
     this.mode = mode;
   }
 
   /** Creates a store that has sent nothing yet. */
-  public static SimulatedStore on(Link link, Abilities abilities, boolean parks) {
+  public static SimulatedStore on(Link link, Capabilities capabilities, boolean parks) {
     WakeUps wakeUps = new WakeUps();
-    SimulatedTransport transport = new SimulatedTransport(link, abilities, wakeUps);
+    SimulatedTransport transport = new SimulatedTransport(link, capabilities, wakeUps);
     LockStore store =
         new ScriptStore(transport, wakeUps, new KeyNames("", false), link.process.timer(), parks);
-    return new SimulatedStore(store, transport, abilities, Mode.EXCLUSIVE);
+    return new SimulatedStore(store, transport, capabilities, Mode.EXCLUSIVE);
   }
 
   @Override
   public List<LockKeys> partition(LockKeys keys) {
-    return abilities.partitions ? keys.asList().stream().map(LockKeys::of).toList() : List.of(keys);
+    return capabilities.partitions
+        ? keys.asList().stream().map(LockKeys::of).toList()
+        : List.of(keys);
   }
 
   @Override
   public LockStore in(Mode other) {
-    return new SimulatedStore(store.in(other), transport, abilities, other);
+    return new SimulatedStore(store.in(other), transport, capabilities, other);
   }
 
   @Override
   public LockStore weighted(int weight) {
-    return new SimulatedStore(store.weighted(weight), transport, abilities, mode);
+    return new SimulatedStore(store.weighted(weight), transport, capabilities, mode);
   }
 
   @Override
@@ -86,7 +88,9 @@ public final class SimulatedStore extends DelegatingLockStore {
         .doFirst(
             () ->
                 extensions.forEach(
-                    one -> transport.onExtension(one.keys(), one.token(), one.ttl(), mode)));
+                    extension ->
+                        transport.onExtension(
+                            extension.keys(), extension.token(), extension.ttl(), mode)));
   }
 
   @Override
@@ -98,7 +102,7 @@ public final class SimulatedStore extends DelegatingLockStore {
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return abilities.transfers
+    return capabilities.transfers
         ? store.transfer(keys, from, to, metadata, ttl, fenced)
         : super.transfer(keys, from, to, metadata, ttl, fenced);
   }
@@ -112,7 +116,7 @@ public final class SimulatedStore extends DelegatingLockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return abilities.transfers
+    return capabilities.transfers
         ? store.transfer(keys, from, to, metadata, ttl, fenced, next)
         : super.transfer(keys, from, to, metadata, ttl, fenced, next);
   }

@@ -17,20 +17,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
-/** Takes the place of the Lettuce connections, and chooses among them as {@code RedisNode} does. */
+/** Replaces the Lettuce connections, and chooses among them as {@code RedisNode} does. */
 final class SimulatedTransport implements ScriptTransport {
   private static final long REOPEN_PAUSE = 500_000_000;
 
   private final Link link;
-  private final SimulatedStore.Abilities abilities;
+  private final SimulatedStore.Capabilities capabilities;
   private final InvalidationListener listener;
   private boolean isClosed;
 
-  SimulatedTransport(Link link, SimulatedStore.Abilities abilities, InvalidationListener listener) {
+  SimulatedTransport(
+      Link link, SimulatedStore.Capabilities capabilities, InvalidationListener listener) {
     this.link = link;
-    this.abilities = abilities;
+    this.capabilities = capabilities;
     this.listener = listener;
-    link.wait.listen(listener, abilities.pushes(), this::onWaitConnectionEnded);
+    link.wait.listen(listener, capabilities.pushes(), this::onWaitConnectionEnded);
   }
 
   private void onWaitConnectionEnded(boolean wasOpen) {
@@ -93,14 +94,14 @@ final class SimulatedTransport implements ScriptTransport {
           }
           request.commands().stream()
               .filter(command -> command.kind() != Command.Kind.EXTEND)
-              .forEach(link.witness::sent);
+              .forEach(link.storeListener::sent);
           connection.send(request, sink);
         });
   }
 
   @Override
   public boolean requiresReplicas() {
-    return abilities.isReplicated();
+    return capabilities.isReplicated();
   }
 
   @Override
@@ -119,18 +120,19 @@ final class SimulatedTransport implements ScriptTransport {
   /** An extension counts as sent when the store is called, because it may then await a batch. */
   void onExtension(LockKeys keys, String token, Duration ttl, Mode mode) {
     if (!isClosed) {
-      link.witness.sent(
+      link.storeListener.sent(
           new Command(Command.Kind.EXTEND, keys, token, "", ttl, mode.permits(), link.process));
     }
   }
 
   void overdue(Duration timeout) {
-    link.witness.timedOut(link.process, link.world.now() - timeout.toNanos());
+    link.storeListener.timedOut(link.process, link.world.now() - timeout.toNanos());
     link.connections().forEach(connection -> connection.overdue(timeout.toNanos()));
   }
 
   void close() {
     isClosed = true;
-    link.connections().forEach(abilities.closesSilently() ? Connection::forget : Connection::cut);
+    link.connections()
+        .forEach(capabilities.closesSilently() ? Connection::forget : Connection::cut);
   }
 }

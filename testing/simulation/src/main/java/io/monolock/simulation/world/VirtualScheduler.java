@@ -11,36 +11,39 @@ import reactor.core.Disposables;
 import reactor.core.Exceptions;
 import reactor.core.scheduler.Scheduler;
 
-/** The clock and some threads of one process, for Reactor. */
+/** A Reactor scheduler on the clock and the simulated threads of one process. */
 final class VirtualScheduler implements Scheduler {
 
   private static final int THREADS = 3;
 
   private final SimulatedProcess process;
   private final Role role;
-  private final long longestHop;
+  private final long maxSchedulingDelay;
   private final SplittableRandom random;
-  private final Lane[] lanes = new Lane[THREADS];
-  private Lane running;
+  private final SimulatedThread[] threads = new SimulatedThread[THREADS];
+  private SimulatedThread running;
   private int next;
   private long rejectsUntil;
 
   /**
-   * @param longestHop how long a task waits for a thread at most
+   * Creates a scheduler.
+   *
+   * @param maxSchedulingDelay the longest time that a task waits for a thread
    */
-  VirtualScheduler(SimulatedProcess process, Role role, long longestHop, SplittableRandom random) {
+  VirtualScheduler(
+      SimulatedProcess process, Role role, long maxSchedulingDelay, SplittableRandom random) {
     this.process = process;
     this.role = role;
-    this.longestHop = longestHop;
+    this.maxSchedulingDelay = maxSchedulingDelay;
     this.random = random;
     for (int i = 0; i < THREADS; i++) {
-      lanes[i] = new Lane();
+      threads[i] = new SimulatedThread();
     }
-    running = lanes[0];
+    running = threads[0];
   }
 
-  /** One thread, which a task may keep busy. */
-  private final class Lane implements World.Gate {
+  /** A simulated thread, which a task can block. */
+  private final class SimulatedThread implements World.Gate {
     long busyUntil;
     long last;
 
@@ -50,12 +53,12 @@ final class VirtualScheduler implements Scheduler {
       return opens == World.NEVER ? opens : Math.max(opens, busyUntil);
     }
 
-    /** Tasks without a delay run in the order in which they came. */
+    /** Tasks without a delay run in submission order. */
     Disposable run(Runnable task, long delay) {
       if (process.world().now() < rejectsUntil) {
         throw Exceptions.failWithRejected();
       }
-      long hop = longestHop == 0 ? 0 : random.nextLong(longestHop);
+      long hop = maxSchedulingDelay == 0 ? 0 : random.nextLong(maxSchedulingDelay);
       long due = process.now() + Math.max(0, delay) + hop;
       if (delay <= 0) {
         last = Math.max(last, due);
@@ -80,39 +83,40 @@ final class VirtualScheduler implements Scheduler {
     running.busyUntil = until;
   }
 
-  private Lane lane() {
-    return lanes[next++ % THREADS];
+  private SimulatedThread thread() {
+    return threads[next++ % THREADS];
   }
 
   @Override
   public Disposable schedule(Runnable task) {
-    return lane().run(task, 0);
+    return thread().run(task, 0);
   }
 
   @Override
   public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-    return lane().run(task, unit.toNanos(delay));
+    return thread().run(task, unit.toNanos(delay));
   }
 
   @Override
   public Disposable schedulePeriodically(
       Runnable task, long initialDelay, long period, TimeUnit unit) {
-    return repeat(lane(), task, unit.toNanos(initialDelay), unit.toNanos(period));
+    return repeat(thread(), task, unit.toNanos(initialDelay), unit.toNanos(period));
   }
 
-  private Disposable repeat(Lane lane, Runnable task, long initialDelay, long period) {
-    Disposable.Swap present = Disposables.swap();
-    repeat(lane, task, process.now() + initialDelay, period, present);
-    return present;
+  private Disposable repeat(SimulatedThread thread, Runnable task, long initialDelay, long period) {
+    Disposable.Swap current = Disposables.swap();
+    repeat(thread, task, process.now() + initialDelay, period, current);
+    return current;
   }
 
-  private void repeat(Lane lane, Runnable task, long due, long period, Disposable.Swap present) {
-    present.replace(
-        lane.run(
+  private void repeat(
+      SimulatedThread thread, Runnable task, long due, long period, Disposable.Swap current) {
+    current.replace(
+        thread.run(
             () -> {
               task.run();
-              if (!present.isDisposed()) {
-                repeat(lane, task, due + period, period, present);
+              if (!current.isDisposed()) {
+                repeat(thread, task, due + period, period, current);
               }
             },
             Math.max(1, due - process.now())));
@@ -125,17 +129,17 @@ final class VirtualScheduler implements Scheduler {
 
   @Override
   public Worker createWorker() {
-    return new OneLane(lane());
+    return new SingleThreadWorker(thread());
   }
 
   /** Runs its tasks on one thread, until it is disposed. */
-  private final class OneLane implements Worker {
+  private final class SingleThreadWorker implements Worker {
 
-    private final Lane lane;
+    private final SimulatedThread thread;
     private boolean disposed;
 
-    OneLane(Lane lane) {
-      this.lane = lane;
+    SingleThreadWorker(SimulatedThread thread) {
+      this.thread = thread;
     }
 
     private Runnable unlessDisposed(Runnable task) {
@@ -151,18 +155,18 @@ final class VirtualScheduler implements Scheduler {
 
     @Override
     public Disposable schedule(Runnable task) {
-      return lane.run(unlessDisposed(task), 0);
+      return thread.run(unlessDisposed(task), 0);
     }
 
     @Override
     public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
-      return lane.run(unlessDisposed(task), unit.toNanos(delay));
+      return thread.run(unlessDisposed(task), unit.toNanos(delay));
     }
 
     @Override
     public Disposable schedulePeriodically(
         Runnable task, long initialDelay, long period, TimeUnit unit) {
-      return repeat(lane, unlessDisposed(task), unit.toNanos(initialDelay), unit.toNanos(period));
+      return repeat(thread, unlessDisposed(task), unit.toNanos(initialDelay), unit.toNanos(period));
     }
 
     @Override

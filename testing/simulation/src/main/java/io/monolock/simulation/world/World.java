@@ -11,19 +11,19 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 
 /**
- * True time, and the order in which everything happens: one queue, one thread, no sleeping. Events
- * of the same instant happen in the order in which they were planned.
+ * The true time and the event loop of a simulation: one queue, one thread, no sleeping. Events with
+ * the same time run in the order in which they were scheduled.
  */
 public final class World {
 
-  /** A time that never comes. */
+  /** A time that is never reached. */
   public static final long NEVER = Long.MAX_VALUE;
 
   private static final Gate OPEN = () -> 0;
 
-  private static final int FEW = 256;
+  private static final int MIN_PURGE_SIZE = 256;
 
-  /** On which thread of a real process the present event would run. */
+  /** The thread of a real process on which the current event would run. */
   public enum Role {
     NONE,
     CALLER,
@@ -32,27 +32,27 @@ public final class World {
     EVENT_LOOP
   }
 
-  /** Holds events up. */
+  /** Delays events. */
   interface Gate {
-    /** Until when: now or earlier for not at all, {@link #NEVER} to drop them. */
+    /** Returns when events may run: now or earlier for no delay, {@link #NEVER} to drop them. */
     long opensAt();
   }
 
   private final PriorityQueue<Event> later = new PriorityQueue<>();
-  private final ArrayDeque<Event> atOnce = new ArrayDeque<>();
-  private final List<Line> story = new ArrayList<>();
-  private final boolean isTold;
-  private final Consumer<Throwable> whenThrown;
+  private final ArrayDeque<Event> immediate = new ArrayDeque<>();
+  private final List<TraceLine> trace = new ArrayList<>();
+  private final boolean isTraced;
+  private final Consumer<Throwable> errorHandler;
   private Role role = Role.NONE;
   private boolean stopped;
   private long now;
-  private long planned;
-  private long happened;
+  private long nextSequence;
+  private long eventCount;
   private long foreground;
-  private int tidyAt = FEW;
+  private int purgeAt = MIN_PURGE_SIZE;
 
-  private record Line(long time, String subject, String text) {
-    boolean concerns(String word) {
+  private record TraceLine(long time, String subject, String text) {
+    boolean contains(String word) {
       return subject.contains(word) || text.contains(word);
     }
 
@@ -63,90 +63,88 @@ public final class World {
   }
 
   /**
-   * A world at time zero, in which nothing is planned.
+   * Creates a world at time zero, without events.
    *
-   * @param isTold whether to write down what happens
-   * @param whenThrown receives what an event throws
+   * @param isTraced whether to record a trace
+   * @param errorHandler receives the exceptions that events throw
    */
-  public World(boolean isTold, Consumer<Throwable> whenThrown) {
-    this.isTold = isTold;
-    this.whenThrown = whenThrown;
+  public World(boolean isTraced, Consumer<Throwable> errorHandler) {
+    this.isTraced = isTraced;
+    this.errorHandler = errorHandler;
   }
 
-  /** Nanoseconds since the beginning. */
+  /** Returns the nanoseconds since the start. */
   public long now() {
     return now;
   }
 
-  /** How many events have happened. */
-  public long happened() {
-    return happened;
+  /** Returns the number of events that have run. */
+  public long eventCount() {
+    return eventCount;
   }
 
-  /** On which thread the present event runs. */
+  /** Returns the thread on which the current event runs. */
   public Role role() {
     return role;
   }
 
-  /** Writes a line of the story, if it is told. */
-  public void tell(Object subject, Supplier<String> text) {
-    if (isTold) {
-      story.add(new Line(now, subject.toString(), text.get()));
+  /** Adds a line to the trace, if tracing is enabled. */
+  public void trace(Object subject, Supplier<String> text) {
+    if (isTraced) {
+      trace.add(new TraceLine(now, subject.toString(), text.get()));
     }
   }
 
-  /** The lines of the story that contain the word; all for an empty one. */
-  public List<String> story(String word) {
-    return story.stream().filter(line -> line.concerns(word)).map(Line::toString).toList();
+  /** Returns the trace lines that contain the word; all lines if it is empty. */
+  public List<String> trace(String word) {
+    return trace.stream().filter(line -> line.contains(word)).map(TraceLine::toString).toList();
   }
 
-  /** Nothing more happens. */
+  /** Stops running events. */
   public void stop() {
     stopped = true;
   }
 
-  /** Plans an event that happens whatever becomes of the processes. */
+  /** Schedules an event that is independent of the state of any process. */
   public Disposable after(long delay, Runnable action) {
-    return plan(now + delay, OPEN, Role.NONE, action);
+    return schedule(now + delay, OPEN, Role.NONE, action);
   }
 
-  /** Plans something that happens only if anything else does. */
+  /** Schedules an event that runs only while foreground events are pending. */
   public void inBackground(long delay, Runnable action) {
     later.add(new Event(now + delay, OPEN, Role.NONE, false, action));
   }
 
-  Event plan(long time, Gate gate, Role thread, Runnable action) {
+  Event schedule(long time, Gate gate, Role thread, Runnable action) {
     Event event = new Event(Math.max(time, now), gate, thread, true, action);
     foreground++;
     if (event.time == now) {
-      atOnce.add(event);
+      immediate.add(event);
     } else {
       later.add(event);
-      if (later.size() > tidyAt) {
-        forgetDisposed();
+      if (later.size() > purgeAt) {
+        purgeDisposed();
       }
     }
     return event;
   }
 
-  /**
-   * Most limits are disposed long before they are due; the others are found faster without them.
-   */
-  private void forgetDisposed() {
+  /** Most timeouts are disposed long before they are due, and would slow down the queue. */
+  private void purgeDisposed() {
     later.removeIf(
         event -> {
           foreground -= event.isDisposed() && event.isForeground ? 1 : 0;
           return event.isDisposed();
         });
-    tidyAt = Math.max(FEW, 2 * later.size());
+    purgeAt = Math.max(MIN_PURGE_SIZE, 2 * later.size());
   }
 
-  /** Lets everything happen that is planned up to this time, or until nothing is planned. */
+  /** Runs the events up to the given time, or until no foreground event is left. */
   public void runUntil(long end) {
     Event event;
     while (!stopped && foreground > 0 && (event = next(end)) != null) {
       now = event.time;
-      event.happen();
+      event.fire();
     }
     now = stopped ? now : Math.max(now, end);
   }
@@ -154,17 +152,17 @@ public final class World {
   private @Nullable Event next(long end) {
     Event event = later.peek();
     boolean isLater = event != null && event.time > now;
-    if (event == null || (isLater && !atOnce.isEmpty())) {
-      return atOnce.poll();
+    if (event == null || (isLater && !immediate.isEmpty())) {
+      return immediate.poll();
     }
     return event.time <= end ? later.poll() : null;
   }
 
-  /** Something that is planned to happen, once, unless it is disposed before. */
+  /** A scheduled action, which runs once unless it is disposed first. */
   final class Event implements Comparable<Event>, Disposable {
 
     private long time;
-    private long sequence = planned++;
+    private long sequence = nextSequence++;
     private final Gate gate;
     private final Role thread;
     private final boolean isForeground;
@@ -178,24 +176,24 @@ public final class World {
       this.action = action;
     }
 
-    private void happen() {
-      Runnable present = action;
-      long opens = present == null ? NEVER : gate.opensAt();
-      if (present != null && opens > now && opens != NEVER) {
+    private void fire() {
+      Runnable pending = action;
+      long opens = pending == null ? NEVER : gate.opensAt();
+      if (pending != null && opens > now && opens != NEVER) {
         time = opens;
-        sequence = planned++;
+        sequence = nextSequence++;
         later.add(this);
         return;
       }
       foreground -= isForeground ? 1 : 0;
-      if (present != null && opens != NEVER) {
+      if (pending != null && opens != NEVER) {
         action = null;
-        happened++;
+        eventCount++;
         role = thread;
         try {
-          present.run();
+          pending.run();
         } catch (Throwable e) {
-          whenThrown.accept(e);
+          errorHandler.accept(e);
         }
         role = Role.NONE;
       }

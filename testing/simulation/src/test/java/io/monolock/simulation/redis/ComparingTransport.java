@@ -23,8 +23,8 @@ import java.util.function.Predicate;
 import reactor.core.publisher.Mono;
 
 /**
- * Runs each script on a real Redis and then, at the same time of day, on the simulated one. Records
- * whether the replies or the contents of the keys differ.
+ * Runs each script on a real Redis and then, at the same wall-clock time, on the simulated one.
+ * Records any difference in the replies or the contents of the keys.
  */
 final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
   private static final LuaScript DUMP = LuaScript.load("dump");

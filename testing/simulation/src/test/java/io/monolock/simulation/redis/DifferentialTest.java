@@ -37,7 +37,7 @@ class DifferentialTest {
           Mode.EXCLUSIVE, new Mode(1, true), new Mode(3, false), new Mode(Mode.UNLIMITED, false));
 
   @Test
-  void repliesAndKeysAreEqual(RedisServer server) {
+  void simulatedRedisMatchesRealRepliesAndKeys(RedisServer server) {
     Set<String> scripts = new TreeSet<>();
     boolean overflowed = false;
     for (int seed = 1; seed <= SEEDS; seed++) {
@@ -50,7 +50,7 @@ class DifferentialTest {
         store.becomeMember();
       }
       SplittableRandom random = new SplittableRandom(seed);
-      // Few tokens meet their own locks again, and many fill the queues.
+      // With few tokens, calls hit their own locks; with many, they fill the queues.
       int tokens = seed % 3 == 0 ? 100 : 4;
       for (int i = 0; i < CALLS; i++) {
         call(store, random, tokens, seed % 5 == 0).onErrorComplete(StoreFailure.class).block();

@@ -26,28 +26,26 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/**
- * What a simulated server answers is what every store has to answer. Its time is real time here.
- */
+/** Runs the store contracts against the simulated server, with virtual time following real time. */
 @ExtendWith(LuaAvailable.class)
 class SimulatedStoreTest
     implements LockStoreContract, SharingContract, PermitsContract, TurnsContract, WeightsContract {
 
-  private static final Link.Speed SPEED = new Link.Speed(10_000, 100_000, 0, 1, false);
+  private static final Link.Latency LATENCY = new Link.Latency(10_000, 100_000, 0, 1, false);
 
   private final Scheduler thread = Schedulers.newSingle("world");
   private final AtomicReference<Throwable> thrown = new AtomicReference<>();
   private final World world = new World(false, thrown::set);
-  private final LockStore store = new OnThread(store(world), thread);
+  private final LockStore store = new SingleThreadStore(store(world), thread);
 
   private static LockStore store(World world) {
     SplittableRandom random = new SplittableRandom(1);
     SimulatedProcess process = new SimulatedProcess(world, "p1", 1, 0, random.split());
-    Witness witness = new Witness() {};
-    Server server = new Server(world, witness, "server1", 1, random.split());
-    Link link = new Link(world, process, server, witness, SPEED, random.split());
+    StoreListener storeListener = new StoreListener() {};
+    Server server = new Server(world, storeListener, "server1", 1, random.split());
+    Link link = new Link(world, process, server, storeListener, LATENCY, random.split());
     return SimulatedStore.on(
-        link, new SimulatedStore.Abilities(true, true, false, false, false), true);
+        link, new SimulatedStore.Capabilities(true, true, false, false, false), true);
   }
 
   @Override
@@ -56,7 +54,7 @@ class SimulatedStoreTest
   }
 
   @BeforeEach
-  void letTimePass() {
+  void startAdvancingTime() {
     long begin = System.nanoTime();
     var unused =
         thread.schedulePeriodically(
@@ -64,24 +62,24 @@ class SimulatedStoreTest
   }
 
   @AfterEach
-  void nothingWasThrown() {
+  void stopAndRethrowEventFailure() {
     thread.dispose();
     if (thrown.get() != null) {
       throw new AssertionError(thrown.get());
     }
   }
 
-  /** Makes all calls on one thread, the one of the world. */
-  private record OnThread(LockStore store, Scheduler thread) implements LockStore {
+  /** Makes all calls on the thread that runs the world. */
+  private record SingleThreadStore(LockStore store, Scheduler thread) implements LockStore {
 
     @Override
     public LockStore in(Mode mode) {
-      return new OnThread(store.in(mode), thread);
+      return new SingleThreadStore(store.in(mode), thread);
     }
 
     @Override
     public LockStore weighted(int weight) {
-      return new OnThread(store.weighted(weight), thread);
+      return new SingleThreadStore(store.weighted(weight), thread);
     }
 
     private <T> Mono<T> on(Mono<T> call) {

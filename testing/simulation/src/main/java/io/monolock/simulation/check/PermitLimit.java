@@ -6,12 +6,12 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A permit is granted only while the weights of the holders leave room for it; one with a token
- * that its user gave or attached may have had it before.
+ * A permit is granted only while the weights of the holders leave room for it. A caller-supplied or
+ * attached token is exempt, because it may have held the permit before.
  */
-final class Limit extends Rule {
+final class PermitLimit extends Invariant {
 
-  Limit(Checker checker) {
+  PermitLimit(Checker checker) {
     super(checker);
   }
 
@@ -24,15 +24,15 @@ final class Limit extends Rule {
       count(newcomer, newcomer, key);
       for (Handle other : checker.open) {
         if (newcomer.gotBefore(other, key) && other.hasValid(key)) {
-          count(other, newcomer, key); // what was granted first may come last
+          count(other, newcomer, key); // an earlier grant may be delivered later
         }
       }
     }
   }
 
-  /** Counts those that were granted before this one, and hold the key still. */
+  /** Sums the weights of the handles that were granted earlier and still hold the key. */
   private void count(Handle handle, Handle newcomer, String key) {
-    if (handle.isUsers || handle.permits == 1 || handle.permits == Mode.UNLIMITED) {
+    if (handle.isTokenSupplied || handle.permits == 1 || handle.permits == Mode.UNLIMITED) {
       return;
     }
     Map<String, Integer> tokens = new HashMap<>();
@@ -42,16 +42,22 @@ final class Limit extends Rule {
     add(newcomer, handle, key, tokens);
     int taken = tokens.values().stream().mapToInt(Integer::intValue).sum();
     if (taken + handle.weight > handle.permits) {
-      broken(
+      violated(
           "more holders than permits" + checker.settings.kind(),
           key,
-          handle + " of " + handle.permits + " with weight " + handle.weight + " beside " + taken);
+          handle
+              + " of "
+              + handle.permits
+              + " with weight "
+              + handle.weight
+              + " in addition to "
+              + taken);
     }
   }
 
   private void add(Handle other, Handle handle, String key, Map<String, Integer> tokens) {
-    // a user's token that is granted what it has in part may have the key since then only
-    boolean isOrderKnown = !other.isUsers || other.grantedAt == other.takenAt;
+    // A supplied token that already held some of the keys may have got this one only later.
+    boolean isOrderKnown = !other.isTokenSupplied || other.grantedAt == other.takenAt;
     if (other != handle
         && isOrderKnown
         && other.gotBefore(handle, key)

@@ -22,17 +22,17 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Every rule finds the fault that is planted for it. */
+/** Every invariant detects the bug that is injected for it. */
 @ExtendWith(LuaAvailable.class)
-class PlantTest {
+class InjectedBugTest {
 
   private static final int MAX_SEEDS = 200_000;
 
-  /** Skips scenarios in which a fault cannot show, or only rarely. */
-  private static boolean suits(Plant plant, Plan plan) {
+  /** Skips scenarios that never or only rarely expose the bug. */
+  private static boolean canExpose(InjectedBug bug, Plan plan) {
     Swarm swarm = plan.swarm();
     Load load = plan.load();
-    return switch (plant) {
+    return switch (bug) {
       case WAKE_UPS_ARE_LOST, ATTEMPTS_ARE_SLOW -> load != null;
       case WAKE_UPS_NEVER_STOP -> load != null && load.hold() > Duration.ofSeconds(2).toNanos();
       case SLOT_STAYS_BUSY -> load != null && load.keys() > 1;
@@ -45,9 +45,9 @@ class PlantTest {
               && swarm.largestTtl().toSeconds() >= 2
               && swarm.holds().contains(Duration.ofSeconds(3))
               && swarm.modes().equals(List.of(Mode.EXCLUSIVE))
-              && swarm.speed().most() <= Duration.ofMillis(2).toNanos();
+              && swarm.latency().maxLatency() <= Duration.ofMillis(2).toNanos();
       case ATTEMPTS_ARE_MULTIPLIED ->
-          swarm.speed().isInstant() && swarm.operations().contains(Operation.CROWD);
+          swarm.latency().isInstant() && swarm.operations().contains(Operation.CROWD);
       case WAITERS_STARVE ->
           load == null
               && swarm.servers() == 1
@@ -88,33 +88,33 @@ class PlantTest {
   @Tag("thorough")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-  void itIsFound(Plant plant) {
-    Predicate<String> others = signature -> !signature.startsWith(plant.signature());
+  void injectedBugIsDetected(InjectedBug bug) {
+    Predicate<String> others = signature -> !signature.startsWith(bug.signature());
     int tried = 0;
     for (int seed = 1; seed <= MAX_SEEDS && tried < 300; seed++) {
       Plan plan = Plan.of(seed);
-      if (suits(plant, plan)) {
+      if (canExpose(bug, plan)) {
         tried++;
-        if (plant == Plant.MEMBERS_ALWAYS_VOTE) {
+        if (bug == InjectedBug.MEMBERS_ALWAYS_VOTE) {
           plan = withRestartEverySecond(plan);
         }
-        Violation violation = SimulationRun.run(plan, false, others, plant).violation();
+        Violation violation = SimulationRun.run(plan, false, others, bug).violation();
         if (violation != null
-            && SimulationRun.run(plan, false, others, Plant.NONE).violation() == null) {
-          System.out.printf("%s is found by seed %d, in scenario %d%n", plant, seed, tried);
+            && SimulationRun.run(plan, false, others, InjectedBug.NONE).violation() == null) {
+          System.out.printf("%s is found by seed %d, in scenario %d%n", bug, seed, tried);
           return;
         }
       }
     }
-    throw new AssertionError(plant + " is not found");
+    throw new AssertionError(bug + " is not found");
   }
 
   @Test
-  void everyRuleHasOne() {
-    Set<String> rules =
-        Arrays.stream(Plant.values())
-            .map(plant -> plant.signature().replaceAll(":.*", ""))
+  void everyInvariantHasInjectedBug() {
+    Set<String> invariants =
+        Arrays.stream(InjectedBug.values())
+            .map(bug -> bug.signature().replaceAll(":.*", ""))
             .collect(Collectors.toCollection(TreeSet::new));
-    assertThat(rules).containsAll(SimulationRun.ruleNames());
+    assertThat(invariants).containsAll(SimulationRun.invariantNames());
   }
 }

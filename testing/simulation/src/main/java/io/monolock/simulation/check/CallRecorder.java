@@ -13,8 +13,8 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Operators;
 import reactor.util.context.Context;
 
-/** Stands between the library and the subscriber, and writes down each signal of a call. */
-public final class Watch<T> implements CoreSubscriber<T>, Subscription {
+/** Sits between the library and the subscriber, and records each signal of a call. */
+public final class CallRecorder<T> implements CoreSubscriber<T>, Subscription {
 
   private final Call call;
   private final Checker checker;
@@ -22,7 +22,7 @@ public final class Watch<T> implements CoreSubscriber<T>, Subscription {
   private final Consumer<Handle> delivered;
   private Subscription upstream = Operators.emptySubscription();
 
-  private Watch(
+  private CallRecorder(
       Call call, Checker checker, CoreSubscriber<? super T> actual, Consumer<Handle> delivered) {
     this.call = call;
     this.checker = checker;
@@ -30,15 +30,15 @@ public final class Watch<T> implements CoreSubscriber<T>, Subscription {
     this.delivered = delivered;
   }
 
-  /** Watches each subscription as a call of its own. */
+  /** Records each subscription as a separate call. */
   public static <T> Mono<T> mono(Mono<T> source, Checker checker, Supplier<Call> call) {
-    return Mono.fromDirect(flux(made -> source, checker, call, handle -> {}));
+    return Mono.fromDirect(flux(newCall -> source, checker, call, handle -> {}));
   }
 
   /**
-   * Watches each subscription as a call of its own.
+   * Records each subscription as a separate call.
    *
-   * @param delivered is given the handle before the subscriber is
+   * @param delivered receives the handle before the subscriber does
    */
   public static <T> Flux<T> flux(
       Function<Call, Publisher<T>> source,
@@ -48,9 +48,9 @@ public final class Watch<T> implements CoreSubscriber<T>, Subscription {
     return new Flux<>() {
       @Override
       public void subscribe(CoreSubscriber<? super T> actual) {
-        Call made = call.get();
-        checker.asked(made);
-        source.apply(made).subscribe(new Watch<>(made, checker, actual, delivered));
+        Call newCall = call.get();
+        checker.subscribed(newCall);
+        source.apply(newCall).subscribe(new CallRecorder<>(newCall, checker, actual, delivered));
       }
     };
   }
@@ -67,19 +67,24 @@ public final class Watch<T> implements CoreSubscriber<T>, Subscription {
   }
 
   private boolean isExpected(String signal) {
-    checker.userCode("a signal of " + call.kind);
+    checker.onApplicationCode("a signal of " + call.kind);
     if (call.completed || call.error != null) {
-      checker.broken(
-          "OneSignal: " + signal + " after the end of " + call.kind, subject(), call.toString());
+      checker.violated(
+          "SingleTermination: " + signal + " after the end of " + call.kind,
+          subject(),
+          call.toString());
       return false;
     }
     if (call.cancelled && mayLeak() && signal.equals("onNext")) {
-      checker.broken("OneSignal: a lock after cancel of " + call.kind, subject(), call.toString());
+      checker.violated(
+          "SingleTermination: a lock after cancellation of " + call.kind,
+          subject(),
+          call.toString());
     }
     return true;
   }
 
-  /** Reactive Streams lets a signal come that was under way; a lock would never be given back. */
+  /** Reactive Streams allows a signal after cancellation, but a lock would then leak. */
   private boolean mayLeak() {
     return switch (call.kind) {
       case ACQUIRE, TRY_ACQUIRE -> true;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
-/** Every subscriber is signalled an end, once; {@link Watch} looks at what comes after it. */
-final class OneSignal extends Rule {
+/** Every subscriber receives one terminal signal. {@link CallRecorder} checks that none follows. */
+final class SingleTermination extends Invariant {
 
-  OneSignal(Checker checker) {
+  SingleTermination(Checker checker) {
     super(checker);
   }
 
@@ -12,15 +12,15 @@ final class OneSignal extends Rule {
   void ended(Call call) {
     boolean isSingle = call.kind != Call.Kind.SCOPE && call.kind != Call.Kind.WHILE_HELD;
     if (isSingle && call.values.size() > 1) {
-      broken("several values of " + call.kind, call.keys.asList().get(0), call.toString());
+      violated("several values of " + call.kind, call.keys.asList().get(0), call.toString());
     }
   }
 
   @Override
-  void atEnd() {
+  void onEnd() {
     for (Call call : checker.calls) {
       if (!call.isOver() && !call.instance.process().isDead()) {
-        broken("no end of " + call.kind, call.keys.asList().get(0), call.toString());
+        violated("no terminal signal for " + call.kind, call.keys.asList().get(0), call.toString());
       }
     }
   }

@@ -4,10 +4,10 @@ package io.monolock.simulation.check;
 import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
 
-/** What a body said before the deadline is what its caller gets, and nothing that it said later. */
-final class ResultOfTheBody extends Rule {
+/** The caller receives the signals that its body emitted before the deadline, and no later ones. */
+final class BodyResult extends Invariant {
 
-  ResultOfTheBody(Checker checker) {
+  BodyResult(Checker checker) {
     super(checker);
   }
 
@@ -24,22 +24,20 @@ final class ResultOfTheBody extends Rule {
     } else if (body.completed && !mayBeLost) {
       expect(call, call.completed, "a result of the body is replaced");
       expect(call, !call.completed || call.values.equals(body.values), "another result");
-    } else if (body.completed && !checker.facts(body.handle.token).releaseAsked) {
+    } else if (body.completed && !checker.history(body.handle.token).releaseRequested) {
       expect(call, call.error instanceof LockLostException, "a result after the deadline");
     } else if (body.cancelled) {
       expect(
           call,
           call.error instanceof LockLostException || call.error instanceof LockerClosedException,
-          "a body is stopped without a reason");
+          "a body is cancelled without a reason");
     }
   }
 
-  private void expect(Call call, boolean kept, String otherwise) {
-    if (!kept) {
-      broken(
-          otherwise,
-          call.keys.asList().get(0),
-          call + " was signalled " + call.values + call.error);
+  private void expect(Call call, boolean condition, String message) {
+    if (!condition) {
+      violated(
+          message, call.keys.asList().get(0), call + " was signalled " + call.values + call.error);
     }
   }
 }

@@ -15,17 +15,17 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What is known of one token. */
-final class TokenFacts {
+/** The recorded history of one owner token. */
+final class TokenHistory {
 
   final List<Handle> handles = new ArrayList<>();
 
-  /** When each server last freed its keys because its locker asked for it. */
+  /** When each server last freed its keys at the request of its locker. */
   final Map<Server, Long> freedAt = new LinkedHashMap<>();
 
   private final Map<Server, LockKeys> freedLast = new LinkedHashMap<>();
 
-  /** When each server has last written a key for it, and last refused to free its keys. */
+  /** When each server last wrote a key for it. */
   final Map<Server, Long> writtenAt = new LinkedHashMap<>();
 
   final Map<Server, Long> notFreedAt = new LinkedHashMap<>();
@@ -33,30 +33,30 @@ final class TokenFacts {
   /** The processes whose commands have freed its keys. */
   final Set<SimulatedProcess> freedBy = new LinkedHashSet<>();
 
-  /** Some user gave it, or has attached to it. */
-  boolean isUsers;
+  /** Whether a caller has supplied this token or attached to it. */
+  boolean isTokenSupplied;
 
-  boolean releaseAsked;
+  boolean releaseRequested;
   long releaseSentAt = -1;
 
-  /** A release without an answer was carried out later. */
+  /** Whether a release that got no reply was executed later. */
   boolean releasedLate;
 
-  /** A release was refused for good, so that the keys are left to their ttl. */
+  /** Whether a release was rejected permanently, which leaves the keys to expire. */
   boolean denied;
 
-  /** All keys that were ever asked for with it. */
+  /** All keys that were ever requested with it. */
   final Set<String> keys = new LinkedHashSet<>();
 
-  long firstAskedAt = -1;
+  long firstSentAt = -1;
 
-  /** The lockers in which a handle of it was given back. */
+  /** The instances in which one of its handles was released. */
   final Set<Instance> releasedIn = new LinkedHashSet<>();
 
   int attaching;
   long grantedAt;
 
-  /** The number of the last grant, among all, but for those of what it had already. */
+  /** The position of its last fresh grant among all grants. */
   long grantedOrder;
 
   /** The same for each key, as a lock across slots gets its keys in several grants. */
@@ -69,7 +69,7 @@ final class TokenFacts {
 
   @Nullable SimulatedProcess process;
 
-  /** The command that was the last to write for it at each server. */
+  /** The last command that wrote a key for it on each server. */
   final Map<Server, Command> writtenBy = new LinkedHashMap<>();
 
   void granted(Server server, Command command, long now, long order) {
@@ -92,7 +92,7 @@ final class TokenFacts {
     writtenBy.put(server, command);
   }
 
-  /** Whether this server was asked in vain to free all keys, as one of them had ended before. */
+  /** Returns whether a release failed on this server because one of the keys was already gone. */
   boolean wasNotFreed(Server server) {
     return notFreedAt.getOrDefault(server, -1L) >= writtenAt.getOrDefault(server, -1L);
   }
@@ -103,7 +103,7 @@ final class TokenFacts {
     freedBy.add(command.process());
   }
 
-  /** How many servers have freed all these keys together since then. */
+  /** Returns the number of servers that have freed all these keys together since that time. */
   long freedSince(long time, LockKeys keys) {
     return freedLast.entrySet().stream()
         .filter(freed -> freed.getValue().asSet().containsAll(keys.asSet()))

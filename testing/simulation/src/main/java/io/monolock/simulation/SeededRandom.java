@@ -10,65 +10,64 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 
-/** Draws lots, always the same ones from the same seed. */
-final class Chance {
+/** Makes random choices that depend only on a seed. */
+final class SeededRandom {
 
   private static final String ALPHABET =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
   private final SplittableRandom random;
 
-  /** Of this seed. */
-  Chance(long seed) {
+  SeededRandom(long seed) {
     this.random = new SplittableRandom(seed);
   }
 
-  /** Random numbers of their own. */
+  /** Returns an independent generator. */
   SplittableRandom split() {
     return random.split();
   }
 
-  /** Any seed. */
+  /** Returns a random seed. */
   long seed() {
     return random.nextLong();
   }
 
-  /** From zero to less than this. */
+  /** Returns a number from zero (inclusive) to the bound (exclusive). */
   int below(int bound) {
     return random.nextInt(bound);
   }
 
-  /** From the least to the most. */
-  int between(int least, int most) {
-    return least + random.nextInt(most - least + 1);
+  /** Returns a number in the range, including both ends. */
+  int between(int min, int max) {
+    return min + random.nextInt(max - min + 1);
   }
 
-  /** True once in so many times. */
+  /** Returns true with a probability of {@code 1 / times}. */
   boolean oneIn(int times) {
     return random.nextInt(times) == 0;
   }
 
-  /** One of these. */
+  /** Returns a random element. */
   <T> T pick(List<T> all) {
     return all.get(random.nextInt(all.size()));
   }
 
-  /** Nanoseconds, of which short ones are as likely as long ones. */
-  long duration(long least, long most) {
-    return (long) (least * StrictMath.pow((double) most / least, random.nextDouble()));
+  /** Returns a log-uniformly distributed duration. All values are in nanoseconds. */
+  long duration(long min, long max) {
+    return (long) (min * StrictMath.pow((double) max / min, random.nextDouble()));
   }
 
-  /** Between so many milliseconds, in nanoseconds. */
-  long time(long leastMillis, long mostMillis) {
-    return duration(leastMillis * 1_000_000, mostMillis * 1_000_000);
+  /** Like {@link #duration}, with the bounds in milliseconds and the result in nanoseconds. */
+  long time(long minMillis, long maxMillis) {
+    return duration(minMillis * 1_000_000, maxMillis * 1_000_000);
   }
 
-  /** A rate of a clock, so that two of them differ by less than one percent. */
+  /** Returns a clock rate. Any two rates differ by less than one percent. */
   double rate() {
     return 1 + (random.nextDouble() - 0.5) * 0.0095;
   }
 
-  /** One of the keys, or some. */
+  /** Returns one of the keys or, less often, a random subset. */
   LockKeys some(Collection<String> keys) {
     List<String> all = new ArrayList<>(new TreeSet<>(keys));
     if (all.size() == 1 || !oneIn(3)) {
@@ -82,24 +81,24 @@ final class Chance {
     return LockKeys.of(some);
   }
 
-  /** Each of them or not, but one at least. */
+  /** Includes each element with the given probability, and always at least one. */
   <E> List<E> subset(List<E> all, int percent) {
-    List<E> subset = all.stream().filter(one -> random.nextInt(100) < percent).toList();
+    List<E> subset = all.stream().filter(element -> random.nextInt(100) < percent).toList();
     return subset.isEmpty() ? List.of(pick(all)) : subset;
   }
 
-  /** Some of the durations, one at least. */
+  /** Returns a non-empty subset of the durations. */
   List<Duration> some(Duration... all) {
     List<Duration> some = new ArrayList<>();
-    for (Duration one : all) {
+    for (Duration element : all) {
       if (oneIn(3)) {
-        some.add(one);
+        some.add(element);
       }
     }
     return some.isEmpty() ? List.of(all[random.nextInt(all.length)]) : List.copyOf(some);
   }
 
-  /** A token. */
+  /** Returns a random owner token. */
   String token() {
     StringBuilder token = new StringBuilder();
     for (int i = 0; i < 22; i++) {

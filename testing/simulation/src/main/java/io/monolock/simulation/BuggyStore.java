@@ -16,41 +16,41 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 
-/** A store with a fault in it. */
-final class PlantedStore extends DelegatingLockStore {
+/** A store with an {@link InjectedBug}. */
+final class BuggyStore extends DelegatingLockStore {
 
   private static final Duration SLOW = Duration.ofMillis(500);
 
-  private final Plant plant;
+  private final InjectedBug bug;
   private final Scheduler timer;
-  private final Chance chance;
+  private final SeededRandom random;
 
-  PlantedStore(LockStore store, Plant plant, Chance chance, Scheduler timer) {
+  BuggyStore(LockStore store, InjectedBug bug, SeededRandom random, Scheduler timer) {
     super(store);
     this.timer = timer;
-    this.plant = plant;
-    this.chance = chance;
+    this.bug = bug;
+    this.random = random;
   }
 
   @Override
   public LockStore in(Mode mode) {
-    boolean isCounted = mode.permits() > 1 && mode.permits() < Mode.UNLIMITED;
-    int more = plant == Plant.ONE_TOO_MANY && isCounted ? 1 : 0;
-    return new PlantedStore(
-        store.in(new Mode(mode.permits() + more, mode.fair())), plant, chance, timer);
+    boolean isSemaphore = mode.permits() > 1 && mode.permits() < Mode.UNLIMITED;
+    int extra = bug == InjectedBug.ONE_TOO_MANY && isSemaphore ? 1 : 0;
+    return new BuggyStore(
+        store.in(new Mode(mode.permits() + extra, mode.fair())), bug, random, timer);
   }
 
   @Override
   public LockStore weighted(int weight) {
-    return plant == Plant.WEIGHT_IS_IGNORED
+    return bug == InjectedBug.WEIGHT_IS_IGNORED
         ? this
-        : new PlantedStore(store.weighted(weight), plant, chance, timer);
+        : new BuggyStore(store.weighted(weight), bug, random, timer);
   }
 
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return planted(store.acquire(keys, token, metadata, ttl, fenced), keys, fenced);
+    return withBug(store.acquire(keys, token, metadata, ttl, fenced), keys, fenced);
   }
 
   @Override
@@ -58,40 +58,45 @@ final class PlantedStore extends DelegatingLockStore {
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
     return ignoresQueue()
         ? store.acquire(keys, token, metadata, ttl, fenced)
-        : planted(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, fenced);
+        : withBug(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, fenced);
   }
 
   private boolean ignoresQueue() {
-    return plant == Plant.DOOR_LEFT_OPEN || plant == Plant.NEAREST_WINS;
+    return bug == InjectedBug.DOOR_LEFT_OPEN || bug == InjectedBug.NEAREST_WINS;
   }
 
   @Override
   public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return switch (plant) {
+    return switch (bug) {
       case WAKE_UPS_ARE_LOST -> Flux.never();
       case WAKE_UPS_NEVER_STOP ->
-          store.wakeUps(keys).mergeWith(Flux.interval(Plant.SHORT, timer).map(tick -> keys));
+          store.wakeUps(keys).mergeWith(Flux.interval(InjectedBug.SHORT, timer).map(tick -> keys));
       default -> store.wakeUps(keys);
     };
   }
 
   @Override
   public Mono<Void> leave(LockKeys keys, String token) {
-    return plant == Plant.FORGOTTEN_PLACE ? Mono.empty() : store.leave(keys, token);
+    return bug == InjectedBug.FORGOTTEN_PLACE ? Mono.empty() : store.leave(keys, token);
   }
 
-  private Mono<Grant> planted(Mono<Grant> grant, LockKeys keys, boolean fenced) {
-    return switch (plant) {
-      case BUSY_IS_GRANTED -> grant.map(one -> one instanceof Grant.Busy && !fenced ? FRESH : one);
+  private Mono<Grant> withBug(Mono<Grant> grant, LockKeys keys, boolean fenced) {
+    return switch (bug) {
+      case BUSY_IS_GRANTED ->
+          grant.map(result -> result instanceof Grant.Busy && !fenced ? FRESH : result);
       case SHARERS_LET_IN ->
           grant.map(
-              one -> one instanceof Grant.Busy busy && busy.shared() && !fenced ? FRESH : one);
-      case SHARERS_ARE_NUMBERED -> grant.map(one -> chance.oneIn(5) ? numbered(one, 1) : one);
+              result ->
+                  result instanceof Grant.Busy busy && busy.shared() && !fenced ? FRESH : result);
+      case SHARERS_ARE_NUMBERED ->
+          grant.map(result -> random.oneIn(5) ? shiftFencingToken(result, 1) : result);
       case HOLDER_IS_ROBBED ->
-          chance.oneIn(20) ? store.forceRelease(keys.asList().get(0)).then(grant) : grant;
+          random.oneIn(20) ? store.forceRelease(keys.asList().get(0)).then(grant) : grant;
       // Refusing is harmless by itself, and leaves many locks with a bare majority.
-      case MEMBERS_ALWAYS_VOTE -> chance.oneIn(3) ? Mono.just(BUSY) : grant.map(PlantedStore::old);
-      case NUMBERS_FALL -> grant.map(one -> chance.oneIn(5) ? numbered(one, -10_000_000) : one);
+      case MEMBERS_ALWAYS_VOTE ->
+          random.oneIn(3) ? Mono.just(BUSY) : grant.map(BuggyStore::withOldIncarnation);
+      case NUMBERS_FALL ->
+          grant.map(result -> random.oneIn(5) ? shiftFencingToken(result, -10_000_000) : result);
       case ATTEMPTS_ARE_MULTIPLIED -> Flux.range(0, 5).concatMap(i -> grant).last();
       case ATTEMPTS_ARE_SLOW, RECOVERY_IS_SLOW -> grant.delaySubscription(SLOW, timer);
       case SLOT_STAYS_BUSY -> keys.asSet().contains("key1") ? Mono.just(BUSY) : grant;
@@ -99,10 +104,10 @@ final class PlantedStore extends DelegatingLockStore {
     };
   }
 
-  private static final Grant BUSY = new Grant.Busy(Optional.of(Plant.SHORT));
+  private static final Grant BUSY = new Grant.Busy(Optional.of(InjectedBug.SHORT));
   private static final Grant FRESH = new Grant.Granted(true, OptionalLong.empty());
 
-  private static Grant old(Grant grant) {
+  private static Grant withOldIncarnation(Grant grant) {
     return grant instanceof Grant.Granted granted
         ? new Grant.Granted(
             granted.fresh(),
@@ -113,11 +118,11 @@ final class PlantedStore extends DelegatingLockStore {
         : grant;
   }
 
-  private static Grant numbered(Grant grant, long more) {
+  private static Grant shiftFencingToken(Grant grant, long extra) {
     return grant instanceof Grant.Granted granted && granted.fencingToken().isPresent()
         ? new Grant.Granted(
             granted.fresh(),
-            OptionalLong.of(granted.fencingToken().getAsLong() + more),
+            OptionalLong.of(granted.fencingToken().getAsLong() + extra),
             granted.incarnation())
         : grant;
   }
@@ -125,20 +130,20 @@ final class PlantedStore extends DelegatingLockStore {
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     Mono<Boolean> extended = store.extend(keys, token, ttl);
-    return plant == Plant.EXTENDED_IS_FREED
-        ? extended.flatMap(ours -> store.release(keys, token, Duration.ZERO).thenReturn(ours))
+    return bug == InjectedBug.EXTENDED_IS_FREED
+        ? extended.flatMap(owned -> store.release(keys, token, Duration.ZERO).thenReturn(owned))
         : extended;
   }
 
   @Override
   public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
     Mono<Boolean> released = store.release(keys, token, keepFor);
-    return switch (plant) {
+    return switch (bug) {
       case EXTENDED_AFTER_RELEASE ->
-          released.flatMap(ours -> store.extend(keys, token, Plant.SHORT).thenReturn(ours));
+          released.flatMap(owned -> store.extend(keys, token, InjectedBug.SHORT).thenReturn(owned));
       case KEPT_IS_FREED -> store.release(keys, token, Duration.ZERO);
       case RELEASED_IS_DENIED -> released.thenReturn(false);
-      case RELEASES_ARE_SWALLOWED -> chance.oneIn(5) ? Mono.just(true) : released;
+      case RELEASES_ARE_SWALLOWED -> random.oneIn(5) ? Mono.just(true) : released;
       default -> released;
     };
   }
@@ -165,8 +170,8 @@ final class PlantedStore extends DelegatingLockStore {
 
   @Override
   public Duration overdue(Duration timeout) {
-    if (plant == Plant.OVERDUE_THROWS) {
-      throw new IllegalStateException("planted");
+    if (bug == InjectedBug.OVERDUE_THROWS) {
+      throw new IllegalStateException("injected");
     }
     return store.overdue(timeout);
   }

@@ -8,8 +8,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/** An invariant of progress under a {@link Load}, on one server with notifications. */
-abstract class ProgressRule extends Rule {
+/** A progress invariant under a {@link Load}, on one server with notifications. */
+abstract class ProgressInvariant extends Invariant {
   /** After a fault, a queue entry can last for 3 s and a retry can take another second. */
   private static final long RECOVERY = 4_000_000_000L;
 
@@ -18,13 +18,13 @@ abstract class ProgressRule extends Rule {
   private final List<Call> waiting = new ArrayList<>();
   private final Set<Instance> instances = new LinkedHashSet<>();
 
-  ProgressRule(Checker checker, Load load) {
+  ProgressInvariant(Checker checker, Load load) {
     super(checker);
     this.load = load;
   }
 
   @Override
-  final void asked(Call call) {
+  final void subscribed(Call call) {
     if (call.isWaiting()) {
       waiting.add(call);
       instances.add(call.instance);
@@ -32,7 +32,7 @@ abstract class ProgressRule extends Rule {
     }
   }
 
-  /** A caller that is prepared to wait subscribes. */
+  /** Called when a caller that is willing to wait subscribes. */
   void onWaiter(Call call) {}
 
   @Override
@@ -42,7 +42,7 @@ abstract class ProgressRule extends Rule {
     }
   }
 
-  /** Returns the callers that wait, in the order of their arrival. */
+  /** Returns the waiting callers, oldest first. */
   final List<Call> waiting() {
     waiting.removeIf(call -> !call.isWaiting());
     return waiting;
@@ -50,7 +50,7 @@ abstract class ProgressRule extends Rule {
 
   final boolean hasRecoveredBy(long time) {
     return instances.stream()
-        .allMatch(one -> checker.isUntroubled(one, Math.max(0, time - RECOVERY)));
+        .allMatch(instance -> checker.isFullyHealthy(instance, Math.max(0, time - RECOVERY)));
   }
 
   static boolean needsPermit(Call call) {

@@ -9,50 +9,50 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Counts the states that a batch has to have reached, or it has proven nothing. */
-public final class Sometimes {
+/** Counts the rare states that a batch must reach for its result to be meaningful. */
+public final class Coverage {
 
-  /** A state that is rare enough to be missed. */
+  /** A state that is rare enough for a batch to miss it. */
   public enum State {
-    HAND_OVER,
-    HAND_OVER_IN_VAIN,
+    HANDOFF,
+    HANDOFF_FAILED,
     BUSY,
     GRANTED_AGAIN,
     FENCED,
-    KEPT_FOR_A_WHILE,
+    KEPT_AFTER_RELEASE,
     REFRESHED,
     REFRESH_FAILED,
     HAD_TO_WAIT,
     LOST_BY_EXPIRY,
-    LOST_BY_THEFT,
+    LOST_TAKEN,
     LOST_UNREACHABLE,
     LOST_REFUSED,
     LOST_BY_MAX_HOLD,
-    GRANTED_IN_VAIN,
+    GRANT_ABANDONED,
     STORE_FAILED,
     ATTACHED,
-    FORCED,
+    FORCE_RELEASED,
     CLOSED_WITH_WAITERS,
-    FORGOTTEN,
+    DATA_LOST,
     PAUSED,
     CRASHED,
     SCHEDULER_FULL,
     SUSPENDED,
     THREAD_BLOCKED,
-    NEVER_HEALED,
+    PERMANENT_FAULT,
     SENT_AGAIN,
     NOT_REPLICATED,
     EXECUTED_LATE,
     QUORUM,
 
-    /** Two hold a key at one time. */
+    /** Two handles hold a key at the same time. */
     SHARED,
 
-    /** One that wants a key for itself has to wait for those that share it. */
-    BUSY_WITH_SHARERS,
+    /** An exclusive caller has to wait for readers or permit holders. */
+    BUSY_WITH_SHARED_HOLDERS,
 
     NO_PERMIT_LEFT,
-    PERMIT_HANDED_OVER,
+    PERMIT_HANDOFF,
     LOCAL_HANDOFF,
     QUEUE_OVERFLOWED,
     PARKED_ATTEMPT_GRANTED,
@@ -61,30 +61,30 @@ public final class Sometimes {
     /** By a crash, a failover, a network fault or closing the store. */
     CUT_WHILE_PARKED,
 
-    /** A token has asked for what it has in another way. */
+    /** A token has requested a key that it holds in another mode. */
     OTHER_MODE
   }
 
   private final Map<State, Long> counts = new EnumMap<>(State.class);
 
-  /** It was reached. */
+  /** Counts one occurrence of a state. */
   public void reached(State state) {
     counts.merge(state, 1L, Long::sum);
   }
 
-  void executed(Command command, @Nullable Object answer) {
+  void executed(Command command, @Nullable Object result) {
     if (command.kind() == Command.Kind.TRANSFER) {
-      boolean isGranted = answer instanceof Grant.Granted;
-      reached(isGranted ? State.HAND_OVER : State.HAND_OVER_IN_VAIN);
+      boolean isGranted = result instanceof Grant.Granted;
+      reached(isGranted ? State.HANDOFF : State.HANDOFF_FAILED);
       if (isGranted && command.permits() > 1) {
-        reached(State.PERMIT_HANDED_OVER);
+        reached(State.PERMIT_HANDOFF);
       }
-    } else if (answer instanceof Grant.Busy busy) {
+    } else if (result instanceof Grant.Busy busy) {
       reached(State.BUSY);
       if (busy.shared()) {
-        reached(command.permits() > 1 ? State.NO_PERMIT_LEFT : State.BUSY_WITH_SHARERS);
+        reached(command.permits() > 1 ? State.NO_PERMIT_LEFT : State.BUSY_WITH_SHARED_HOLDERS);
       }
-    } else if (answer instanceof Grant.Granted granted) {
+    } else if (result instanceof Grant.Granted granted) {
       if (!granted.fresh()) {
         reached(State.GRANTED_AGAIN);
       }
@@ -92,16 +92,16 @@ public final class Sometimes {
         reached(State.FENCED);
       }
     } else if (command.kind() == Command.Kind.RELEASE && !command.time().isZero()) {
-      reached(State.KEPT_FOR_A_WHILE);
+      reached(State.KEPT_AFTER_RELEASE);
     }
   }
 
-  /** Counts what others have counted, too. */
-  public void add(Sometimes other) {
+  /** Adds the counts of another run. */
+  public void add(Coverage other) {
     other.counts.forEach((state, count) -> counts.merge(state, count, Long::sum));
   }
 
-  /** What was never reached. */
+  /** Returns the states that were never reached. */
   public List<State> missed() {
     return Stream.of(State.values()).filter(state -> !counts.containsKey(state)).toList();
   }
