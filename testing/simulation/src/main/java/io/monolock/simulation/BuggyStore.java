@@ -35,7 +35,7 @@ final class BuggyStore extends DelegatingLockStore {
   @Override
   public LockStore in(Mode mode) {
     boolean isSemaphore = mode.permits() > 1 && mode.permits() < Mode.UNLIMITED;
-    int extra = bug == InjectedBug.ONE_TOO_MANY && isSemaphore ? 1 : 0;
+    int extra = bug == InjectedBug.EXTRA_PERMIT && isSemaphore ? 1 : 0;
     return new BuggyStore(
         store.in(new Mode(mode.permits() + extra, mode.fair())), bug, random, timer);
   }
@@ -62,7 +62,7 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   private boolean ignoresQueue() {
-    return bug == InjectedBug.DOOR_LEFT_OPEN || bug == InjectedBug.NEAREST_WINS;
+    return bug == InjectedBug.QUEUE_IS_IGNORED || bug == InjectedBug.NEAREST_WINS;
   }
 
   @Override
@@ -77,25 +77,25 @@ final class BuggyStore extends DelegatingLockStore {
 
   @Override
   public Mono<Void> leave(LockKeys keys, String token) {
-    return bug == InjectedBug.FORGOTTEN_PLACE ? Mono.empty() : store.leave(keys, token);
+    return bug == InjectedBug.QUEUE_ENTRY_LEAKS ? Mono.empty() : store.leave(keys, token);
   }
 
   private Mono<Grant> withBug(Mono<Grant> grant, LockKeys keys, boolean fenced) {
     return switch (bug) {
       case BUSY_IS_GRANTED ->
           grant.map(result -> result instanceof Grant.Busy && !fenced ? FRESH : result);
-      case SHARERS_LET_IN ->
+      case WRITER_JOINS_READERS ->
           grant.map(
               result ->
                   result instanceof Grant.Busy busy && busy.shared() && !fenced ? FRESH : result);
-      case SHARERS_ARE_NUMBERED ->
+      case READER_TOKENS_DIFFER ->
           grant.map(result -> random.oneIn(5) ? shiftFencingToken(result, 1) : result);
-      case HOLDER_IS_ROBBED ->
+      case HOLDER_IS_FORCE_RELEASED ->
           random.oneIn(20) ? store.forceRelease(keys.asList().get(0)).then(grant) : grant;
       // Refusing is harmless by itself, and leaves many locks with a bare majority.
       case MEMBERS_ALWAYS_VOTE ->
           random.oneIn(3) ? Mono.just(BUSY) : grant.map(BuggyStore::withOldIncarnation);
-      case NUMBERS_FALL ->
+      case FENCING_TOKEN_DECREASES ->
           grant.map(result -> random.oneIn(5) ? shiftFencingToken(result, -10_000_000) : result);
       case ATTEMPTS_ARE_MULTIPLIED -> Flux.range(0, 5).concatMap(i -> grant).last();
       case ATTEMPTS_ARE_SLOW, RECOVERY_IS_SLOW -> grant.delaySubscription(SLOW, timer);
@@ -141,8 +141,8 @@ final class BuggyStore extends DelegatingLockStore {
     return switch (bug) {
       case EXTENDED_AFTER_RELEASE ->
           released.flatMap(owned -> store.extend(keys, token, InjectedBug.SHORT).thenReturn(owned));
-      case KEPT_IS_FREED -> store.release(keys, token, Duration.ZERO);
-      case RELEASED_IS_DENIED -> released.thenReturn(false);
+      case HOLD_AT_LEAST_IS_IGNORED -> store.release(keys, token, Duration.ZERO);
+      case RELEASE_REPORTS_FALSE -> released.thenReturn(false);
       case RELEASES_ARE_SWALLOWED -> random.oneIn(5) ? Mono.just(true) : released;
       default -> released;
     };

@@ -41,7 +41,7 @@ enum Fault {
   SLOW((run, random) -> link(run, random).slowDown(random.between(3, 30), random.time(1, 2_000))),
 
   /** Permanently mutes a link in one or both directions, or all links to a quorum member. */
-  MUTE_FOR_EVER(
+  MUTE_PERMANENTLY(
       (run, random) -> {
         run.coverage().reached(State.PERMANENT_FAULT);
         int direction = random.below(3);
@@ -55,14 +55,14 @@ enum Fault {
       }),
 
   /** Stops a server permanently. */
-  DOWN_FOR_EVER(
+  DOWN_PERMANENTLY(
       (run, random) -> {
         run.coverage().reached(State.PERMANENT_FAULT);
         server(run, random).goDown(World.NEVER);
       }),
 
   /** Pauses a process permanently. */
-  PAUSED_FOR_EVER(
+  PAUSED_PERMANENTLY(
       (run, random) -> {
         run.coverage().reached(State.PERMANENT_FAULT);
         run.anyInstance(random).process().pause(World.NEVER - run.world().now());
@@ -90,7 +90,7 @@ enum Fault {
       }),
 
   /** Fails over to a replica that lacks the latest writes. */
-  FAIL_OVER(
+  FAILOVER(
       (run, random) -> {
         run.coverage().reached(State.DATA_LOST);
         server(run, random).failOver(random.time(1, 200), random.time(1, 300));
@@ -106,7 +106,7 @@ enum Fault {
       }),
 
   /** Makes a server reject commands for a while. */
-  TROUBLE(
+  ERROR_STATE(
       (run, random) ->
           server(run, random).enterErrorState(errorState(run, random), random.time(1, 2_000))),
 
@@ -216,7 +216,7 @@ enum Fault {
     switch (random.below(6)) {
       case 0 -> link.cut();
       case 1 -> mute(run, link, random);
-      case 2 -> FAIL_OVER.apply(run, random);
+      case 2 -> FAILOVER.apply(run, random);
       case 3 -> run.crash(instance);
       case 4 -> instance.process().pause(random.time(1, 3_000));
       default -> {

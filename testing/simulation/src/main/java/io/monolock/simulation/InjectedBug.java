@@ -20,55 +20,55 @@ enum InjectedBug {
   BUSY_IS_GRANTED("MutualExclusion: two valid handles"),
 
   /** A caller is granted keys that readers or permit holders still hold. */
-  SHARERS_LET_IN("MutualExclusion: an exclusive handle overlaps a shared one"),
+  WRITER_JOINS_READERS("MutualExclusion: an exclusive handle overlaps a shared one"),
 
   /** The store admits one more permit than requested. */
-  ONE_TOO_MANY("PermitLimit: more holders than permits"),
+  EXTRA_PERMIT("PermitLimit: more holders than permits"),
   WEIGHT_IS_IGNORED("PermitLimit: more holders than permits"),
   MEMBERS_ALWAYS_VOTE("MutualExclusion: two valid handles in an old quorum"),
 
   /** Some attempts force-release the current holder first. */
-  HOLDER_IS_ROBBED("MutualExclusion: two valid handles"),
+  HOLDER_IS_FORCE_RELEASED("MutualExclusion: two valid handles"),
   EXTENDED_IS_FREED("ValidLockIsStored: a valid lock was released"),
 
   /** Some fencing tokens decrease. */
-  NUMBERS_FALL("Fencing: token does not increase"),
+  FENCING_TOKEN_DECREASES("Fencing: token does not increase"),
 
   /** Concurrent readers get different fencing tokens. */
-  SHARERS_ARE_NUMBERED("Fencing: concurrent readers have different tokens"),
+  READER_TOKENS_DIFFER("Fencing: concurrent readers have different tokens"),
   EXTENDED_AFTER_RELEASE("NoExtensionAfterEnd: an ended handle is extended"),
   WRITES_ARE_LOST("AllOrNothing: granted without all keys"),
 
   /** A release ignores {@code holdAtLeast}. */
-  KEPT_IS_FREED("HoldAtLeast: freed too early by RELEASE"),
+  HOLD_AT_LEAST_IS_IGNORED("HoldAtLeast: freed too early by RELEASE"),
 
   /** A successful release reports false. */
-  RELEASED_IS_DENIED("ReleaseResult: false although it freed the keys"),
+  RELEASE_REPORTS_FALSE("ReleaseResult: false although it freed the keys"),
   ATTEMPTS_ARE_MULTIPLIED("BoundedCommands: too many attempts"),
   RELEASES_ARE_SWALLOWED("NoLeaks: a key"),
 
   /** The subscriber of {@code keepAlive} is not notified of a loss. */
-  LOSS_IS_KEPT_SECRET("TimelyNotification: a loss is not signalled"),
+  LOSS_IS_NOT_SIGNALLED("TimelyNotification: a loss is not signalled"),
 
   /** Waiters ignore the queue, so a waiting writer does not block new readers. */
-  DOOR_LEFT_OPEN("CrossProcessFifoOrder: a caller is served after a later one"),
+  QUEUE_IS_IGNORED("CrossProcessFifoOrder: a caller is served after a later one"),
 
   /** A waiter that gives up keeps its queue entry. */
-  FORGOTTEN_PLACE("NoLeaks: a queue entry"),
+  QUEUE_ENTRY_LEAKS("NoLeaks: a queue entry"),
 
   RESULT_IS_DROPPED("BodyResult: another result"),
 
   /** A subscriber receives no terminal signal. */
-  END_IS_KEPT_SECRET("SingleTermination: no terminal signal"),
+  NO_TERMINAL_SIGNAL("SingleTermination: no terminal signal"),
 
   /** A signal is delivered on the timer thread. */
   TIMER_SIGNALS("CallbackThreads: application code on TIMER"),
 
   /** A query fails with a timeout although the store replied. */
-  ANSWER_IS_IGNORED("NoSpuriousTimeout: timeout"),
+  REPLY_IS_IGNORED("NoSpuriousTimeout: timeout"),
 
   /** Some waiters subscribe late. */
-  WAITERS_COME_LATE("LocalFifoOrder: a waiter overtakes"),
+  WAITERS_SUBSCRIBE_LATE("LocalFifoOrder: a waiter overtakes"),
 
   /** Some waiters sleep instead of making an attempt. */
   WAITERS_SLEEP("NoIdleWaiter: "),
@@ -113,14 +113,14 @@ enum InjectedBug {
   <T> Flux<T> signals(Kind kind, Flux<T> source, SeededRandom random, SimulatedProcess process) {
     boolean isQuery = kind == Kind.INSPECT || kind == Kind.TTL;
     return switch (this) {
-      case LOSS_IS_KEPT_SECRET ->
+      case LOSS_IS_NOT_SIGNALLED ->
           kind == Kind.KEEP_ALIVE ? source.onErrorResume(e -> Mono.never()) : source;
       case RESULT_IS_DROPPED ->
           kind == Kind.SCOPE ? source.filter(value -> !random.oneIn(4)) : source;
-      case END_IS_KEPT_SECRET -> isQuery ? source.concatWith(Mono.never()) : source;
+      case NO_TERMINAL_SIGNAL -> isQuery ? source.concatWith(Mono.never()) : source;
       case TIMER_SIGNALS -> isQuery ? source.publishOn(process.timer()) : source;
-      case ANSWER_IS_IGNORED -> isQuery ? source.concatWith(Mono.error(timeout())) : source;
-      case WAITERS_COME_LATE ->
+      case REPLY_IS_IGNORED -> isQuery ? source.concatWith(Mono.error(timeout())) : source;
+      case WAITERS_SUBSCRIBE_LATE ->
           kind == Kind.ACQUIRE && random.oneIn(3)
               ? source.delaySubscription(SHORT, process.publishOn())
               : source;

@@ -63,7 +63,7 @@ final class LoadPlanner {
   private final Duration firstPause;
 
   private final List<Plan.Work> work = new ArrayList<>();
-  private final List<Plan.Trouble> faults = new ArrayList<>();
+  private final List<Plan.ScheduledFault> faults = new ArrayList<>();
   private List<Long> latencies;
   private int keys = 1;
   private boolean nests;
@@ -157,7 +157,7 @@ final class LoadPlanner {
 
   /** Queue entries may outlive the outage by 3 s. */
   LoadPlanner outage() {
-    faults.add(new Plan.Trouble(Fault.RESTART_KEPT, SECOND / 2, random.seed()));
+    faults.add(new Plan.ScheduledFault(Fault.RESTART_KEPT, SECOND / 2, random.seed()));
     clearsBy = 6 * SECOND + 4 * hold;
     return this;
   }

@@ -12,16 +12,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param load null for random calls and faults, otherwise the parameters of the {@link Workload}
  */
-record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> faults, @Nullable Load load) {
+record Plan(
+    long seed, Swarm swarm, List<Work> work, List<ScheduledFault> faults, @Nullable Load load) {
 
   /** The time during which callers start operations, in nanoseconds. */
   static final long DURATION = 10_000_000_000L;
 
   /** The steps of one caller, and the index of its process. */
-  record Work(int place, long startsAt, List<Caller.Step> steps) {}
+  record Work(int process, long startsAt, List<Caller.Step> steps) {}
 
   /** A scheduled fault, with the seed of its random choices. */
-  record Trouble(Fault fault, long time, long seed) {}
+  record ScheduledFault(Fault fault, long time, long seed) {}
 
   static Plan of(long seed) {
     return of(seed, Catalog.of(seed));
@@ -43,11 +44,11 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> faults, @Null
     for (int i = 0; i < callers; i++) {
       work.add(work(swarm, random));
     }
-    List<Trouble> faults = new ArrayList<>();
+    List<ScheduledFault> faults = new ArrayList<>();
     int count = random.oneIn(8) ? 0 : random.between(2, 14);
     for (int i = 0; i < count; i++) {
       faults.add(
-          new Trouble(
+          new ScheduledFault(
               random.pick(swarm.faults()), random.duration(1, DURATION * 8 / 10), random.seed()));
     }
     return new Plan(seed, swarm, List.copyOf(work), List.copyOf(faults), null);
@@ -77,7 +78,7 @@ record Plan(long seed, Swarm swarm, List<Work> work, List<Trouble> faults, @Null
     throw new IllegalStateException("weights do not add up");
   }
 
-  Plan with(List<Work> newWork, List<Trouble> newFaults) {
+  Plan with(List<Work> newWork, List<ScheduledFault> newFaults) {
     return new Plan(seed, swarm, List.copyOf(newWork), List.copyOf(newFaults), load);
   }
 

@@ -63,7 +63,7 @@ final class Shrinker {
             List<Plan.Work> work = new ArrayList<>(plan.work());
             Plan.Work caller = work.get(index);
             List<Caller.Step> fewer = without(caller.steps(), from, to);
-            work.set(index, new Plan.Work(caller.place(), caller.startsAt(), fewer));
+            work.set(index, new Plan.Work(caller.process(), caller.startsAt(), fewer));
             return plan.with(work, plan.faults());
           });
     }

@@ -225,11 +225,11 @@ final class SimulationRun {
   private void run() {
     tick();
     for (Plan.Work work : plan.work()) {
-      Caller caller = new Caller(this, work.place(), work.steps());
+      Caller caller = new Caller(this, work.process(), work.steps());
       callers.add(caller);
       var unused = world.after(beginsAt + work.startsAt(), caller::scheduleNextStep);
     }
-    for (Plan.Trouble scheduled : plan.faults()) {
+    for (Plan.ScheduledFault scheduled : plan.faults()) {
       var unused = world.after(beginsAt + scheduled.time(), () -> apply(scheduled));
     }
     Load load = plan.load();
@@ -269,7 +269,7 @@ final class SimulationRun {
     }
   }
 
-  private void apply(Plan.Trouble scheduled) {
+  private void apply(Plan.ScheduledFault scheduled) {
     faultCount++;
     scheduled.fault().apply(this, new SeededRandom(scheduled.seed()));
   }

@@ -57,14 +57,14 @@ class InjectedBugTest {
           swarm.weights() == Weights.MIXED
               && swarm.modes().stream()
                   .allMatch(mode -> mode.permits() > 1 && mode.permits() < Mode.UNLIMITED);
-      case FORGOTTEN_PLACE, DOOR_LEFT_OPEN ->
+      case QUEUE_ENTRY_LEAKS, QUEUE_IS_IGNORED ->
           swarm.servers() == 1 && swarm.modes().stream().anyMatch(Mode::fair);
-      case SHARERS_ARE_NUMBERED ->
+      case READER_TOKENS_DIFFER ->
           swarm.servers() == 1
               && !swarm.operations().contains(Operation.FORCE_RELEASE)
               && swarm.features().contains(Feature.FENCED)
               && swarm.modes().equals(List.of(new Mode(Mode.UNLIMITED, false)));
-      case HOLDER_IS_ROBBED, RELEASES_ARE_SWALLOWED ->
+      case HOLDER_IS_FORCE_RELEASED, RELEASES_ARE_SWALLOWED ->
           swarm.servers() == 1
               && swarm.ttls().equals(List.of(Duration.ofSeconds(30)))
               && !swarm.operations().contains(Operation.FORCE_RELEASE)
@@ -80,7 +80,7 @@ class InjectedBugTest {
         IntStream.rangeClosed(1, 8)
             .mapToObj(
                 i ->
-                    new Plan.Trouble(
+                    new Plan.ScheduledFault(
                         Fault.RESTART_EMPTY, Duration.ofSeconds(i).toNanos(), plan.seed() + i))
             .toList());
   }
