@@ -16,6 +16,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Scope;
 import org.springframework.core.env.Environment;
 
@@ -40,6 +41,7 @@ import org.springframework.core.env.Environment;
       "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration"
     })
 @EnableConfigurationProperties(MonolockProperties.class)
+@ImportRuntimeHints(SharedStore.Hints.class)
 @Import({
   MemoryStoreConfiguration.class,
   ApplicationStoreConfiguration.class,

@@ -3,11 +3,15 @@ package io.monolock.spring;
 
 import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.LockStore;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aot.hint.MemberCategory;
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import reactor.core.publisher.Mono;
 
 /**
- * A store that several lockers use: none of them closes it, as the others may still have locks in
- * it. {@link LockerShutdown} does, after all lockers.
+ * A store that several lockers share. No locker closes it, because the others may still hold locks.
+ * {@link LockerShutdown} closes it after all lockers.
  */
 final class SharedStore extends ForwardingLockStore {
 
@@ -23,5 +27,13 @@ final class SharedStore extends ForwardingLockStore {
   @Override
   public Mono<Void> close() {
     return Mono.empty();
+  }
+
+  /** The superclass batches refreshes only if reflection shows that {@code extend} is inherited. */
+  static final class Hints implements RuntimeHintsRegistrar {
+    @Override
+    public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
+      hints.reflection().registerType(SharedStore.class, MemberCategory.INVOKE_PUBLIC_METHODS);
+    }
   }
 }
