@@ -339,6 +339,8 @@
           <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
+            <!-- tests run on the class path; testing/consumers/reactor covers the module path -->
+            <useModulePath>false</useModulePath>
           </configuration>
         </plugin>
         <plugin>
@@ -349,6 +351,7 @@
             <argLine>${surefire.argLine}</argLine>
             <forkCount>${test.forks}</forkCount>
             <runOrder>alphabetical</runOrder>
+            <useModulePath>false</useModulePath>
             <includes>
               <include>**/*Test.*</include>
               <include>**/Snippets.*</include>
