@@ -62,10 +62,10 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <!-- what users get -->
-    <reactor-bom.version>2025.0.7</reactor-bom.version>
-    <lettuce.version>7.7.0.RELEASE</lettuce.version>
+    <reactor-bom.version>2026.0.0</reactor-bom.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <luajava.version>4.0.2</luajava.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.21.Final</netty.version>
     <jspecify.version>1.0.1</jspecify.version>
     <kotlin.version>2.4.21</kotlin.version>
     <!-- the oldest language version that the compiler can target; Kotlin 1.9 compilers can read its metadata -->
@@ -73,7 +73,7 @@
     <!-- the versions of Spring Boot 3.5: the Kotlin modules are compiled, tested and published against them -->
     <kotlin.oldest>1.9.25</kotlin.oldest>
     <kotlinx-coroutines.oldest>1.8.1</kotlinx-coroutines.oldest>
-    <spring-boot.version>4.0.7</spring-boot.version>
+    <spring-boot.version>4.2.0</spring-boot.version>
     <slf4j.version>2.0.20</slf4j.version>
 
     <!-- what the build and its tests use -->

@@ -9,7 +9,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <monolock.version>0.1.0-SNAPSHOT</monolock.version>
-    <lettuce.version>7.7.0.RELEASE</lettuce.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
   </properties>
 
   <dependencyManagement>
@@ -41,7 +41,7 @@
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
-      <version>1.17.2</version>
+      <version>1.18.0</version>
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
@@ -51,7 +51,7 @@
     <dependency>
       <groupId>io.projectreactor</groupId>
       <artifactId>reactor-test</artifactId>
-      <version>3.8.7</version>
+      <version>3.9.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -60,6 +60,7 @@ class PermissionTest extends LockerUnderFault {
             .toArray(String[]::new));
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI uri() {
     return RedisURI.builder()
         .withHost(server.host())

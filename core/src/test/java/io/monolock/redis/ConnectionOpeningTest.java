@@ -44,6 +44,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
 /** Opening connections: command order, timeouts, credentials and the threads involved. */
+@SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
 class ConnectionOpeningTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));

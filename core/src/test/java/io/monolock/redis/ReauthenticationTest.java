@@ -48,6 +48,7 @@ class ReauthenticationTest {
             name -> server.command("ACL", "SETUSER", name, "on", ">secret", "~lock:*", "+@all"));
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisLockStore store(String address) {
     RedisURI uri = RedisURI.create(address);
     uri.setCredentialsProvider(

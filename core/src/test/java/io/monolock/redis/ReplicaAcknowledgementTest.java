@@ -492,6 +492,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   void userWithoutWaitPermissionIsRejectedAndHoldsNothing() {
     pair.primary().command("ACL", "SETUSER", "modest", "on", ">secret", "~*", "+@all", "-wait");
     RedisURI uri = uri(pair.primary());

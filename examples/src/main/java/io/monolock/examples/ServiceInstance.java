@@ -24,6 +24,7 @@ final class ServiceInstance {
   private final Mono<TicketOffice> office;
 
   /** Creates an instance that connects on first use. */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   ServiceInstance(RedisURI redis, SalePlan plan, LockObserver observer) {
     client = RedisClient.create(redis);
     locker =

@@ -394,6 +394,7 @@ class LockObservationsTest {
   }
 
   @Test
+  @SuppressWarnings("deprecation") // Micrometer 1.15 has no replacement
   void observationMetersDoNotCollideWithObserverMeters() {
     PrometheusMeterRegistry prometheus = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     observations

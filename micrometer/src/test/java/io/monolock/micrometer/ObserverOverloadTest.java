@@ -67,6 +67,7 @@ class ObserverOverloadTest {
 
   @Test
   @Tag("thorough")
+  @SuppressWarnings("deprecation") // Micrometer 1.15 has no replacement
   void overloadedObserverDoesNotDelayCallers() {
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     ObservationRegistry observations = ObservationRegistry.create();

@@ -63,6 +63,7 @@ class Snippets {
   }
 
   @Test
+  @SuppressWarnings("deprecation") // Micrometer 1.15 has no replacement
   void observerRecordsObservationsAndKeyGroups() {
     LockStore store = RedisLockStore.create(client);
     MeterRegistry registry = new SimpleMeterRegistry();

@@ -17,6 +17,7 @@ final class LettuceConnection implements AutoCloseable {
     connection = client.connect();
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   RedisReactiveCommands<String, String> commands() {
     return connection.reactive();
   }

@@ -59,6 +59,7 @@ public final class Connector {
    *
    * @param start makes the client connect; may block
    */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   public CompletionStage<PipelinedConnection> connect(
       RedisClient client,
       RedisURI uri,
@@ -84,6 +85,7 @@ public final class Connector {
   }
 
   /** A provider that does not respond immediately is assumed to have new credentials. */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private static boolean isOutdated(@Nullable RedisCredentials login, RedisURI uri) {
     CompletableFuture<Boolean> differs =
         CompletableFuture.completedFuture(uri.getCredentialsProvider())

@@ -76,6 +76,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   private volatile long readyAt = aliveAt;
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   public PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
     this.link = link;
     this.lettuce = lettuce;

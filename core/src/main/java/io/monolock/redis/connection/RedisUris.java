@@ -51,6 +51,7 @@ public final class RedisUris {
   }
 
   /** Returns whether the URI has a password, or may get one. */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   public static boolean hasSecret(RedisURI uri) {
     RedisCredentialsProvider provider = uri.getCredentialsProvider();
     return provider instanceof StaticCredentialsProvider known

@@ -76,6 +76,7 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
   }
 
   /** Returns the URI for the name of an endpoint. */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   RedisURI uriOf(Endpoint endpoint) {
     if (hasSentinels()) {
       return RedisUris.at(endpoint.name(), uris.get(0));

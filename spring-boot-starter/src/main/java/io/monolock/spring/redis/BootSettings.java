@@ -102,6 +102,7 @@ final class BootSettings {
   }
 
   /** Translates the details to Lettuce, with TLS if either they or the caller require it. */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   RedisAccess access(boolean requireTls) {
     Getters details = details();
     // Read first, so that a concurrent refresh cannot pair new credentials with the old address.

@@ -37,6 +37,7 @@ import redis.clients.jedis.HostAndPortMapper;
 import redis.clients.jedis.JedisClientConfig;
 
 /** Translates the effective settings of a {@link JedisConnectionFactory} to Lettuce. */
+@SuppressWarnings("deprecation") // Spring Boot 3.5 has no replacement
 final class JedisSettings implements FactorySettings {
 
   private final Warnings warnings;

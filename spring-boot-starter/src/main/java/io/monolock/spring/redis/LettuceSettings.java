@@ -118,6 +118,7 @@ final class LettuceSettings implements FactorySettings {
     return withServerSettings(uri);
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI sentinels(RedisSentinelConfiguration sentinels) {
     RedisURI uri =
         withServerSettings(
@@ -132,6 +133,7 @@ final class LettuceSettings implements FactorySettings {
     return uri;
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI withServerSettings(RedisURI uri) {
     applyTransport(uri);
     uri.setDatabase(factory.getDatabase());

@@ -58,6 +58,7 @@ record LockRedisProperties(
    * @param username Sentinel ACL username. Requires a password.
    * @param password Sentinel password.
    */
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   record Sentinel(@Nullable String username, @Nullable String password) {
 
     void applyTo(RedisURI uri) {
@@ -152,6 +153,7 @@ record LockRedisProperties(
     return RedisAccess.toPrimary(List.of(uri), options.build(), null);
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI uri() {
     RedisURI uri = Uris.withStaticCredentials(RedisUrl.parse(String.valueOf(url)));
     StaticCredentialsProvider credentials =

@@ -29,6 +29,7 @@ import org.springframework.util.StringUtils;
  * @param resources shared event loops, which their owner shuts down, or null to create new ones
  * @param resolver redirects addresses if there are no shared resources, or null
  */
+@SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
 record RedisAccess(
     Deployment deployment,
     List<RedisURI> uris,

@@ -9,6 +9,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /** A credentials provider whose delegate can be replaced. It never blocks. */
+@SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
 final class RenewableCredentials implements RedisCredentialsProvider {
 
   /**

@@ -17,6 +17,7 @@ import org.springframework.data.redis.connection.RedisNode;
 import org.springframework.util.StringUtils;
 
 /** Builds Lettuce URIs from Spring Data Redis settings. */
+@SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
 final class Uris {
 
   private Uris() {}

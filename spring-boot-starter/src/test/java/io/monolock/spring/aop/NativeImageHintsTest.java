@@ -16,9 +16,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
-import org.springframework.aot.generate.ClassNameGenerator;
 import org.springframework.aot.generate.DefaultGenerationContext;
 import org.springframework.aot.generate.InMemoryGeneratedFiles;
+import org.springframework.aot.generate.NameGenerator;
+import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -81,7 +82,7 @@ class NativeImageHintsTest {
           MonolockAutoConfiguration.class);
       DefaultGenerationContext generated =
           new DefaultGenerationContext(
-              new ClassNameGenerator(ClassName.get(Orders.class)), new InMemoryGeneratedFiles());
+              new NameGenerator(ClassName.get(Orders.class)), new InMemoryGeneratedFiles());
       ClassName unused =
           new ApplicationContextAotGenerator().processAheadOfTime(context, generated);
       return generated.getRuntimeHints();
@@ -108,6 +109,15 @@ class NativeImageHintsTest {
         .matches(onMethod(Order.class, "id"))
         .matches(onMethod(Customer.class, "name"))
         .matches(onMethod(String.class, "trim"));
+  }
+
+  @Test
+  void hintsIncludePublicMethodsOfSharedStore() throws ClassNotFoundException {
+    assertThat(hints())
+        .matches(
+            reflection()
+                .onType(Class.forName("io.monolock.spring.SharedStore"))
+                .withMemberCategory(MemberCategory.INVOKE_PUBLIC_METHODS));
   }
 
   @Test

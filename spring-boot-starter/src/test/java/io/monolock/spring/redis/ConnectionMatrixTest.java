@@ -156,6 +156,7 @@ class ConnectionMatrixTest {
     locksUseApplicationConnectionSettings(given);
   }
 
+  @SuppressWarnings("deprecation") // Spring Boot 3.5 has no replacement
   private static ApplicationContextRunner application(Case given, SecuredRedis redis) {
     ApplicationContextRunner base =
         new ApplicationContextRunner()
@@ -276,6 +277,7 @@ class ConnectionMatrixTest {
     }
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private static final class Vault implements RedisCredentialsProviderFactory {
     @Override
     public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration servers) {

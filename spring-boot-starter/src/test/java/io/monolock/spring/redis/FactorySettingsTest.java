@@ -23,6 +23,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import redis.clients.jedis.DefaultRedisCredentials;
 
 /** Reads connection factories that are never started, so nothing connects. */
+@SuppressWarnings("deprecation") // Spring Boot 3.5 has no replacement
 class FactorySettingsTest {
 
   private static RedisSentinelConfiguration sentinels() {

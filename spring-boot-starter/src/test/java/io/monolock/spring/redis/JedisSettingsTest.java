@@ -38,6 +38,7 @@ class JedisSettingsTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
+  @SuppressWarnings("deprecation") // Spring Boot 3.5 has no replacement
   private static ApplicationContextRunner jedis(JedisClientConfigBuilderCustomizer customizer) {
     return new ApplicationContextRunner()
         .withConfiguration(

@@ -362,6 +362,7 @@ class RedisStoreConfigurationTest {
         .run(context -> assertCredentials(access(context).uris().get(0), null, "secret"));
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private static void assertCredentials(RedisURI uri, String username, String password) {
     var credentials = uri.getCredentialsProvider().resolveCredentials().block(TIMEOUT);
     assertThat(credentials.getUsername()).isEqualTo(username);

@@ -31,6 +31,7 @@ class RedisUrlTest {
           redis://cache:/%33                          | cache    | 6379 | 3 |
           redis://my%5Fredis:007000                   | my_redis | 7000 | 0 |
           """)
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   void readsAddressDatabaseAndPassword(
       String url, String host, int port, int database, String password) {
     RedisURI uri = RedisUrl.parse(url);

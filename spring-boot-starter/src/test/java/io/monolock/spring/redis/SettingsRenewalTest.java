@@ -609,6 +609,7 @@ class SettingsRenewalTest {
     }
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private final class Vault implements RedisCredentialsProviderFactory {
     @Override
     public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration servers) {

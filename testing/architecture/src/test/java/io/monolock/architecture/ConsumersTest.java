@@ -84,7 +84,7 @@ class ConsumersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"7.7.0", "7.3.2", "7.0.0", "6.6.0"})
+  @ValueSource(strings = {"7.9.0", "7.3.2", "7.0.0", "6.6.0"})
   void reactorServicePassesItsTestsWithLettuce(String version) throws Exception {
     Path project = TARGET.resolve("reactor");
     if (Files.notExists(project)) {

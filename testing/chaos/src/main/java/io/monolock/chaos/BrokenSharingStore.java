@@ -41,6 +41,7 @@ final class BrokenSharingStore implements InvocationHandler {
     this.view = view;
   }
 
+  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   static LockStore of(ClientStore client, InjectedBug bug) {
     Mono<RedisReactiveCommands<String, String>> commands =
         Mono.fromCallable(() -> ((RedisClient) client.client()).connect().reactive())
