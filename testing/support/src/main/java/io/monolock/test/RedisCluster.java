@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
 /**
@@ -51,6 +52,9 @@ public final class RedisCluster implements AutoCloseable {
   private static final int NODES = 2 * PRIMARIES;
   private static final String SUBJECT = "The cluster";
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  /** Longer than the five seconds after which Redis abandons a manual failover. */
+  private static final Duration FAILOVER_RETRY = Duration.ofSeconds(6);
 
   private final NodeGroup group;
   private final Map<String, ServerNode> byId = new LinkedHashMap<>();
@@ -376,10 +380,6 @@ public final class RedisCluster implements AutoCloseable {
   void awaitOwner(int slot, ServerNode node) {
     BitSet slots = new BitSet(ClusterView.SLOTS);
     slots.set(slot);
-    awaitOwner(slots, node);
-  }
-
-  private void awaitOwner(BitSet slots, ServerNode node) {
     cluster.until("in agreement", () -> views().nodesNotAware(idOf(node), slots));
   }
 
@@ -393,7 +393,19 @@ public final class RedisCluster implements AutoCloseable {
                     new IllegalStateException(
                         replica + " cannot be promoted: it is already a primary"));
     replica.server().command(words);
-    awaitOwner(slots, replica);
+    // Redis does not retry a manual failover. One fails if the node won an election moments ago,
+    // because it reuses those votes and their outdated epoch.
+    AtomicLong sentAt = new AtomicLong(System.nanoTime());
+    cluster.until(
+        "in agreement",
+        () -> {
+          if (System.nanoTime() - sentAt.get() > FAILOVER_RETRY.toNanos()
+              && !ClusterView.of(replica.server()).self().isMaster()) {
+            sentAt.set(System.nanoTime());
+            replica.server().command(words);
+          }
+          return views().nodesNotAware(idOf(replica), slots);
+        });
   }
 
   private ClusterViews views() {

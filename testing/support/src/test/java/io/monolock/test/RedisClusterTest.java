@@ -92,6 +92,19 @@ class RedisClusterTest {
   }
 
   @Test
+  void nodeCanFailOverAgainRightAfterLosingItsSlots() {
+    ServerNode primary = cluster.ownerOf("key");
+    ServerNode replica = replicaOf(primary);
+    cluster.failOver(replica);
+    cluster.takeOver(primary);
+    cluster.awaitSettled();
+
+    cluster.failOver(replica);
+
+    assertThat(cluster.ownerOf("key")).isSameAs(replica);
+  }
+
+  @Test
   void takeOverWorksWhileMostPrimariesAreDown() {
     ServerNode first = cluster.ownerOf("key");
     ServerNode second = otherPrimary(first);
