@@ -25,7 +25,7 @@ import org.springframework.test.context.junit.jupiter.SpringExtension;
  * class OrdersTest {
  *
  *   @Test
- *   void paymentFailsWhileOrderIsLocked(@Autowired Orders orders, @Autowired ReactiveLocker locker) {
+ *   void payFailsWhileOrderIsLocked(@Autowired Orders orders, @Autowired ReactiveLocker locker) {
  *     Mono<String> second = locker.withLock("order:42", orders.pay(42));
  *
  *     StepVerifier.create(second).verifyError(LockNotAcquiredException.class);

@@ -50,8 +50,7 @@ class Snippets {
   class OrdersTest {
 
     @Test
-    void paymentFailsWhileOrderIsLocked(
-        @Autowired Orders orders, @Autowired ReactiveLocker locker) {
+    void payFailsWhileOrderIsLocked(@Autowired Orders orders, @Autowired ReactiveLocker locker) {
       Mono<String> second = locker.withLock("order:42", orders.pay(42));
 
       StepVerifier.create(second).verifyError(LockNotAcquiredException.class);
