@@ -22,6 +22,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -37,6 +38,7 @@ import reactor.util.context.ContextView;
 import reactor.util.retry.Retry;
 
 /** Races between two threads on one acquisition, in real time. */
+@Tag("thorough")
 class AcquireRaceTest {
 
   private static final int ROUNDS = 200;

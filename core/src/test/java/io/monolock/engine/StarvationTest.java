@@ -19,10 +19,12 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
 /** Checks which callers may overtake a waiter of the same locker, and how often. */
+@Tag("thorough")
 class StarvationTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));

@@ -13,9 +13,11 @@ import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A store that starts to fail permanently, and does so on the calling thread. */
+@Tag("thorough")
 class SynchronousStoreErrorTest {
 
   private static final int WAITERS = 10_000;

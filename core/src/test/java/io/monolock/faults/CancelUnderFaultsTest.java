@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Subscription;
 import reactor.core.Disposable;
@@ -30,6 +31,7 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
 /** Cancellation leaks nothing, whatever network fault occurs at the same time. */
+@Tag("thorough")
 class CancelUnderFaultsTest extends LockerBehindProxy {
 
   CancelUnderFaultsTest(RedisServer server) {

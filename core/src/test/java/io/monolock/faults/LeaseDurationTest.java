@@ -15,6 +15,7 @@ import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,6 +25,7 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
 /** Checks how long a lease lasts, in Redis and for its holder. */
+@Tag("thorough")
 class LeaseDurationTest extends LockerBehindProxy {
 
   LeaseDurationTest(RedisServer server) {

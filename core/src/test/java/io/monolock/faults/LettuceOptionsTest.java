@@ -50,6 +50,7 @@ import reactor.core.publisher.Mono;
 
 /** Lettuce configurations that replay, drop or reject commands, or never complete them. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class LettuceOptionsTest extends LockerUnderFault {
 
   private static final LockOptions SHORT_WAIT = OPTIONS.waitAtMost(Duration.ofMillis(600));
@@ -150,7 +151,6 @@ class LettuceOptionsTest extends LockerUnderFault {
 
   @ParameterizedTest
   @EnumSource
-  @Tag("thorough")
   void everyCallTimesOutWithoutReplies(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);
@@ -164,7 +164,6 @@ class LettuceOptionsTest extends LockerUnderFault {
 
   @ParameterizedTest
   @EnumSource
-  @Tag("thorough")
   void everyCallFailsWithoutConnection(Setup setup) {
     ReactiveLocker locker = locker(setup);
     Lock held = locker.acquire("held", OPTIONS).block(LIMIT);

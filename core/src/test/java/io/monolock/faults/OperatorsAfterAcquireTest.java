@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -36,6 +37,7 @@ import reactor.core.scheduler.Schedulers;
  * cancelled. The lock is released, delivered to the subscriber, or leaked by the operator. A leaked
  * lock expires, and a warning names its keys.
  */
+@Tag("thorough")
 class OperatorsAfterAcquireTest extends LockerBehindProxy {
 
   private static final Duration TTL = Duration.ofMillis(400);

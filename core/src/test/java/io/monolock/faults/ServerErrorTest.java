@@ -31,6 +31,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
@@ -39,6 +40,7 @@ import reactor.core.scheduler.Schedulers;
 
 /** Redis is reachable but rejects commands, delays them or evicts keys. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class ServerErrorTest extends LockerUnderFault {
 
   private final RedisServer server;

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -28,6 +29,7 @@ import reactor.util.retry.Retry;
 /**
  * A command without a reply is neither a success nor a failure, and the locker resolves it later.
  */
+@Tag("thorough")
 class UnknownOutcomeTest extends LockerBehindProxy {
 
   UnknownOutcomeTest(RedisServer server) {

@@ -5,10 +5,12 @@ import io.lettuce.core.RedisURI;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Runs {@link CancelStorm} on a standalone Redis server. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class CancelStormTest extends CancelStorm {
 
   private final RedisServer server;

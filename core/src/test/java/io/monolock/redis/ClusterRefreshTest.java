@@ -28,6 +28,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Mono;
 
 /** How a store learns the topology of a cluster. */
+@Tag("thorough")
 class ClusterRefreshTest {
   private static final Duration PROMPTLY = Duration.ofSeconds(10);
 
@@ -39,7 +40,6 @@ class ClusterRefreshTest {
   }
 
   @Test
-  @Tag("thorough")
   void frozenSeedsAndReplicasDoNotDelayFirstLock() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     cluster.masters().stream()
@@ -52,7 +52,6 @@ class ClusterRefreshTest {
   }
 
   @Test
-  @Tag("thorough")
   void lockingResumesWhenAllNodesMovedAndOnlySeedReplies() {
     RedisCluster before = lockers.closing(RedisCluster.start());
     RedisCluster after = lockers.closing(RedisCluster.start());
@@ -70,7 +69,6 @@ class ClusterRefreshTest {
   }
 
   @Test
-  @Tag("thorough")
   void listFindsLocksOnNewlyAddedPrimary() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     RedisLockStore adminStore = lockers.store(RedisLockStore.create(lockers.client(cluster)));

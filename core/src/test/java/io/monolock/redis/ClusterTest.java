@@ -35,6 +35,7 @@ import reactor.util.retry.Retry;
 
 /** Locks in a cluster during slot migrations and failovers. */
 @ExtendWith(DroppedSignals.class)
+@Tag("thorough")
 class ClusterTest extends ClusterTestBase {
 
   private static final String KEY = "order:42";
@@ -288,7 +289,6 @@ class ClusterTest extends ClusterTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void locksAndWaiterSurviveFailoverOfKilledPrimary() throws Exception {
     Lock lock = lock(locker, KEY);
     awaitReplicated(KEY);
@@ -331,7 +331,6 @@ class ClusterTest extends ClusterTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void acquireIsRetriedUntilHungPrimaryIsReplaced() {
     lock(locker, KEY).release().block(LIMIT);
     ServerNode hung = cluster.ownerOf(KEY);

@@ -45,6 +45,7 @@ import reactor.core.publisher.Sinks;
 
 /** Opening connections: command order, timeouts, credentials and the threads involved. */
 @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
+@Tag("thorough")
 class ConnectionOpeningTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
@@ -83,7 +84,6 @@ class ConnectionOpeningTest {
   }
 
   @Test
-  @Tag("thorough")
   void callsWaitingForClusterTopologyAreSentInOrder() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(cluster)));
@@ -273,7 +273,6 @@ class ConnectionOpeningTest {
   }
 
   @Test
-  @Tag("thorough")
   void slowCredentialsProviderDoesNotBlockCallerThread() {
     Sinks.One<RedisCredentials> credentials = Sinks.one();
     RedisURI uri = RedisURI.create(server.uri());
@@ -335,7 +334,6 @@ class ConnectionOpeningTest {
   }
 
   @Test
-  @Tag("thorough")
   void clusterDiscoveryRecoversAfterCredentialsProviderHung() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     AtomicBoolean responsive = new AtomicBoolean();
@@ -404,7 +402,6 @@ class ConnectionOpeningTest {
   }
 
   @Test
-  @Tag("thorough")
   void connectingWorksWhenCommonPoolIsExhausted() {
     Stranger silent = lockers.closing(Stranger.silent());
     ClientJvm jvm =

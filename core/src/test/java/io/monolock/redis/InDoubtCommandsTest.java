@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -27,6 +28,7 @@ import reactor.core.publisher.Mono;
 /** Commands whose replies from Redis are late or lost. */
 @ExtendWith(RedisExtension.class)
 @Timeout(60)
+@Tag("thorough")
 class InDoubtCommandsTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));

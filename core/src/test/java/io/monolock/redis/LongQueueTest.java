@@ -44,6 +44,7 @@ import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -57,6 +58,7 @@ import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** The order and the cost of long queues, measured in commands and wake-ups. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class LongQueueTest extends RedisStoreTestBase {
 
   private final RedisServer server;

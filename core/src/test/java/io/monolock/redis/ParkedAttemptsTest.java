@@ -43,6 +43,7 @@ import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
 
 /** Attempts that wait in Redis for the next release. */
+@Tag("thorough")
 class ParkedAttemptsTest {
 
   private static final String KEY = "lock:a";
@@ -123,7 +124,6 @@ class ParkedAttemptsTest {
   }
 
   @Test
-  @Tag("thorough")
   void attemptsAreParkedOnACluster() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
 
@@ -350,7 +350,6 @@ class ParkedAttemptsTest {
   }
 
   @Test
-  @Tag("thorough")
   void idleConnectionsAreClosed() {
     contend(() -> store(server.uri()).build(), FAIR, () -> parkedGrants.get() >= 20);
     long busy = connections();
@@ -359,7 +358,6 @@ class ParkedAttemptsTest {
   }
 
   @Test
-  @Tag("thorough")
   void silentConnectionIsClosed() {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     LockStore fair = LockType.FAIR.of(notifiedStore(proxy.uri()));

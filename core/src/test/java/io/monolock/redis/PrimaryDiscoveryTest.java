@@ -30,6 +30,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 /** Finding the primary among several servers, without Sentinel. */
+@Tag("thorough")
 class PrimaryDiscoveryTest extends ReplicaPairTestBase {
 
   private final RedisServer otherServer = RedisServer.start();
@@ -215,7 +216,6 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void reconnectsToReplicaWithoutPrimaryAreRateLimited() {
     RedisServer replica = pair.replica();
     RedisLockStore store = storeOn(replica);

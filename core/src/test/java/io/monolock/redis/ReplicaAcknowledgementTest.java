@@ -47,6 +47,7 @@ import reactor.test.StepVerifier;
 import reactor.util.retry.Retry;
 
 /** Grants that are valid only after a replica has acknowledged them. */
+@Tag("thorough")
 class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
 
   private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
@@ -139,7 +140,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void retryIsGrantedAfterReplicaRecovers() {
     RedisLockStore store = store(1, SHORT_WAIT);
     pair.cutReplication();
@@ -152,7 +152,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void requiringTooManyReplicasFailsWithBothCounts() {
     assertThat(failure(store(2, SHORT_WAIT).acquire(AB, ALICE, "", LONG, true)))
         .hasMessageContaining("1 of 2 replicas");
@@ -251,7 +250,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void queuedAcquireIsSentAfterUnreplicatedGrantFails() {
     RedisLockStore store = store(1, SHORT_WAIT);
     pair.cutReplication();
@@ -442,7 +440,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void wokenWaiterIsGrantedAfterReplication() throws Exception {
     ReactiveLocker one = locker(LONG_WAIT);
     ReactiveLocker other = locker(LONG_WAIT);
@@ -466,7 +463,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void waitingAcquireIsRetriedUntilReplicaRecovers() {
     ReactiveLocker locker = locker(SHORT_WAIT);
     pair.cutReplication();
@@ -534,7 +530,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void grantsWaitForReplicasInCluster() {
     try (RedisCluster cluster = RedisCluster.start()) {
       RedisClusterClient client =

@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ import reactor.core.publisher.Mono;
 
 /** The work that semaphores cause in Redis is bounded, whatever their waiters and weights. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class SemaphoreLoadTest extends RedisStoreTestBase {
 
   private static final int HOLDERS = 20;

@@ -27,9 +27,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Locks over TLS, and the certificates that clients and servers reject. */
+@Tag("thorough")
 class TlsTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);

@@ -48,6 +48,7 @@ import reactor.core.publisher.Mono;
 
 /** How Redis notifies waiters that a key may be free, and how the notification reaches them. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class WakeUpsTest extends RedisStoreTestBase {
 
   private static final Pattern TRACKED = Pattern.compile(" addr=(\\S+) .* flags=\\w*t");
@@ -533,7 +534,6 @@ class WakeUpsTest extends RedisStoreTestBase {
 
   /** For example, a cluster primary that is down and has no successor. */
   @Test
-  @Tag("thorough")
   void nodeWithoutWaitersForItsKeysIsNotReconnected() {
     AtomicInteger opened = new AtomicInteger();
     ConnectionFactory down =

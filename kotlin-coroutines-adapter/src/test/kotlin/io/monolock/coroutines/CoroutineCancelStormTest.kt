@@ -37,6 +37,7 @@ import kotlin.time.measureTime
  * exclusion. `-Dmonolock.storm.rounds` sets their number.
  */
 @ExtendWith(DroppedSignals::class)
+@Tag("thorough")
 class CoroutineCancelStormTest(
   server: RedisServer,
 ) : RedisLockerFixture(server) {
@@ -110,7 +111,6 @@ class CoroutineCancelStormTest(
     )
 
   @Test
-  @Tag("thorough")
   fun longRandomCancellationLeavesNoKeysAndNoOverlap(dropped: DroppedSignals) =
     storm(dropped, ROUNDS)
 

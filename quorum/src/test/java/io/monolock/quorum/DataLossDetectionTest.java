@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * The events after which a server counts as having lost data: every event that can lose locks, and
  * events that Redis does not distinguish from those.
  */
+@Tag("thorough")
 class DataLossDetectionTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);
@@ -103,7 +104,6 @@ class DataLossDetectionTest {
 
   /** A new replication ID always counts, because Redis eventually discards the previous ID. */
   @Test
-  @Tag("thorough")
   void timeAsReplicaCountsAsDataLossAfterBacklogExpired() {
     server.configure("repl-backlog-ttl", "1");
     declareNew();
@@ -128,7 +128,6 @@ class DataLossDetectionTest {
   }
 
   @Test
-  @Tag("thorough")
   void laterReplicaSyncIsNoDataLossWhileBacklogIsKept() {
     server.configure("repl-backlog-ttl", "0");
     copyToReplica();

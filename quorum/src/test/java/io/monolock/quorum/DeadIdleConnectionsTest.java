@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import reactor.core.publisher.Mono;
 
 /** A firewall has dropped the idle connections to the members; new connections work. */
+@Tag("thorough")
 class DeadIdleConnectionsTest extends QuorumTestBase {
 
   private static final LockOptions JOB =
@@ -30,7 +31,6 @@ class DeadIdleConnectionsTest extends QuorumTestBase {
     singleAttemptSurvivesDeadConnections(3, true, 3_000);
   }
 
-  @Tag("thorough")
   @ParameterizedTest
   @CsvSource({"3, false, 500", "2, false, 500", "2, true, 500", "3, false, 3000"})
   void singleAttemptSurvivesDeadConnections(int dead, boolean reset, int memberTimeoutMillis) {

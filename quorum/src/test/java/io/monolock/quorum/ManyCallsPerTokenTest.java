@@ -14,9 +14,11 @@ import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The calls of one token are sent sequentially, however many are queued. */
+@Tag("thorough")
 class ManyCallsPerTokenTest {
 
   private static final Duration SECOND = Duration.ofSeconds(1);

@@ -15,11 +15,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Released keys are free on all members, including members that the majority did not need. */
+@Tag("thorough")
 class MemberCleanupTest extends QuorumTestBase {
 
   private static final LockOptions OPTIONS =

@@ -26,6 +26,7 @@ import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
 /** Lockers contend for one key over links with different latencies, in virtual time. */
+@Tag("thorough")
 class QuorumContentionTest {
 
   private static final int ROUND_TRIPS = 600;
@@ -51,7 +52,6 @@ class QuorumContentionTest {
     assertThat(load.acquisitions(members, first)).isGreaterThan(single / 3);
   }
 
-  @Tag("thorough")
   @ParameterizedTest
   @CsvSource({
     "3, 2, 5, 1, HEALTHY",

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -21,6 +22,7 @@ import reactor.core.publisher.Mono;
  * member at a time is down, drops requests, drops replies, is unreliable or restarts empty. Virtual
  * time lets each run make many thousands of attempts.
  */
+@Tag("thorough")
 class QuorumExclusionTest {
 
   private static final int RUNS = Integer.getInteger("monolock.quorum.runs", 10);

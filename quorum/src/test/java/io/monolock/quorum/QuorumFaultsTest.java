@@ -34,6 +34,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Three real servers, some of which die, hang, drop replies or lose data. */
+@Tag("thorough")
 class QuorumFaultsTest {
 
   private static final String ALICE = "Alice-Alice-Alice-Alic";
@@ -92,7 +93,6 @@ class QuorumFaultsTest {
   }
 
   @Test
-  @Tag("thorough")
   void declareNewSucceedsAsFirstCallDespiteSlowConnects() {
     redis.proxies.forEach(proxy -> proxy.delayReplies(Duration.ofMillis(600)));
 
@@ -171,7 +171,6 @@ class QuorumFaultsTest {
   }
 
   @Test
-  @Tag("thorough")
   void serverRestartedEmptyHasNoVoteUntilTtlHasPassed() {
     Duration ttl = Duration.ofSeconds(4);
     QuorumLockStore store = redis.store(ttl, QuorumFaultsTest::shortTimeout);

@@ -35,6 +35,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 @ExtendWith({RedisExtension.class, DroppedSignals.class})
+@Tag("thorough")
 class AdapterOnRedisTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -108,7 +109,6 @@ class AdapterOnRedisTest {
   }
 
   @Test
-  @Tag("thorough")
   void deadlockedFlowsFailAfterWaitAtMost() {
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
     AtomicInteger ready = new AtomicInteger();

@@ -15,6 +15,7 @@ import java.net.Socket;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -32,6 +33,7 @@ import reactor.core.publisher.Sinks;
 
 /** Locks of requests whose client disconnects before the response is complete. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class ClientDisconnectTest {
 
   private static final Duration TTL = Duration.ofHours(1);

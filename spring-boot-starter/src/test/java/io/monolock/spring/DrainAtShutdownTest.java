@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,6 +33,7 @@ import reactor.core.scheduler.Schedulers;
 
 /** Running bodies get the close timeout while the application's clients are still open. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class DrainAtShutdownTest {
 
   private static final Executor NEW_THREAD = task -> new Thread(task).start();

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -33,6 +34,7 @@ import reactor.test.StepVerifier;
 
 /** The shutdown order of an application with requests in flight. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class GracefulShutdownTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** The starter starts and acquires a lock with and without each optional dependency. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class OptionalDependenciesTest {
 
   private static final String KOTLIN = "kotlin.Unit";
@@ -66,7 +67,6 @@ class OptionalDependenciesTest {
     }
   }
 
-  @Tag("thorough")
   @Timeout(300)
   @ParameterizedTest
   @CsvSource({

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,7 @@ import reactor.core.publisher.Mono;
 
 /** Work that Spring lets finish at shutdown keeps its locks and can take more. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class WorkAtShutdownTest {
 
   private static final Duration HOUR = Duration.ofHours(1);

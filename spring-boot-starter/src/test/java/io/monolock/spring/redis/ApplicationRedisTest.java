@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,6 +55,7 @@ import redis.clients.jedis.util.Pool;
  * Whether locks use the factory's settings, Spring Boot's connection details, or fail at startup.
  */
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
+@Tag("thorough")
 class ApplicationRedisTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);

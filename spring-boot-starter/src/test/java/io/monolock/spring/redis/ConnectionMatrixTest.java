@@ -54,6 +54,7 @@ import redis.clients.jedis.DefaultRedisCredentials;
  * application must find the lock key through its own connection, which proves that address and
  * database agree.
  */
+@Tag("thorough")
 class ConnectionMatrixTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -149,7 +150,6 @@ class ConnectionMatrixTest {
             });
   }
 
-  @Tag("thorough")
   @ParameterizedTest
   @MethodSource("remainingCases")
   void locksUseApplicationConnectionSettingsInRemainingCases(Case given) {

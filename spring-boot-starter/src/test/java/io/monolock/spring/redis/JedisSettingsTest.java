@@ -34,6 +34,7 @@ import redis.clients.jedis.authentication.AuthXManager;
 
 /** Jedis settings that have no direct equivalent in Lettuce. */
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
+@Tag("thorough")
 class JedisSettingsTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -70,7 +71,6 @@ class JedisSettingsTest {
   }
 
   @Test
-  @Tag("thorough")
   void hostMapperRedirectsAddressReportedBySentinel(RedisSentinels group) {
     RedisServer primary = group.master().server();
     ServerNode sentinel = group.sentinels().get(0);

@@ -11,6 +11,7 @@ import io.monolock.test.RedisServer;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
@@ -19,6 +20,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import reactor.test.StepVerifier;
 
 /** Locks over TLS, with a server certificate that only an SSL bundle trusts. */
+@Tag("thorough")
 class LockerOverTlsTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);

@@ -79,6 +79,7 @@ import reactor.core.publisher.Mono;
 
 /** Connection settings that change after the locker was created. */
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("thorough")
 class SettingsRenewalTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -160,7 +161,6 @@ class SettingsRenewalTest {
             });
   }
 
-  @Tag("thorough")
   @ParameterizedTest
   @CsvSource({
     "SENTINEL,lettuce",
@@ -222,7 +222,6 @@ class SettingsRenewalTest {
   }
 
   @Test
-  @Tag("thorough")
   void reloadedBundleAppliesToCluster(CapturedOutput output) {
     RedisCluster cluster = RedisCluster.start(RedisServer.builder().mutualTls());
     cleanUp.add(cluster::close);

@@ -40,6 +40,7 @@ import kotlin.random.Random
  * chooses each call and its fault; threads and the database add their own timing.
  */
 @Timeout(300)
+@Tag("thorough")
 class RandomTransactionFaultsTest {
   @EnableTransactionManagement
   open class Accounts {
@@ -320,7 +321,6 @@ class RandomTransactionFaultsTest {
   }
 
   @Test
-  @Tag("thorough")
   fun noUpdateIsLostAndNoKeyRemainsOnPostgres() {
     val binaries = PostgresServer.findBinaries()
     assumeTrue(

@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
 /** Runs the program. {@code -Dchaos.seconds} sets the length of the long run, 60 by default. */
+@Tag("thorough")
 class ChaosTest {
 
   private static final String SEED = System.getProperty("chaos.seed", "1");
@@ -34,7 +35,6 @@ class ChaosTest {
   }
 
   @Test
-  @Tag("thorough")
   @Timeout(value = 100_000, threadMode = Timeout.ThreadMode.SAME_THREAD)
   void longRunViolatesNoGuarantee() {
     assertNoViolation("--seconds=" + System.getProperty("chaos.seconds", "60"));
@@ -54,7 +54,6 @@ class ChaosTest {
   }
 
   @Test
-  @Tag("thorough")
   void deadlineCountedFromReplyIsDetected() {
     assertThat(run(LONG_RUN, "--break=deadline"))
         .as("%s%s", out, err)
@@ -63,7 +62,6 @@ class ChaosTest {
   }
 
   @Test
-  @Tag("thorough")
   void releaseWithoutOwnerTokenIsDetected() {
     assertThat(run(LONG_RUN, "--break=token"))
         .as("%s%s", out, err)
@@ -78,7 +76,6 @@ class ChaosTest {
     "expiry, no two handles",
     "door, no caller that waits"
   })
-  @Tag("thorough")
   void sharingAndQueueBugsAreDetected(String bug, String rules) {
     assertThat(run(LONG_RUN, "--break=" + bug))
         .as("%s%s", out, err)
@@ -88,7 +85,6 @@ class ChaosTest {
 
   /** This bug only shows after all clients have closed. */
   @Test
-  @Tag("thorough")
   void leakedQueueEntryIsDetected() {
     assertThat(run("--seconds=5", "--break=place"))
         .as("%s%s", out, err)
@@ -97,7 +93,6 @@ class ChaosTest {
   }
 
   @Test
-  @Tag("thorough")
   void plannedSentinelFailoverViolatesNoGuarantee() {
     // This seed starts with the planned failover.
     assertThat(run("--seconds=15", "--topology=sentinel", "--seed=1"))
@@ -112,13 +107,11 @@ class ChaosTest {
       value = ChaosTopology.class,
       names = {"STANDALONE", "SENTINEL"},
       mode = EnumSource.Mode.EXCLUDE)
-  @Tag("thorough")
   void replicatedClusterAndQuorumRunsViolateNoGuarantee(ChaosTopology topology) {
     assertNoViolation("--seconds=3", "--topology=" + topology);
   }
 
   @Test
-  @Tag("thorough")
   void quorumMemberVotingAfterDataLossIsDetected() {
     assertThat(run(LONG_RUN, "--topology=quorum", "--wiped-votes"))
         .as("%s%s", out, err)

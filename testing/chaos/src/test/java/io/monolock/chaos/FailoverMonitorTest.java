@@ -10,9 +10,11 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Uses a primary and its replica, without sentinels or a cluster. */
+@Tag("thorough")
 class FailoverMonitorTest {
 
   private final RedisMasters servers = RedisMasters.start(2);

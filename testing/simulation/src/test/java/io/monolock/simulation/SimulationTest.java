@@ -42,6 +42,7 @@ class SimulationTest {
 
   /** The medians show that the scenarios have their intended size. */
   @Test
+  @Tag("thorough")
   void invariantsHoldInFirstSeeds() {
     assertNoViolation(1, LAST_QUICK_SEED);
     assertThat(out.toString())
@@ -76,6 +77,7 @@ class SimulationTest {
 
   /** The fingerprint covers commands and events. It changes only with the library, not the JVM. */
   @Test
+  @Tag("thorough")
   void fingerprintIsIndependentOfThreadCount() {
     run("--seeds", "1..8", "--threads", "1");
     String first = fingerprint();

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class FaultProxyTest {
 
   private static final Duration SHORT = Duration.ofMillis(60);
@@ -379,7 +380,6 @@ class FaultProxyTest {
   }
 
   @RepeatedTest(20)
-  @Tag("thorough")
   void closeIsQuickFreesThePortAndIsIdempotent() throws IOException {
     proxy.holdReplies();
     client.send("PING");

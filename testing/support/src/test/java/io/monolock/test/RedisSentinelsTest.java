@@ -12,6 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("thorough")
 class RedisSentinelsTest {
 
   private static RedisSentinels sentinels;
@@ -69,7 +70,6 @@ class RedisSentinelsTest {
   }
 
   @Test
-  @Tag("thorough")
   void killedPrimaryIsReplacedAndRejoinsAsReplica() {
     ServerNode former = sentinels.killMaster();
     assertThat(former.server().isRunning()).isFalse();
@@ -84,7 +84,6 @@ class RedisSentinelsTest {
   }
 
   @Test
-  @Tag("thorough")
   void manualFailoverKeepsDataAndDemotesFormerPrimary() {
     ServerNode former = sentinels.master();
     former.server().command("SET", "key", "value");
@@ -123,7 +122,6 @@ class RedisSentinelsTest {
   }
 
   @Test
-  @Tag("thorough")
   void groupHasNoPrimaryWithoutSentinelMajority() {
     sentinels.sentinels().get(0).server().pause();
     sentinels.sentinels().get(1).server().kill();
@@ -141,7 +139,6 @@ class RedisSentinelsTest {
   }
 
   @Test
-  @Tag("thorough")
   void clientsAndSentinelsUseOnlyProxyAddresses() {
     try (RedisSentinels proxied =
         RedisSentinels.startBehindProxies(RedisServer.builder().config("requirepass", "secret"))) {

@@ -31,6 +31,7 @@ import reactor.core.publisher.Mono;
 @SpringBootTest(
     webEnvironment = WebEnvironment.RANDOM_PORT,
     properties = {"monolock.wait-at-most=30s", "monolock.command-timeout=30s"})
+@Tag("thorough")
 class TicketShopTest {
 
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -133,7 +134,6 @@ class TicketShopTest {
   }
 
   @Test
-  @Tag("thorough")
   void twoInstancesSellNoSeatTwice() {
     try (ConfigurableApplicationContext other = anotherInstance("500ms")) {
       WebClient otherShop = client(other);
