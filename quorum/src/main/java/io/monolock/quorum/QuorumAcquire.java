@@ -81,7 +81,7 @@ final class QuorumAcquire {
 
   /** Makes the attempt, as its turn has come. */
   Mono<Grant> begin() {
-    if (quorum.settings.now() - begunAt >= ttl.toNanos()) {
+    if (hasElapsed(ttl)) {
       return Mono.error(new StoreFailure(UNAVAILABLE, true, NOT_MADE, null));
     }
     Arbitration arbitration = quorum.wakeUps.arbitration(keys);
@@ -219,13 +219,14 @@ final class QuorumAcquire {
         .onErrorResume(e -> undo().then(Mono.error(e)));
   }
 
-  /**
-   * Whether nothing is left of the ttl. Not checked for a ttl of a few milliseconds, of which
-   * nothing would ever be left.
-   */
+  /** Whether nothing is left of the TTL, after the clock drift margin. */
   private boolean isOver() {
-    return ttl.compareTo(SHORTEST_LEASE) >= 0
-        && quorum.settings.now() - begunAt >= Grant.trustedFor(ttl).toNanos();
+    return hasElapsed(Grant.trustedFor(ttl));
+  }
+
+  /** Always false for a TTL of a few milliseconds, which any attempt can outlast. */
+  private boolean hasElapsed(Duration time) {
+    return ttl.compareTo(SHORTEST_LEASE) >= 0 && quorum.settings.now() - begunAt >= time.toNanos();
   }
 
   private Mono<Grant> withoutMajority(Broadcast<MemberGrant> broadcast) {
