@@ -12,7 +12,7 @@
 
   <properties>
     <module.name>io.monolock</module.name>
-    <test.forks>6</test.forks>
+    <test.forks>3</test.forks>
   </properties>
 
   <dependencies>
@@ -200,4 +200,14 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- the slow tests mostly wait, so more of them can run at once -->
+    <profile>
+      <id>thorough</id>
+      <properties>
+        <test.forks>6</test.forks>
+      </properties>
+    </profile>
+  </profiles>
 </project>

@@ -13,7 +13,7 @@
 
   <properties>
     <module.name>io.monolock.test</module.name>
-    <test.forks>4</test.forks>
+    <test.forks>3</test.forks>
   </properties>
 
   <dependencies>
@@ -111,4 +111,14 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- the slow tests mostly wait, so more of them can run at once -->
+    <profile>
+      <id>thorough</id>
+      <properties>
+        <test.forks>4</test.forks>
+      </properties>
+    </profile>
+  </profiles>
 </project>

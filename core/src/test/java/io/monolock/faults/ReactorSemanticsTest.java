@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -34,6 +35,7 @@ import reactor.util.context.Context;
 import reactor.util.retry.Retry;
 
 /** Edge cases of Reactor: fatal errors, failed releases, contexts and disposed schedulers. */
+@Tag("thorough")
 class ReactorSemanticsTest extends LockerBehindProxy {
 
   ReactorSemanticsTest(RedisServer server) {

@@ -32,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,6 +45,7 @@ import reactor.util.context.Context;
 
 /** Concurrent calls share scripts without affecting each other. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class BatchingTest extends RedisStoreTestBase {
 
   private final RedisServer server;

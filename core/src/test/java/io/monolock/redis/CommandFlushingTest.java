@@ -32,6 +32,7 @@ import reactor.core.scheduler.Schedulers;
 
 /** Concurrent calls are flushed together, and no call is left unsent. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class CommandFlushingTest extends RedisStoreTestBase {
 
   private static final int CALLERS = 8;
@@ -106,7 +107,6 @@ class CommandFlushingTest extends RedisStoreTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void noCallIsLeftUnsentDuringRepeatedScriptFlushes() throws Exception {
     List<Future<?>> all = callers(this::callAfterSomeMicroseconds);
     while (!all.get(0).isDone()) {

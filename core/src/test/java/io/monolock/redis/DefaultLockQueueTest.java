@@ -12,6 +12,7 @@ import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +22,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** How default locks use the wait queue in Redis, and how they work without it. */
+@Tag("thorough")
 class DefaultLockQueueTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(40);

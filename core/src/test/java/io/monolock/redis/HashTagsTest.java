@@ -18,6 +18,7 @@ import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisExtension;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,6 +29,7 @@ import reactor.core.publisher.Flux;
  * Auxiliary keys are in the slot of their lock, with a cluster client or behind a single address.
  */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class HashTagsTest {
 
   @RegisterExtension final Lockers lockers = new Lockers();

@@ -34,6 +34,7 @@ import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
 /** Managed services and proxies that support fewer commands than Redis, or that inspect scripts. */
+@Tag("thorough")
 class ManagedServicesTest {
 
   private static final LockOptions OPTIONS =
@@ -117,7 +118,6 @@ class ManagedServicesTest {
   }
 
   @Test
-  @Tag("thorough")
   void refreshWorksWhenServiceRejectsComputedKeys() {
     ReactiveLocker locker = lockerBehind(ManagedServicesTest::rejectComputedKeys);
     get(locker.acquire("warm-up", OPTIONS));

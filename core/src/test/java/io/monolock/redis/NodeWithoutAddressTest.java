@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A node restarted without its files, which the other nodes still list, flagged {@code noaddr}. */
+@Tag("thorough")
 class NodeWithoutAddressTest {
 
   private static final LockOptions OPTIONS =
@@ -58,7 +59,6 @@ class NodeWithoutAddressTest {
   }
 
   @Test
-  @Tag("thorough")
   void primaryWithoutAddressIsTransientErrorForItsSlotsOnly() {
     RedisCluster cluster =
         lockers.closing(

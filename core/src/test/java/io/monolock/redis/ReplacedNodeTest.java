@@ -13,10 +13,12 @@ import io.monolock.ReactiveLocker;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.ServerNode;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A managed cluster replaces a node and keeps its address. */
+@Tag("thorough")
 class ReplacedNodeTest {
 
   private static final LockOptions OPTIONS =

@@ -22,10 +22,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
 /** Servers that reject commands with an error reply, because of their state or permissions. */
+@Tag("thorough")
 class ServerStatesTest extends RedisStoreTestBase {
 
   private final RedisServer server =

@@ -24,11 +24,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Detection of a silent connection from the times of its last command and its last reply. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class SilenceDetectionTest extends RedisStoreTestBase {
 
   private static final Duration LIMIT = Duration.ofMillis(400);

@@ -31,6 +31,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 /** Without Sentinels, a store never uses two writable servers at once. */
+@Tag("thorough")
 class SinglePrimaryTest {
 
   private static final String NAME = "redis://primary.invalid";
@@ -86,7 +87,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void dnsChangeIsFollowedWithoutPermissionForInfo() {
     Stream.of(former, promoted).forEach(each -> each.command("ACL", "SETUSER", "default", "-info"));
     RedisLockStore store = storeOnName();
@@ -98,7 +98,6 @@ class SinglePrimaryTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  @Tag("thorough")
   void dnsOutageOrAnotherAddressOfTheSameServerKeepsTheConnection(boolean outage) {
     RedisLockStore store = storeOnName();
 
@@ -112,7 +111,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void storeStaysOnNewPrimaryAfterDnsRepliesAlternate() {
     RedisLockStore store = storeOnName();
     dns.resolveTo(promoted.port());
@@ -129,7 +127,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void staleDnsReplyAfterFailoverDoesNotMoveStoreBack() {
     RedisLockStore store = storeOnName();
     dns.resolveTo(promoted.port());
@@ -141,7 +138,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void secondPrimaryWithHighLatencySuspendsLocking() {
     promoted.command("REPLICAOF", former.host(), "" + former.port());
     FaultProxy distant = lockers.closing(FaultProxy.before(promoted));
@@ -187,7 +183,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void lockMissingOnNewPrimaryIsLostBeforeNextRefresh() {
     Lock lock = get(lockers.over(storeOnName()).acquire("held", OPTIONS));
 
@@ -218,7 +213,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void storeThatFollowedItsReplicaReturnsWhenTheReplicaIsPromoted() {
     RedisLockStore store = storeOnReplica(lockers.client());
 
@@ -229,7 +223,6 @@ class SinglePrimaryTest {
   }
 
   @Test
-  @Tag("thorough")
   void pollingStopsWhenClientWithSharedResourcesShutsDown() {
     RedisClient client = lockers.closing(RedisClient.create(lockers.client().getResources()));
     storeOnReplica(client);

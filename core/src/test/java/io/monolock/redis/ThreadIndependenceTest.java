@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Flux;
@@ -28,6 +29,7 @@ import reactor.util.retry.Retry;
 
 /** A lock belongs to a subscription, not to a thread. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class ThreadIndependenceTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(30);

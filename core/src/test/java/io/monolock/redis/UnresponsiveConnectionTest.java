@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
@@ -30,6 +31,7 @@ import reactor.core.publisher.Mono;
  * A connection that died silently is replaced, and any key that it may have acquired is released.
  */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class UnresponsiveConnectionTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(20);

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import reactor.util.retry.Retry;
 
 /** A member that may have lost a lock must not help to grant it to another holder. */
+@Tag("thorough")
 class MemberDataLossTest extends QuorumTestBase {
 
   private static final LockOptions SHORT =
@@ -48,7 +49,6 @@ class MemberDataLossTest extends QuorumTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void memberThatLostLongLockCannotVoteAfterShortTtlsPass() {
     Process one = process();
     Process two = process();
@@ -64,7 +64,6 @@ class MemberDataLossTest extends QuorumTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void memberThatLostHoldAtLeastLockCannotVoteToGrantItAgain() {
     LockOptions daily = SHORT.holdAtLeast(Duration.ofHours(20)).waitAtMost(Duration.ZERO);
     ReactiveLocker locker = process().locker();
@@ -96,7 +95,6 @@ class MemberDataLossTest extends QuorumTestBase {
   }
 
   @Test
-  @Tag("thorough")
   void memberFlushedWhileAttemptIsInFlightCannotVoteForIt() throws Exception {
     LockOptions nightly =
         LockOptions.of(Duration.ofMinutes(10))

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.LockStore;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Qualifier;
@@ -19,6 +20,7 @@ import org.springframework.context.annotation.Configuration;
 import reactor.core.publisher.Mono;
 
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("thorough")
 class MissingLockerAnalyzerTest {
 
   @Configuration(proxyBeanMethods = false)

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,7 @@ import org.springframework.core.io.ByteArrayResource;
 
 /** The properties for replica acknowledgements and for the credentials of Sentinels. */
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
+@Tag("thorough")
 class SentinelPropertiesTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);

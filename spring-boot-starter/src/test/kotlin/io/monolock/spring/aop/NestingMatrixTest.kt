@@ -25,6 +25,7 @@ import java.time.Duration
 private typealias Scope = (String, Mono<String>) -> Mono<String>
 
 /** However scopes are nested, the outer key is held until cancellation reaches the inner work. */
+@Tag("thorough")
 class NestingMatrixTest {
   private val time = VirtualTimeScheduler.create()
   private val second = Duration.ofSeconds(1)

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Running servers that reject or delay commands. */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class RedisServerStatesTest {
 
   private final RedisServer server;
@@ -105,7 +106,6 @@ class RedisServerStatesTest {
   }
 
   @Test
-  @Tag("thorough")
   void serverIsBusyForGivenTime() {
     Duration time = Duration.ofSeconds(2);
     long start = System.nanoTime();
@@ -127,7 +127,6 @@ class RedisServerStatesTest {
   }
 
   @Test
-  @Tag("thorough")
   void serverRepliesLoadingForGivenTimeAndKeepsData() {
     int port = server.port();
     server.command("SET", "key", "value");

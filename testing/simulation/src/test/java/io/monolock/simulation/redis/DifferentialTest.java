@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
@@ -27,6 +28,7 @@ import reactor.core.scheduler.Schedulers;
  * The same seeded store calls have the same replies and effects on the simulated and a real Redis.
  */
 @ExtendWith({LuaAvailable.class, RedisExtension.class})
+@Tag("thorough")
 class DifferentialTest {
   private static final int SEEDS = 12;
   private static final int CALLS = 200;
