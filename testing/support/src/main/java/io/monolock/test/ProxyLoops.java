@@ -3,8 +3,7 @@ package io.monolock.test;
 
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.nio.NioEventLoopGroup;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -17,11 +16,9 @@ final class ProxyLoops {
 
   private static final int THREADS = 2;
 
+  @SuppressWarnings("deprecation") // Netty 4.1 has no replacement
   private static final Lazy<EventLoopGroup> GROUP =
-      new Lazy<>(
-          () ->
-              new MultiThreadIoEventLoopGroup(
-                  THREADS, new DaemonThreadFactory(), NioIoHandler.newFactory()));
+      new Lazy<>(() -> new NioEventLoopGroup(THREADS, new DaemonThreadFactory()));
 
   private ProxyLoops() {}
 
