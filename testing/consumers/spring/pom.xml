@@ -105,6 +105,12 @@
       <artifactId>spring-integration-core</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- for LinkageTest -->
+    <dependency>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-quorum</artifactId>
+      <scope>test</scope>
+    </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-shedlock</artifactId>

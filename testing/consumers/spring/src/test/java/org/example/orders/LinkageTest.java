@@ -29,7 +29,8 @@ import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 class LinkageTest {
 
   /** Other classes may be absent, because they belong to optional libraries or one Boot version. */
-  private static final String REQUIRED_CLASS = "(io/lettuce|io/netty|reactor)/.*";
+  private static final String REQUIRED_CLASS =
+      "(io/(lettuce|netty|micrometer/(core|observation))|reactor/(core|util)|org/springframework/(core|beans|context|aop))/.*";
 
   private final Set<Reference> references = new HashSet<>();
   private final Map<String, Set<String>> members = new HashMap<>();
@@ -47,13 +48,15 @@ class LinkageTest {
     Set<String> missing = new TreeSet<>();
     references.stream().filter(this::isMissing).forEach(each -> missing.add(each.toString()));
 
-    assertThat(references).anyMatch(each -> each.owner().startsWith("io/lettuce/"));
+    assertThat(references)
+        .anyMatch(each -> each.owner().startsWith("io/lettuce/"))
+        .anyMatch(each -> each.source().startsWith("io/monolock/quorum/"));
     assertThat(missing).isEmpty();
   }
 
   private boolean isMissing(Reference reference) {
-    if (reference.owner().startsWith("java/")) {
-      return false; // The compiler's release option covers the JDK.
+    if (reference.owner().matches("(java|io/monolock)/.*")) {
+      return false; // The compiler has checked these.
     }
     Set<String> available = membersOf(reference.owner());
     return available.isEmpty()
