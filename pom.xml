@@ -427,6 +427,8 @@
           <version>3.12.0</version>
           <configuration>
             <doclint>all</doclint>
+            <!-- uses the class path; the plugin would put core on the module path without its dependencies -->
+            <legacyMode>true</legacyMode>
             <failOnWarnings>true</failOnWarnings>
             <quiet>true</quiet>
             <detectOfflineLinks>false</detectOfflineLinks>

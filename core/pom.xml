@@ -118,6 +118,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
+          <legacyMode>false</legacyMode>
           <excludePackageNames>io.monolock.engine:io.monolock.engine.*:io.monolock.redis.*</excludePackageNames>
         </configuration>
       </plugin>
