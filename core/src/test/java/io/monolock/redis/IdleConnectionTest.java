@@ -88,7 +88,7 @@ class IdleConnectionTest {
     CompletableFuture<Grant> grant = attempt.retry(1).toFuture();
     if (!reset) {
       ((ReconnectingConnection) store.topology.route("job", Topology.Purpose.ATTEMPT))
-          .overdue(Duration.ZERO);
+          .onTimeout(Duration.ZERO);
     }
 
     assertThat(grant).succeedsWithin(Duration.ofSeconds(15)).isInstanceOf(Grant.Granted.class);

@@ -10,7 +10,8 @@ import java.util.concurrent.CompletionStage;
 public interface ConnectionFactory {
 
   /**
-   * One attempt to open a connection. Several may be in flight, and the first to succeed is used.
+   * One attempt to open a connection. Several may be in flight, and the first to succeed is used,
+   * unless the latest one has already failed.
    */
   interface Attempt {
 

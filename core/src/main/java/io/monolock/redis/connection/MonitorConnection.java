@@ -35,7 +35,7 @@ public final class MonitorConnection {
             .onErrorMap(ErrorMapping::ofCall);
     // The loss of one connection says nothing about the server.
     Mono<T> repeated = reply.onErrorResume(MonitorConnection::isConnectionLoss, e -> reply);
-    return Commands.withTimeout(TIMEOUT, repeated, connection::overdue);
+    return Commands.withTimeout(TIMEOUT, repeated, connection::onTimeout);
   }
 
   private static boolean isConnectionLoss(Throwable error) {

@@ -130,7 +130,7 @@ public final class ReconnectingConnection implements Route {
    * silent for about that long. Calls that have waited that long for the connection also fail, and
    * are never sent.
    */
-  public void overdue(Duration timeout) {
+  public void onTimeout(Duration timeout) {
     long cutoff = timeoutCutoff(timeout);
     OrderedFuture<PipelinedConnection> future;
     boolean needsNewAttempt;

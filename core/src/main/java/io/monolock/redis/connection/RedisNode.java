@@ -210,7 +210,7 @@ public final class RedisNode implements Topology {
   public Duration onTimeout(Duration timeout) {
     Duration connectingTime =
         max(main.connectingTimeWithin(timeout), grants.connectingTimeWithin(timeout));
-    all().forEach(connection -> connection.overdue(timeout));
+    all().forEach(connection -> connection.onTimeout(timeout));
     return connectingTime;
   }
 

@@ -69,7 +69,7 @@ public final class ReplicaAcks {
     return Mono.fromFuture(batch.outcome, true).flatMap(Function.identity());
   }
 
-  /** Sends {@code WAIT} if a batch is pending and no call is in flight. */
+  /** Schedules {@code WAIT} if a batch is pending and no call is in flight. */
   void scheduleWaitIfIdle() {
     if (next != null && isIdle()) {
       // Runs after the other replies of the same read, so that their grants join the batch.

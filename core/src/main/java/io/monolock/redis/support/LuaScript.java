@@ -19,8 +19,9 @@ import java.util.stream.Stream;
 /**
  * A script that runs atomically on the server.
  *
- * <p>It is called with {@code EVALSHA}. If the server has not cached it, after a restart or {@code
- * SCRIPT FLUSH}, the source is sent on the same connection with {@code EVAL}, which caches it.
+ * <p>It is called with {@code EVALSHA}. If the server has not cached it, on first use or after a
+ * restart or {@code SCRIPT FLUSH}, the source is sent on the same connection with {@code EVAL},
+ * which caches it.
  *
  * <p>A script declares its arguments in order, with one line {@code -- arg NAME description} each.
  * Its code reads them as {@code ARGV[ARG.NAME]}, and {@code #ARG} is their number. Callers set them
