@@ -60,7 +60,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
    *
    * @param source the release to transfer the keys from, or null for a plain acquisition
    * @param wasFirst whether the attempt is for the first place of its queue
-   * @param keepsPosition whether the store has confirmed an entry that need not move
+   * @param turn null if the attempt does not join the store's queue
    */
   AcquireCommand(
       QueueState state,
@@ -70,7 +70,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
       AttemptPlan plan,
       @Nullable LeaseCommand<Boolean> source,
       boolean wasFirst,
-      boolean keepsPosition) {
+      @Nullable Turn turn) {
     super(
         lease,
         plan.queueing().parked() ? Kind.PARKED : Kind.ACQUIRE,
@@ -90,10 +90,7 @@ final class AcquireCommand extends LeaseCommand<Grant> {
     this.wasFirst = wasFirst;
     this.sequence = context.nextSequence();
     this.requestedAt = engine.now();
-    this.turn =
-        queueing.joins()
-            ? new Turn(Duration.ofNanos(requestedAt - queueing.waitingSince()), keepsPosition)
-            : null;
+    this.turn = turn;
   }
 
   Waiter waiter() {

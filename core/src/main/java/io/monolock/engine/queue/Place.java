@@ -10,6 +10,7 @@ import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.Turn;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,9 @@ final class Place implements AcquireCommand.Listener {
   /** How long after the holder's TTL to try again. */
   private static final long EXPIRY_MARGIN = MILLISECONDS.toNanos(1);
 
+  /** More than the store lets entries deviate from their reported age, plus normal jitter. */
+  private static final long HEAD_START = MILLISECONDS.toNanos(10);
+
   private final QueueState state;
   private final WaitStrategies strategies;
   private final Listener listener;
@@ -64,6 +68,12 @@ final class Place implements AcquireCommand.Listener {
   private long earlyGrantDueAt = Nanos.NEVER;
   private boolean wasRefused;
   private boolean entryConfirmed;
+
+  /** Whether two attempts were in flight at once, which the store may execute in either order. */
+  private boolean attemptsOverlapped;
+
+  /** How much older the waiter is reported to the store than it is. */
+  private long headStart;
 
   Place(QueueState state, WaitStrategies strategies, Listener listener, Waiter waiter) {
     this.state = state;
@@ -86,6 +96,7 @@ final class Place implements AcquireCommand.Listener {
       schedule.allowParking(false);
     }
     waiter = next;
+    headStart = 0;
   }
 
   /** Returns the arrival of the waiter whose position this place has in the store's queue. */
@@ -174,9 +185,15 @@ final class Place implements AcquireCommand.Listener {
         && (parked == null || Compatibility.isInterchangeable(parked.options(), waiter.options()));
   }
 
-  /** Makes the next attempt recompute the entry's position from the time waited. */
-  void restateEntry() {
+  /**
+   * Makes the next attempt recompute the entry's position from the time waited.
+   *
+   * @param wasOvertaken whether the store has served a later local waiter first. Latency and clock
+   *     drift would keep swapping the two entries, so this one gets a head start.
+   */
+  void restateEntry(boolean wasOvertaken) {
     entryConfirmed = false;
+    headStart = wasOvertaken ? HEAD_START : headStart;
   }
 
   // Attempts
@@ -200,6 +217,7 @@ final class Place implements AcquireCommand.Listener {
       parked = null;
       schedule.stopParking();
     }
+    attemptsOverlapped = !newLease && (attemptsOverlapped || isInFlight());
     latest = attempt;
     earlyGrant = null; // The new attempt finds the keys, or they are released with the old lease.
     entry = attempt.queueing().joins() ? attempt : entry;
@@ -227,9 +245,13 @@ final class Place implements AcquireCommand.Listener {
 
   private AcquireCommand newAttempt(
       AttemptPlan plan, @Nullable LeaseCommand<Boolean> source, boolean isFirst) {
-    boolean keepsPosition = entryConfirmed && hasEntrySince(plan.queueing().waitingSince());
-    return new AcquireCommand(
-        state, this, nextLease(), waiter, plan, source, isFirst, keepsPosition);
+    Turn turn = plan.queueing().joins() ? turnSince(plan.queueing().waitingSince()) : null;
+    return new AcquireCommand(state, this, nextLease(), waiter, plan, source, isFirst, turn);
+  }
+
+  private Turn turnSince(long waitingSince) {
+    Duration waited = Duration.ofNanos(state.now() - waitingSince + headStart);
+    return new Turn(waited, entryConfirmed && hasEntrySince(waitingSince));
   }
 
   /** Returns the lease for the next attempt, which is a new one if the last does not suit it. */
@@ -297,7 +319,7 @@ final class Place implements AcquireCommand.Listener {
   }
 
   void onGranted(AcquireCommand attempt) {
-    if (attempt.isParked() && entry != null) {
+    if ((attempt.isParked() || attemptsOverlapped) && entry != null) {
       // If the key is lost at once, an attempt that follows the grant creates the entry again.
       attempt.lease().whenReleaseFindsLoss(entry::leaveStoreQueue);
     }

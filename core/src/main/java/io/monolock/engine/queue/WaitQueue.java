@@ -296,7 +296,7 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
       engine.timers().at(until, this::advance);
     } else {
       endPlace(place, attempt);
-      transferToHead(place, attempt.lease());
+      transferToHead(place, attempt);
     }
   }
 
@@ -342,12 +342,13 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
   }
 
   /** Releases a grant that no waiter can use, which transfers the keys with the head's options. */
-  private void transferToHead(Place granted, Lease lease) {
+  private void transferToHead(Place granted, AcquireCommand attempt) {
+    Lease lease = attempt.lease();
     if (lease.isExclusive()) {
       state.setLocalHolder(lease);
     } else if (!places.isEmpty()) {
       // If the store has the head behind this place, it would refuse the transfer every time.
-      places.first().restateEntry();
+      places.first().restateEntry(waiters.contains(attempt.waiter()));
     }
     advance();
     granted.close();
