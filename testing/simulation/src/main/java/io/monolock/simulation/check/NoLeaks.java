@@ -9,6 +9,7 @@ import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.simulation.world.World;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
@@ -123,9 +124,10 @@ final class NoLeaks extends Invariant {
   void onSettled() {
     for (Instance instance : instances()) {
       if (!instance.isClosing() && !checker.settings.tightTimeouts() && isFullyHealthy(instance)) {
-        int held = heldIn(instance);
-        checkNoneLeft("wait queues", instance.snapshot().waitQueues() - held, instance);
-        checkNoneLeft("leases", instance.snapshot().leases() - held, instance);
+        List<Handle> held = heldIn(instance);
+        int parts = held.stream().mapToInt(this::partsOf).sum();
+        checkNoneLeft("wait queues", instance.snapshot().waitQueues() - parts, instance);
+        checkNoneLeft("leases", instance.snapshot().leases() - held.size(), instance);
       }
     }
   }
@@ -143,9 +145,14 @@ final class NoLeaks extends Invariant {
     return isPart ? "a key on a member after a partial extension" : "a key on a member";
   }
 
-  /** Returns the number of locks that are still held, and will expire. */
-  private int heldIn(Instance instance) {
-    return (int) checker.open.stream().filter(other -> other.instance().equals(instance)).count();
+  /** Returns the locks that are still held, and will expire. */
+  private List<Handle> heldIn(Instance instance) {
+    return checker.open.stream().filter(other -> other.instance().equals(instance)).toList();
+  }
+
+  /** A lock across slots can be the local holder of one wait queue per slot. */
+  private int partsOf(Handle handle) {
+    return checker.spansSlots(handle.call) ? handle.call.keys.size() : 1;
   }
 
   private void checkNoneLeft(String what, int count, Instance instance) {
