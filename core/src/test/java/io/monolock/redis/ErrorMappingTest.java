@@ -246,9 +246,9 @@ class ErrorMappingTest {
                 PERMANENT,
                 true),
             reply("MOVED 3999 127.0.0.1:6381", MISUSE, PERMANENT, false),
-            reply("FENCE no fencing numbers left", MISUSE, PERMANENT, false),
+            reply("FENCE fencing tokens are exhausted", MISUSE, PERMANENT, false),
             reply(
-                "FENCE another value where fencing numbers are kept: a BUSY -BUSY key:fence",
+                "FENCE the key does not contain a fencing token: a BUSY -BUSY key:fence",
                 MISUSE,
                 PERMANENT,
                 false),
