@@ -118,6 +118,9 @@
     <test.excludedGroups>thorough</test.excludedGroups>
     <!-- JVMs beside each other; each has its own servers, on ports that are free -->
     <test.forks>1</test.forks>
+    <!-- the same for the thorough tests, which mostly wait, so that more can run at once -->
+    <thorough.forks>1</thorough.forks>
+    <surefire.forks>${test.forks}</surefire.forks>
     <!-- of what is long and no JUnit test -->
     <thorough.skip>true</thorough.skip>
     <!-- documented with what is long, and in a release -->
@@ -349,7 +352,7 @@
           <version>3.6.1</version>
           <configuration>
             <argLine>${surefire.argLine}</argLine>
-            <forkCount>${test.forks}</forkCount>
+            <forkCount>${surefire.forks}</forkCount>
             <runOrder>alphabetical</runOrder>
             <useModulePath>false</useModulePath>
             <includes>
@@ -788,6 +791,7 @@
       <properties>
         <test.groups>thorough</test.groups>
         <test.excludedGroups/>
+        <surefire.forks>${thorough.forks}</surefire.forks>
         <thorough.skip>false</thorough.skip>
         <enforcer.skip>true</enforcer.skip>
         <maven.javadoc.skip>false</maven.javadoc.skip>

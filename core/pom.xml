@@ -13,6 +13,7 @@
   <properties>
     <module.name>io.monolock</module.name>
     <test.forks>3</test.forks>
+    <thorough.forks>6</thorough.forks>
   </properties>
 
   <dependencies>
@@ -201,14 +202,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!-- the slow tests mostly wait, so more of them can run at once -->
-    <profile>
-      <id>thorough</id>
-      <properties>
-        <test.forks>6</test.forks>
-      </properties>
-    </profile>
-  </profiles>
 </project>

@@ -13,6 +13,7 @@
   <properties>
     <module.name>io.monolock.quorum</module.name>
     <test.forks>2</test.forks>
+    <thorough.forks>3</thorough.forks>
   </properties>
 
   <dependencies>
@@ -84,14 +85,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!-- the slow tests mostly wait, so more of them can run at once -->
-    <profile>
-      <id>thorough</id>
-      <properties>
-        <test.forks>3</test.forks>
-      </properties>
-    </profile>
-  </profiles>
 </project>

@@ -14,6 +14,7 @@
   <properties>
     <module.name>io.monolock.chaos</module.name>
     <test.forks>2</test.forks>
+    <thorough.forks>2</thorough.forks>
     <maven.deploy.skip>true</maven.deploy.skip>
     <exec.skip>false</exec.skip>
     <exec.mainClass>io.monolock.chaos.Chaos</exec.mainClass>

@@ -13,6 +13,7 @@
 
   <properties>
     <module.name>io.monolock.simulation</module.name>
+    <thorough.forks>2</thorough.forks>
     <maven.deploy.skip>true</maven.deploy.skip>
     <exec.skip>false</exec.skip>
     <exec.mainClass>io.monolock.simulation.Simulation</exec.mainClass>
@@ -87,12 +88,6 @@
   </build>
 
   <profiles>
-    <profile>
-      <id>thorough</id>
-      <properties>
-        <test.forks>2</test.forks>
-      </properties>
-    </profile>
     <!-- the program is run from classes alone, beside which no jar of tests is there yet -->
     <profile>
       <id>contract</id>

@@ -14,6 +14,7 @@
   <properties>
     <module.name>io.monolock.test</module.name>
     <test.forks>3</test.forks>
+    <thorough.forks>4</thorough.forks>
   </properties>
 
   <dependencies>
@@ -111,14 +112,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!-- the slow tests mostly wait, so more of them can run at once -->
-    <profile>
-      <id>thorough</id>
-      <properties>
-        <test.forks>4</test.forks>
-      </properties>
-    </profile>
-  </profiles>
 </project>
