@@ -35,12 +35,17 @@ import org.springframework.aot.hint.annotation.Reflective;
  *
  * <p>Cancelling an asynchronous call cancels its work and releases the lock, once a reactive commit
  * in flight has ended. A coroutine may still be running at that point; {@link #finishOnCancel}
- * holds the lock until the work ends.
+ * holds the lock until the work ends. A method that has not yet returned its future keeps the lock
+ * until it does.
  *
  * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
  * precedes the release. A lock that is taken inside the caller's transaction is {@linkplain
  * #holdUntilCommit held until that transaction completes}. A transaction rolls back if its lock is
  * known to be lost before the commit.
+ *
+ * <p>The lock advice has the order {@code Ordered.LOWEST_PRECEDENCE - 1000}. With a lower order in
+ * {@code EnableTransactionManagement}, the method's transaction begins first and counts as the
+ * caller's.
  *
  * <p>Unset options use the locker's defaults ({@code monolock.*}). String attributes accept {@code
  * ${placeholders}} and <code>#{expressions}</code>, which are evaluated once, and durations need a
@@ -76,6 +81,10 @@ public @interface Locked {
    * strings, numbers, UUIDs, enums and times; a {@code Date} is formatted in UTC. A null or empty
    * key, or any other object, fails the call with {@link IllegalArgumentException}. Note that
    * {@code 'order:' + null} is the valid key {@code order:null}.
+   *
+   * <p>Expressions use the parameter names of the annotated declaration, which may be in an
+   * interface. If arguments that violate validation constraints yield no key, the call fails with
+   * the constraint violation.
    *
    * @return the expressions, or none if {@link #key} is set
    */
@@ -162,6 +171,23 @@ public @interface Locked {
   /**
    * Lets cancelled work run to completion under the lock. Blocking methods always do.
    *
+   * <p>With R2DBC, set this on the method that starts the transaction. On a method inside a
+   * cancelled caller's transaction, it lets the remaining statements run without a transaction.
+   *
+   * <p>Without this attribute, a cancelled call keeps its lock for a reactive commit only within
+   * these limits. The transaction manager must be a {@code ConfigurableTransactionManager} bean of
+   * the same context.
+   *
+   * <ul>
+   *   <li>The call waits up to 30 seconds for a transaction that starts with the method. That
+   *       transaction's before-commit callbacks must end within 5 seconds.
+   *   <li>Spring does not say to which call a later transaction belongs. The call therefore waits
+   *       up to 5 seconds for every commit in flight whose transaction began while the call ran.
+   *   <li>An R2DBC driver can send a cancelled statement after the rollback, where it commits by
+   *       itself. The lock lasts 50 ms longer for that. A slower statement can overwrite the next
+   *       holder's update.
+   * </ul>
+   *
    * @return one value, or none for the locker's default
    */
   boolean[] finishOnCancel() default {};
@@ -181,8 +207,8 @@ public @interface Locked {
   int[] permits() default {};
 
   /**
-   * Sets {@link #permits} from a placeholder or expression, such as {@code ${render.permits}}.
-   * Setting both attributes fails at startup.
+   * Sets {@link #permits} from a placeholder or expression, such as {@code ${render.permits}}. It
+   * is read once, at startup. Setting both attributes fails at startup.
    *
    * @return text that resolves to an integer, or empty to use {@link #permits}
    */
@@ -196,8 +222,8 @@ public @interface Locked {
   int[] weight() default {};
 
   /**
-   * Sets {@link #weight} from a placeholder or expression, such as {@code ${render.weight}}.
-   * Setting both attributes fails at startup.
+   * Sets {@link #weight} from a placeholder or expression, such as {@code ${render.weight}}. It is
+   * read once, at startup. Setting both attributes fails at startup.
    *
    * @return text that resolves to an integer, or empty to use {@link #weight}
    */
@@ -225,10 +251,43 @@ public @interface Locked {
    * blocking transaction and to reactive methods in a reactive one, unless the method suspends the
    * transaction. A semaphore's permit is always released when the method ends.
    *
+   * <p>These rules apply to further calls on a key that the transaction holds:
+   *
+   * <ul>
+   *   <li>A nested {@link OnBusy#SKIP} call is skipped. On a reentrant locker, it runs.
+   *   <li>A concurrent reactive call waits for the running call. Two readers run together.
+   *   <li>A call within an earlier call's {@link #holdAtLeast} finds the key busy.
+   *   <li>A call from an {@code AFTER_COMMIT} listener acquires the lock again, because the
+   *       transaction has released it.
+   *   <li>A call whose keys come from several earlier calls has no fencing token. If it sets {@link
+   *       #fenced}, it fails with {@link IllegalStateException}. List all keys in the first call.
+   * </ul>
+   *
+   * <p>Spring does not report the end of a reactive transaction that is cancelled while suspended.
+   * After a suspension, a transaction must therefore complete or make a locked call within the TTL
+   * of its locks, or within one minute if that is longer. Otherwise it loses its locks. The
+   * rollback of a {@code Transactional} method is usually noticed within a second.
+   *
+   * <p>With {@code false}, the lock ends with the method. A {@code Transactional} method that loses
+   * its lock still prevents the caller's commit.
+   *
    * <p>If neither this attribute nor the property is set, and the method is neither {@code
    * Transactional} nor {@link #shared}, the lock is held less strictly. A read-only transaction
    * does not keep it, {@link #maxHold} limits only the method, and later blocking scopes on the
    * same thread can borrow it.
+   *
+   * <ul>
+   *   <li>After the method, such a lock is refreshed until the commit. The limit is the locker's
+   *       default {@code maxHold}, or the rest of the method's if that is longer. A later call's
+   *       limit does not shorten the lease that it finds.
+   *   <li>These calls can borrow the lock: {@code withLock} and {@code tryWithLock} of the
+   *       auto-configured {@code BlockingLocker}, and a plain locked method that is called under
+   *       {@code REQUIRES_NEW} or {@code NOT_SUPPORTED}. A borrower cannot see the writes of a
+   *       suspended transaction, so that case logs a warning.
+   *   <li>These calls never borrow: {@code acquire}, {@code asLock}, and a locked method that is
+   *       {@code Transactional} or sets this attribute to {@code true}. Nor does a call that needs
+   *       {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
+   * </ul>
    *
    * @return one value, or none for {@code monolock.hold-until-commit}, which is on by default
    */
