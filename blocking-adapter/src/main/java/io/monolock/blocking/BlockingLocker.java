@@ -39,6 +39,13 @@ import reactor.util.context.ContextView;
  * {@code closeTimeout}, and then lets the lock expire. A nested call on the same key waits for the
  * outer one unless the locker is a {@link ReentrantLocker}.
  *
+ * <p>Interrupting a body does not release its lock early. A closing locker rejects waiters. A body
+ * whose lock it has given up fails with {@link LockerClosedException} at its next check or when it
+ * ends.
+ *
+ * <p>Do not make calls on the locker's own {@code publishOn} scheduler, because waiters could
+ * occupy the threads that must deliver their locks.
+ *
  * <p>Every method that acquires a lock can throw:
  *
  * <ul>
@@ -405,6 +412,13 @@ public final class BlockingLocker {
    *   <li>{@code unlock} throws {@link IllegalMonitorStateException} on any other thread.
    *   <li>{@code newCondition} throws {@link UnsupportedOperationException}.
    * </ul>
+   *
+   * <p>If the store is unavailable, {@code tryLock} throws {@link LockStoreException} when its wait
+   * ends. Reentering waits for {@code waitForStore}, and then succeeds if the lease is valid and
+   * needs no restart.
+   *
+   * <p>Refreshing ends at {@link LockOptions#maxHold}. Reentrancy applies only among these views:
+   * {@code withLock} on the same key waits like any other caller.
    *
    * @param key the key to lock
    * @param options how to hold the lock; {@code waitAtMost} and {@code retry} are ignored

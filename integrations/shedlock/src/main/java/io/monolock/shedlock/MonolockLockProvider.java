@@ -15,6 +15,18 @@ import reactor.core.scheduler.Schedulers;
  *
  * <p>A job cannot be cancelled, so its lease covers {@code lockAtMostFor} and survives an outage of
  * the store. See {@link #shortLease} for the alternative. Instances are immutable and thread-safe.
+ *
+ * <p>A job that loses its lock keeps running, and the loss is logged.
+ *
+ * <p>A trigger {@linkplain #lock waits for an unavailable store}. If {@code lockAtLeastFor} is set,
+ * a delayed trigger skips a job that another provider of this class has run in the meantime. If
+ * {@code lockAtLeastFor} is shorter than twice the longest wait, each run is recorded in the key
+ * {@code <job key>#last-run}, which appears as a lock in listings and metrics.
+ *
+ * <p>If an outage keeps the record from being written, the job stays locked in its place. If the
+ * record cannot be read, a trigger that is delayed beyond {@code lockAtLeastFor} is skipped with a
+ * warning. Other providers and {@code @Locked} write no record, so their runs are protected only
+ * while their lock lasts.
  */
 public final class MonolockLockProvider implements ExtensibleLockProvider {
 

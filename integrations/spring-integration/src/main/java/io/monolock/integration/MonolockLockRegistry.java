@@ -28,6 +28,15 @@ import org.springframework.util.ClassUtils;
  * <p>A {@code tryLock} that finds the thread's lock lost returns {@code false} and gives that lock
  * up, so that the next call can acquire it again. Calls wait for an unavailable store for the
  * locker's {@code waitForStore}, or one minute if that is zero. Instances are thread-safe.
+ *
+ * <p>Locks are refreshed for up to a year, regardless of the locker's {@code maxHold}, so the
+ * registry does not implement {@code RenewableLockRegistry}. Locking blocks, and is rejected on
+ * event loops and other non-blocking threads.
+ *
+ * <p>On Spring Integration 7, the locks implement {@code DistributedLock}, and a per-call TTL is a
+ * fixed lease. Unlock such a lock even after it has expired, because other local threads wait for
+ * that. The registry is a raw {@code ExpirableLockRegistry}, so inject it as {@code
+ * LockRegistry<DistributedLock>} to call {@code executeLocked}.
  */
 // The interface has a type parameter only from version 7, and naming it would fail on 6.5.
 @SuppressWarnings({"rawtypes", "unchecked"})
