@@ -7,6 +7,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.reactor.Leadership.Status;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
@@ -87,7 +88,13 @@ final class ElectionAttempt {
     }
     return failure instanceof LockLostException
         || failure instanceof LockNotAcquiredException
-        || (failure instanceof LockStoreException trouble && trouble.isTransient());
+        || (failure instanceof LockStoreException error && mayRecover(error));
+  }
+
+  /** An administrator can repair a login or a server, but not a misuse or a closed store. */
+  private static boolean mayRecover(LockStoreException error) {
+    return error.isTransient()
+        || (error.reason() != Reason.MISUSE && error.reason() != Reason.UNAVAILABLE);
   }
 
   /** The work may have failed with the loss that its own lock signalled. */

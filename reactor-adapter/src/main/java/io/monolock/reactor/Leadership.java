@@ -44,7 +44,7 @@ public final class Leadership {
     IDLE,
     /** Waiting to become the leader. */
     WAITING,
-    /** Retrying after a transient store error. */
+    /** Retrying after a store error. */
     TROUBLED,
     /** Holding the lock and running the work. */
     LEADING
@@ -126,10 +126,14 @@ public final class Leadership {
    * work is cancelled and this instance becomes a candidate again. If the work completes or fails,
    * the lock is released and the result ends in the same way.
    *
-   * <p>Transient store errors are retried with a real-time backoff of up to 5 seconds, logged once
-   * and reported by {@link #changes()}. The result fails with a permanent {@link
-   * LockStoreException}, with {@link LockerClosedException} when the locker closes or a shutdown is
-   * {@linkplain ReactiveLocker#announceShutdown announced}, or with {@link IllegalStateException}
+   * <p>The {@link LockOptions#maxHold} of the options limits a term only if it differs from the
+   * locker's default and from the built-in one, which are meant for work that ends.
+   *
+   * <p>Store errors, including a refused login, are retried with a real-time backoff of up to 5
+   * seconds, logged once and reported by {@link #changes()}. The result fails with {@link
+   * LockStoreException} only for the reason {@code MISUSE}, or if the store or its client is
+   * closed. It fails with {@link LockerClosedException} when the locker closes or a shutdown is
+   * {@linkplain ReactiveLocker#announceShutdown announced}, and with {@link IllegalStateException}
    * if this {@code Leadership} already has a subscriber.
    *
    * <p>Cancellation leaves the election, cancels the work and releases the lock in the background.
@@ -153,7 +157,10 @@ public final class Leadership {
       ElectionAttempt attempt, Function<? super Lock, ? extends Publisher<T>> work) {
     AtomicBoolean resigned = new AtomicBoolean();
     LockOptions untilElected =
-        options.waitAtMost(LONGEST_WAIT).retry(attempt.reporting(options.retry()));
+        options
+            .waitAtMost(LONGEST_WAIT)
+            .maxHold(longestTerm())
+            .retry(attempt.reporting(options.retry()));
     return locker
         .withLockMany(key, untilElected, lock -> lock.whileHeldMany(lead(attempt, lock, work)))
         .retryWhen(attempt.retryAfterPause(timer))
@@ -165,6 +172,14 @@ public final class Leadership {
                     resigned.get()
                         ? Mono.error(new LockerClosedException(Set.of(key)))
                         : Mono.empty()));
+  }
+
+  private Duration longestTerm() {
+    Duration limit = options.maxHold();
+    boolean inherited =
+        limit.equals(locker.defaults().maxHold())
+            || limit.equals(LockOptions.of(options.ttl()).maxHold());
+    return inherited ? LONGEST_WAIT : limit;
   }
 
   private <T> Flux<T> lead(

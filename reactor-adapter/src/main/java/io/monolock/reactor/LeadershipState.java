@@ -88,7 +88,7 @@ final class LeadershipState {
   private void log(Change change) {
     if (change.status() == Status.TROUBLED) {
       LOG.warn(
-          "Leader election for {} failed with a transient store error; retrying",
+          "Leader election for {} failed with a store error; retrying",
           key,
           change.reason().orElse(null));
     } else {

@@ -24,6 +24,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -395,9 +397,39 @@ class LeadershipTest {
     assertThat(probe.end).isNull();
   }
 
-  @Test
-  void permanentStoreErrorIsPropagated() {
-    env.store.failure = new StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null);
+  @ParameterizedTest
+  @EnumSource(names = {"PERMISSION", "SERVER_STATE", "UNKNOWN_OUTCOME"})
+  void permanentStoreErrorThatCanBeRepairedIsRetried(StoreProblem.Reason reason) {
+    env.store.failure = new StoreFailure(reason, false, "no", null);
+    List<Status> statuses = recordStatuses(leadership);
+    env.run(leadership.whileLeader(ticks()));
+    env.advanceTime(Duration.ofMinutes(1));
+
+    env.store.failure = null;
+    env.advanceTime(Duration.ofSeconds(5));
+
+    assertThat(statuses)
+        .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED, Status.LEADING);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"PT24H, 1", "PT1H, 1", "PT10H, 3"})
+  void onlyMaxHoldOfTheElectionItselfLimitsTerm(Duration maxHold, int terms) {
+    LockOptions hourly = LockOptions.of(Duration.ofMinutes(10)).maxHold(Duration.ofHours(1));
+    ReactiveLocker locker = env.lockerWith(hourly);
+    Flux<Long> work =
+        Flux.just(1L).concatWith(Flux.never()).doOnNext(one -> workEvents.add("begun"));
+    env.run(newLeadership(locker, hourly.maxHold(maxHold)).whileLeader(work));
+
+    env.advanceTime(Duration.ofHours(25));
+
+    assertThat(workEvents).hasSize(terms);
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"MISUSE", "UNAVAILABLE"})
+  void misuseOrClosedStoreIsPropagated(StoreProblem.Reason reason) {
+    env.store.failure = new StoreFailure(reason, false, "no", null);
 
     SignalProbe<Long> probe = env.run(leadership.whileLeader(ticks()));
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
+import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.InVirtualTime;
 
@@ -9,4 +10,8 @@ final class VirtualTimeFixture extends InVirtualTime {
 
   final RecordingStore store = new RecordingStore(memory);
   final ReactiveLocker locker = builder(store).build();
+
+  ReactiveLocker lockerWith(LockOptions defaults) {
+    return builder(store).defaults(defaults).build();
+  }
 }
