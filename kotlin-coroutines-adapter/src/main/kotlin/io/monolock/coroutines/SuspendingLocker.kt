@@ -6,8 +6,10 @@ import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
 import io.monolock.store.LockInfo
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.reactive.asFlow
+import kotlinx.coroutines.withContext
 import kotlin.time.Duration
 import kotlin.time.toKotlinDuration
 
@@ -26,7 +28,7 @@ public fun ReactiveLocker.suspending(): SuspendingLocker = SuspendingLocker(this
  * Distributed locks for coroutines, created by [suspending].
  *
  * ```kotlin
- * val receipt = locker.withLock("order:42") { charge("order:42") }
+ * val invoice = locker.withLock("order:42") { render("order:42") }
  * ```
  *
  * Prefer this type to [ReactiveLocker] in coroutine code. The Java methods of the same names return
@@ -37,7 +39,7 @@ public fun ReactiveLocker.suspending(): SuspendingLocker = SuspendingLocker(this
  * to 365 days, rounded up to whole milliseconds. A key is non-empty, valid Unicode of at most 64
  * KiB in UTF-8. Invalid arguments throw [IllegalArgumentException] before the store is contacted.
  *
- * No lock error is a `CancellationException`. The view is stateless; close [reactive] to shut down.
+ * No lock error is a `CancellationException`. The view is stateless.
  *
  * @property reactive the underlying locker
  */
@@ -151,8 +153,8 @@ public class SuspendingLocker internal constructor(
    * cancellation can overlap with the next holder; check [Lock.fencingToken] at the resource where
    * that matters.
    *
-   * A closing locker cancels the block and releases the lock without joining it. With
-   * [LockOptions.finishOnCancel] it first waits for up to its `closeTimeout`.
+   * A closing locker cancels the block; with [LockOptions.finishOnCancel], only after its
+   * `closeTimeout`. The lock of a block that outlasts that timeout is left to expire.
    *
    * @return the block's value
    * @throws io.monolock.LockLostException if the lock was lost before the block ended
@@ -235,11 +237,42 @@ public class SuspendingLocker internal constructor(
   ): T? = tryWithLock(keys, options(ttl), block)
 
   /**
+   * Waits indefinitely to become the leader for [key], and then runs [block] as in [withLock]. If
+   * the lock is lost, or the block resigns by releasing it, the block is cancelled and joined. This
+   * instance then competes again, and calls the block again if it is reelected.
+   *
+   * Store errors, including a refused login, are retried with pauses of up to 5 seconds.
+   * `waitAtMost` and `finishOnCancel` are ignored. `maxHold` limits a term only if it differs from
+   * the locker's default and from the built-in one, which are meant for work that ends.
+   *
+   * If the caller is cancelled, or the block returns or throws, the lock is released after the
+   * block has ended, and this instance leaves the election.
+   *
+   * @return the block's value
+   * @throws io.monolock.LockStoreException for the reason `MISUSE`, or if the store or its client
+   *   is closed
+   * @throws io.monolock.LockerClosedException if the locker is closed or a shutdown is
+   *   [announced][ReactiveLocker.announceShutdown]
+   */
+  public suspend fun <T> whileLeader(
+    key: String,
+    options: LockOptions = reactive.defaults(),
+    block: suspend CoroutineScope.(Lock) -> T,
+  ): T = Election(this, key, options, block).run()
+
+  /** Runs [block] while this instance is the leader, with a TTL. See [whileLeader]. */
+  public suspend fun <T> whileLeader(
+    key: String,
+    ttl: Duration,
+    block: suspend CoroutineScope.(Lock) -> T,
+  ): T = whileLeader(key, options(ttl), block)
+
+  /**
    * Creates a reusable mutex for one key.
    *
    * ```kotlin
    * val mutex = locker.mutex("order:42")
-   * val receipt = mutex.withLock { charge("order:42") }
+   * val invoice = mutex.withLock { render("order:42") }
    * ```
    */
   public fun mutex(
@@ -270,6 +303,15 @@ public class SuspendingLocker internal constructor(
    * the store; see [ReactiveLocker.list] for cost, consistency and the rules for the prefix.
    */
   public fun list(prefix: String): Flow<LockInfo> = reactive.list(prefix).asFlow()
+
+  /**
+   * Closes the underlying locker and its store, and waits for that even in a cancelled coroutine;
+   * see [ReactiveLocker.close]. Call it before shutting down the Redis client, and not from a block
+   * that runs under one of its locks. The Spring Boot starter closes its lockers itself.
+   */
+  public suspend fun close() {
+    withContext(NonCancellable) { reactive.close().await() }
+  }
 
   override fun toString(): String = "SuspendingLocker($reactive)"
 

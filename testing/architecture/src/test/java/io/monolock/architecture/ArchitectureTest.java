@@ -320,7 +320,9 @@ class ArchitectureTest {
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
       packageUsesOnly(
-          COROUTINES, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockInfo.class)));
+          COROUTINES,
+          resideInAnyPackage(API, REACTOR)
+              .or(belongToAnyOf(LockInfo.class, LockKeys.class, StoreProblem.class)));
 
   @ArchTest
   static void integrationsUseOnlyTheApiAndTheBlockingAdapter(JavaClasses classes) {
