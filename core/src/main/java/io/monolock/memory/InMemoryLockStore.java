@@ -100,6 +100,21 @@ public final class InMemoryLockStore implements LockStore {
     return new InMemoryLockStore(Objects.requireNonNull(clock, "clock must not be null"));
   }
 
+  /**
+   * Frees every key at once, for example between tests. This includes keys that {@code holdAtLeast}
+   * keeps locked. Waiters proceed, and a running holder loses its lock at its next refresh. Fencing
+   * tokens keep increasing.
+   */
+  public void clear() {
+    List<Runnable> woken;
+    synchronized (this) {
+      List.copyOf(entries.keySet()).forEach(this::remove);
+      List.copyOf(shared.keySet()).forEach(this::remove);
+      woken = takeWoken(clock.now(TimeUnit.NANOSECONDS));
+    }
+    woken.forEach(Runnable::run);
+  }
+
   @Override
   public LockStore in(Mode mode) {
     if (mode.permits() > 1) {
@@ -213,7 +228,8 @@ public final class InMemoryLockStore implements LockStore {
   public Flux<LockInfo> list(String prefix) {
     if (Objects.requireNonNull(prefix, "prefix must not be null").isEmpty()) {
       throw new IllegalArgumentException(
-          "prefix must not be empty; pass the text that the lock keys start with, such as order:");
+          "prefix must not be empty; pass the text that the lock keys start with, such as order:"
+              + " (to free all locks, call InMemoryLockStore.clear())");
     }
     return atomically(
             now ->

@@ -21,7 +21,7 @@ class MemoryStoreConfiguration {
   private static final Logger LOG = LoggerFactory.getLogger(MemoryStoreConfiguration.class);
 
   @Bean
-  LockStore monolockMemoryStore() {
+  InMemoryLockStore monolockMemoryStore() {
     LOG.warn("monolock.store=memory: locks do not exclude other processes; use it only in tests");
     return InMemoryLockStore.create();
   }

@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.Locked;
+import io.monolock.spring.Locked.OnBusy;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -54,6 +58,33 @@ class Snippets {
       Mono<String> second = locker.withLock("order:42", orders.pay(42));
 
       StepVerifier.create(second).verifyError(LockNotAcquiredException.class);
+    }
+  }
+
+  @Service
+  static class Jobs {
+    @Locked(key = "report", onBusy = OnBusy.SKIP, holdAtLeast = "30m")
+    Mono<String> report() {
+      return Mono.just("written");
+    }
+  }
+
+  @Nested
+  @MonolockTest
+  @Import(Jobs.class)
+  class CachedContextTest {
+
+    @BeforeEach
+    void resetLocks(@Autowired InMemoryLockStore store) {
+      store.clear();
+    }
+
+    @RepeatedTest(2)
+    void jobRunsOnceInEachTest(@Autowired Jobs jobs, @Autowired InMemoryLockStore store) {
+      ReactiveLocker otherInstance = ReactiveLocker.create(store);
+
+      assertThat(jobs.report().block()).isEqualTo("written");
+      assertThat(otherInstance.tryAcquire("report").block()).isNull();
     }
   }
 
