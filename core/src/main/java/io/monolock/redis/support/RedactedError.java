@@ -2,6 +2,7 @@
 package io.monolock.redis.support;
 
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisException;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -13,10 +14,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Makes errors from Redis and Lettuce safe for messages and logs. A server may echo a command's
  * arguments, which can contain passwords, tokens and line breaks.
+ *
+ * <p>It also removes the JDK's mark from addresses that Lettuce has left for Netty to resolve,
+ * which reads like a DNS fault.
  */
 public final class RedactedError {
 
   private static final Pattern ARGUMENTS = Pattern.compile(", with args beginning with:[^\\r\\n]*");
+
+  private static final String UNRESOLVED = "/<unresolved>";
 
   private RedactedError() {}
 
@@ -39,17 +45,21 @@ public final class RedactedError {
 
   private static Throwable copy(Throwable error, String... args) {
     Throwable cause = error.getCause() == null ? null : of(error.getCause(), args);
-    RedisException copy =
-        error instanceof RedisCommandExecutionException
-            ? new RedisCommandExecutionException(text(error.getMessage(), args), cause)
-            : new RedisException(text(error.toString(), args), cause);
+    RedisException copy;
+    if (error instanceof RedisCommandExecutionException) {
+      copy = new RedisCommandExecutionException(text(error.getMessage(), args), cause);
+    } else if (error instanceof RedisConnectionException) {
+      copy = new RedisConnectionException(text(error.getMessage(), args), cause);
+    } else {
+      copy = new RedisException(text(error.toString(), args), cause);
+    }
     copy.setStackTrace(error.getStackTrace());
     Arrays.stream(error.getSuppressed()).map(other -> of(other, args)).forEach(copy::addSuppressed);
     return copy;
   }
 
   private static String text(@Nullable String message, String... args) {
-    String text = ARGUMENTS.matcher(String.valueOf(message)).replaceAll("");
+    String text = ARGUMENTS.matcher(String.valueOf(message)).replaceAll("").replace(UNRESOLVED, "");
     for (String arg : args) {
       text = arg.length() == LockStore.TOKEN_LENGTH ? text.replace(arg, "...") : text;
     }
