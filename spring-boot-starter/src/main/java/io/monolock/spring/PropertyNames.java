@@ -5,9 +5,11 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.util.StringUtils;
 
 /** The {@code monolock.*} property names. A test compares them with the generated metadata. */
@@ -89,6 +91,12 @@ final class PropertyNames {
             name ->
                 distance(letters(unknown), letters(name))
                     + 2 * distance(lastElement(unknown), lastElement(name))));
+  }
+
+  /** Returns the property that has the given name as an entry of a map or list, if any. */
+  static Optional<String> enclosing(String unknown) {
+    ConfigurationPropertyName name = ConfigurationPropertyName.adapt(unknown, '.');
+    return all().filter(known -> ConfigurationPropertyName.of(known).isAncestorOf(name)).findAny();
   }
 
   /** Returns the known names that differ from the given one only in dots and dashes. */

@@ -21,13 +21,6 @@ final class PropertyWarnings {
 
   private static final Logger LOG = LoggerFactory.getLogger(PropertyWarnings.class);
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("monolock");
-  private static final Pattern PADDING = Pattern.compile("^[\\h\\v\"'`´]|[\\h\\v\"'`´]\\z");
-
-  /**
-   * Read with the wrong encoding, a typographic quote yields a control or replacement character.
-   */
-  private static final Pattern STRAY_CHARACTER =
-      Pattern.compile("[\\p{Pi}\\p{Pf}„‚＂＇\\p{Cc}\\p{Cf}\\uFFFD]|\\h#");
 
   /** Names that are checked elsewhere, or in which the word is part of a logger or a meter. */
   private static final Pattern OTHER_USE =
@@ -36,13 +29,7 @@ final class PropertyWarnings {
   private PropertyWarnings() {}
 
   static void log(Environment environment) {
-    // The value is not logged: it may be a password.
-    for (String name : names(environment, PropertyWarnings::isUnknown)) {
-      LOG.warn(
-          "Unknown property {} is ignored. Did you mean {}?",
-          LockKeys.escaped(name),
-          PropertyNames.nearest(name));
-    }
+    logUnknown(environment);
     Binder binder = Binder.get(environment);
     Set<String> misplaced =
         names(environment, (name, source) -> isMisplaced(name.toString(), binder));
@@ -60,14 +47,31 @@ final class PropertyWarnings {
                 "{} is deprecated: {}. Use monolock.turn, which takes precedence.", name, effect);
           }
         });
-    String prefix = binder.bind("monolock.key-prefix", String.class).orElseGet(() -> "");
-    if (PADDING.matcher(prefix).find() || STRAY_CHARACTER.matcher(prefix).find()) {
+    TextPropertyWarnings.log(environment);
+  }
+
+  private static void logUnknown(Environment environment) {
+    Set<String> structured = new TreeSet<>();
+    // The value is not logged: it may be a password.
+    for (String name : names(environment, PropertyWarnings::isUnknown)) {
+      PropertyNames.enclosing(name)
+          .ifPresentOrElse(
+              structured::add,
+              () ->
+                  LOG.warn(
+                      "Unknown property {} is ignored. Did you mean {}?",
+                      LockKeys.escaped(name),
+                      PropertyNames.nearest(name)));
+    }
+    // Nor are the entries of a map, which are parts of the value.
+    for (String name : structured) {
       LOG.warn(
-          "monolock.key-prefix '{}' starts or ends with whitespace or a quote, or contains a"
-              + " typographic quote, an invisible character or a # comment. That becomes part"
-              + " of every key. If that is a mistake, stop all instances before correcting it:"
-              + " instances with different prefixes do not exclude each other.",
-          LockKeys.escaped(prefix));
+          "{} takes a single value, so the map or list below it is ignored. In YAML, put a value"
+              + " that starts with a brace or bracket in quotes.{}",
+          name,
+          name.endsWith("key-prefix")
+              ? " A key prefix cannot contain braces, and a new prefix moves the locks."
+              : "");
     }
   }
 

@@ -11,10 +11,12 @@ import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.convert.DurationStyle;
+import org.springframework.util.unit.DataSize;
 
 /**
  * Refuses times without a unit among the properties {@code monolock.*}, which Spring Boot would
- * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader.
+ * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader. It also adds the
+ * accepted spelling to the error for a malformed time or size.
  */
 final class TimesHaveUnits implements ConfigurationPropertiesBindHandlerAdvisor {
 
@@ -42,12 +44,19 @@ final class TimesHaveUnits implements ConfigurationPropertiesBindHandlerAdvisor 
       public @Nullable Object onFailure(
           ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)
           throws Exception {
-        if (target.getType().resolve() == Duration.class && OURS.isAncestorOf(name)) {
+        Class<?> type = target.getType().resolve();
+        if ((type == Duration.class || type == DataSize.class) && OURS.isAncestorOf(name)) {
           String text =
               context.getBinder().bind(name, Bindable.of(String.class)).orElseGet(() -> "");
-          if (!text.equals(text.strip())) {
-            check(name, text);
+          if (type == DataSize.class) {
+            throw new IllegalArgumentException(
+                name + " must be a whole number with B, KB, MB or GB, like 4MB, was " + text);
+          }
+          check(name, text);
+          try {
             return DurationStyle.detectAndParse(text.strip());
+          } catch (IllegalArgumentException e) {
+            throw invalid(name, text); // Spring Boot would show only the cause.
           }
         }
         return super.onFailure(name, target, context, error);
@@ -57,8 +66,15 @@ final class TimesHaveUnits implements ConfigurationPropertiesBindHandlerAdvisor 
 
   private static void check(ConfigurationPropertyName name, String text) {
     if (NUMBER.matcher(text).matches() && !ZERO.matcher(text).matches()) {
-      throw new IllegalArgumentException(
-          name + " must be a time with a unit, like 30s, 500ms or PT30S, was " + text);
+      throw invalid(name, text);
     }
+  }
+
+  private static IllegalArgumentException invalid(ConfigurationPropertyName name, String text) {
+    return new IllegalArgumentException(
+        name
+            + " must be a time with a unit, like 30s, 500ms or PT30S, was "
+            + text
+            + ". Write a whole number directly followed by ms, s, m, h or d.");
   }
 }

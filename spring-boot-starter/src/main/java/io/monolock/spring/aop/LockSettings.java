@@ -157,7 +157,10 @@ final class LockSettings {
         return value;
       } catch (IllegalArgumentException e) {
         throw new IllegalArgumentException(
-            attribute + " must be a duration with a unit, like 10s, 500ms or PT10S, was " + text,
+            attribute
+                + " must be a duration with a unit, like 10s, 500ms or PT10S, was "
+                + text
+                + ". Write a whole number directly followed by ms, s, m, h or d.",
             e);
       }
     }
