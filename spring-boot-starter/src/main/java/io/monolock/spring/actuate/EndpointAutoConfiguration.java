@@ -12,7 +12,9 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.Environment;
 
 /**
  * Provides the Actuator endpoint {@code locks}, which shows what this instance holds and waits for.
@@ -44,7 +46,9 @@ public final class EndpointAutoConfiguration {
     LocksWebExtension.Failure.class
   })
   LocksWebExtension monolockLocksWebExtension(
-      LocksEndpoint endpoint, EndpointProperties properties) {
-    return new LocksWebExtension(endpoint, properties);
+      LocksEndpoint endpoint, EndpointProperties properties, Environment environment) {
+    String keyPrefix =
+        Binder.get(environment).bind("monolock.key-prefix", String.class).orElseGet(() -> "");
+    return new LocksWebExtension(endpoint, properties, new EndpointHints(keyPrefix));
   }
 }

@@ -28,10 +28,12 @@ class LocksWebExtension {
 
   private final LocksEndpoint endpoint;
   private final EndpointProperties properties;
+  private final EndpointHints hints;
 
-  LocksWebExtension(LocksEndpoint endpoint, EndpointProperties properties) {
+  LocksWebExtension(LocksEndpoint endpoint, EndpointProperties properties, EndpointHints hints) {
     this.endpoint = endpoint;
     this.properties = properties;
+    this.hints = hints;
   }
 
   @ReadOperation
@@ -45,11 +47,13 @@ class LocksWebExtension {
           WebEndpointResponse.STATUS_BAD_REQUEST, "Pass either key or prefix, not both.");
     }
     if (key != null) {
-      return respond(() -> StoredLocks.find(endpoint.locker(locker), key));
+      return respond(key, () -> StoredLocks.find(endpoint.locker(locker), key));
     }
     if (prefix != null) {
       int most = limit != null ? limit : StoredLocks.DEFAULT_LIMIT;
-      return respond(() -> StoredLocks.list(endpoint.locker(locker), prefix, most));
+      return respond(
+          prefix,
+          () -> StoredLocks.list(endpoint.locker(locker), prefix, most, hints.forMiss(prefix)));
     }
     return new WebEndpointResponse<>(endpoint.locks());
   }
@@ -62,15 +66,22 @@ class LocksWebExtension {
           "Force release is disabled. Set monolock.endpoint.force-release-enabled=true.");
     }
     return respond(
-        () -> endpoint.locker(locker).forceRelease(key).map(held -> new Release(key, held)));
+        key,
+        () ->
+            endpoint
+                .locker(locker)
+                .forceRelease(key)
+                .map(held -> new Release(key, held, held ? null : hints.forMiss(key))));
   }
 
-  private static WebEndpointResponse<Object> respond(Supplier<Mono<?>> operation) {
+  private WebEndpointResponse<Object> respond(String key, Supplier<Mono<?>> operation) {
     try {
       Object body = operation.get().block();
       return body != null
           ? new WebEndpointResponse<>(body)
-          : failure(WebEndpointResponse.STATUS_NOT_FOUND, "The key is not locked.");
+          : new WebEndpointResponse<>(
+              new Failure("The key is not locked.", hints.forMiss(key)),
+              WebEndpointResponse.STATUS_NOT_FOUND);
     } catch (IllegalArgumentException | UnsupportedOperationException e) {
       return failure(WebEndpointResponse.STATUS_BAD_REQUEST, e.getMessage());
     } catch (LockException e) {
@@ -81,10 +92,11 @@ class LocksWebExtension {
   }
 
   private static WebEndpointResponse<Object> failure(int status, @Nullable String message) {
-    return new WebEndpointResponse<>(new Failure(String.valueOf(message)), status);
+    return new WebEndpointResponse<>(new Failure(String.valueOf(message), null), status);
   }
 
-  record Release(String key, boolean released) implements OperationResponseBody {}
+  record Release(String key, boolean released, @Nullable String hint)
+      implements OperationResponseBody {}
 
-  record Failure(String error) implements OperationResponseBody {}
+  record Failure(String error, @Nullable String hint) implements OperationResponseBody {}
 }

@@ -40,7 +40,8 @@ final class StoredLocks {
 
   private StoredLocks() {}
 
-  static Mono<Listing> list(ReactiveLocker locker, String prefix, int limit) {
+  static Mono<Listing> list(
+      ReactiveLocker locker, String prefix, int limit, @Nullable String hintIfEmpty) {
     if (limit < 1 || limit > MAX_LIMIT) {
       throw new IllegalArgumentException(
           "limit must be between 1 and " + MAX_LIMIT + ", was " + limit);
@@ -59,7 +60,8 @@ final class StoredLocks {
                   found ->
                       new Listing(
                           found.stream().limit(limit).toList(),
-                          found.size() > limit || !complete.get()));
+                          found.size() > limit || !complete.get(),
+                          found.isEmpty() ? hintIfEmpty : queueHint(found)));
         });
   }
 
@@ -79,10 +81,16 @@ final class StoredLocks {
         .list(holder.key())
         .filter(lock -> lock.key().equals(holder.key()))
         .next()
-        .map(StoredLock::of)
+        .map(lock -> StoredLock.of(lock).withQueueHint())
         .defaultIfEmpty(StoredLock.unlisted(holder, "unknown", NOT_LISTED))
         .timeout(SCAN_TIMEOUT)
         .onErrorReturn(StoredLock.unlisted(holder, "unknown", SCAN_FAILED));
+  }
+
+  private static @Nullable String queueHint(List<StoredLock> locks) {
+    return locks.stream().anyMatch(lock -> lock.queued() != null && lock.queued() > 0)
+        ? EndpointHints.QUEUED
+        : null;
   }
 
   private static @Nullable Long millis(Optional<Duration> time) {
@@ -90,7 +98,8 @@ final class StoredLocks {
   }
 
   /** A listing is truncated if it reached its limit or the scan timed out. */
-  record Listing(List<StoredLock> locks, boolean truncated) implements OperationResponseBody {}
+  record Listing(List<StoredLock> locks, boolean truncated, @Nullable String hint)
+      implements OperationResponseBody {}
 
   record StoredLock(
       String key,
@@ -99,7 +108,8 @@ final class StoredLocks {
       @Nullable Integer holderCount,
       List<StoredHolder> holders,
       @Nullable Integer queued,
-      @Nullable String detail)
+      @Nullable String detail,
+      @Nullable String hint)
       implements OperationResponseBody {
 
     static StoredLock of(LockInfo lock) {
@@ -110,7 +120,20 @@ final class StoredLocks {
           lock.holders().size(),
           lock.holders().stream().limit(MAX_HOLDERS).map(StoredHolder::of).toList(),
           lock.queued().isPresent() ? lock.queued().getAsInt() : null,
-          detailOf(lock));
+          detailOf(lock),
+          null);
+    }
+
+    StoredLock withQueueHint() {
+      return new StoredLock(
+          key,
+          mode,
+          remainingMillis,
+          holderCount,
+          holders,
+          queued,
+          detail,
+          queueHint(List.of(this)));
     }
 
     private static @Nullable String detailOf(LockInfo lock) {
@@ -124,7 +147,7 @@ final class StoredLocks {
 
     static StoredLock unlisted(Holder holder, String mode, String detail) {
       return new StoredLock(
-          holder.key(), mode, millis(holder.remaining()), null, List.of(), null, detail);
+          holder.key(), mode, millis(holder.remaining()), null, List.of(), null, detail, null);
     }
   }
 

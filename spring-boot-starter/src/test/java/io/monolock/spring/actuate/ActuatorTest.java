@@ -281,9 +281,9 @@ class ActuatorTest {
     ReactiveLocker slow = mock(ReactiveLocker.class);
     when(slow.list("order:")).thenReturn(Flux.never());
 
-    StepVerifier.withVirtualTime(() -> StoredLocks.list(slow, "order:", 1))
+    StepVerifier.withVirtualTime(() -> StoredLocks.list(slow, "order:", 1, null))
         .thenAwait(TIMEOUT)
-        .expectNext(new StoredLocks.Listing(List.of(), true))
+        .expectNext(new StoredLocks.Listing(List.of(), true, null))
         .expectComplete()
         .verify(TIMEOUT);
   }

@@ -2,6 +2,7 @@
 package io.monolock.spring.actuate;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.monolock.Lock;
@@ -24,6 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.http.HttpMethod;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
 
 /** Lists, shows and force-releases the locks of another instance over HTTP. */
 @ParameterizedClass
@@ -109,7 +112,24 @@ class StoredLocksEndpointTest {
         .doesNotContain("child", lock.token());
     assertThat(call(HttpMethod.DELETE, 200, "locks?key={key}", key)).contains("\"released\":true");
     assertThat(call(HttpMethod.DELETE, 200, "locks?key={key}", key)).contains("\"released\":false");
-    assertThat(get(404, "locks?key={key}", key)).contains("not locked");
+    assertThat(get(404, "locks?key={key}", key)).contains("not locked", "key prefix");
+  }
+
+  @Test
+  void queueLengthIsExplained() {
+    otherInstance.acquire("busy", OPTIONS).block();
+    assertThat(get(200, "locks?key=busy")).doesNotContain("not callers");
+    LockOptions fair = OPTIONS.fair(true).waitAtMost(Duration.ofMinutes(1));
+    Disposable waiters =
+        Flux.range(0, 5).flatMap(i -> otherInstance.acquire("busy", fair)).subscribe();
+    try {
+      await().until(() -> get(200, "locks?key=busy").contains("\"queued\":1"));
+
+      assertThat(get(200, "locks?key=busy")).contains("not callers");
+      assertThat(get(200, "locks?prefix=busy")).containsOnlyOnce("not callers");
+    } finally {
+      waiters.dispose();
+    }
   }
 
   @Test
