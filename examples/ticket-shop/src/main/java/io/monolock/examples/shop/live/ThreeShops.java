@@ -47,7 +47,10 @@ public final class ThreeShops implements AutoCloseable {
     List<String> settings = new ArrayList<>(List.of(args));
     boolean hasPort = !settings.isEmpty() && settings.get(0).matches("\\d+");
     int port = hasPort ? Integer.parseInt(settings.remove(0)) : PORT;
+    System.out.println("Starting Redis and three shops, which can take a minute");
     try (ThreeShops shops = open(port, settings)) {
+      // Ctrl-C also ends the shops, which must not look like a crash.
+      Runtime.getRuntime().addShutdownHook(new Thread(shops.keepers::shutdownNow));
       System.out.println("All three shops are ready. Open " + shops.address());
       Thread.currentThread().join();
     }
@@ -132,8 +135,8 @@ public final class ThreeShops implements AutoCloseable {
 
   private static void pause(String name) {
     try {
-      System.out.println(name + " exited and will restart shortly");
       Thread.sleep(UNTIL_RESTART.toMillis());
+      System.out.println(name + " has exited and is restarting");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
