@@ -28,7 +28,7 @@ import reactor.core.scheduler.Scheduler;
  * refreshes it while the work runs and releases it afterwards:
  *
  * <pre>{@code
- * Mono<Receipt> receipt = locker.withLock("order:42", Duration.ofSeconds(30), charge);
+ * Mono<Invoice> invoice = locker.withLock("order:42", Duration.ofSeconds(30), render);
  * }</pre>
  *
  * <table>

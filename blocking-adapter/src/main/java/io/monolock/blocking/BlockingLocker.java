@@ -29,7 +29,7 @@ import reactor.util.context.ContextView;
  *
  * <pre>{@code
  * BlockingLocker blocking = BlockingLocker.of(locker);
- * String receipt = blocking.withLock("order:42", lock -> charge(42));
+ * String invoice = blocking.withLock("order:42", lock -> render(42));
  * }</pre>
  *
  * <p>The body runs on the calling thread, with its transaction, MDC and security context. The lock

@@ -27,7 +27,7 @@ class Snippets {
     locker.close().block();
   }
 
-  private static String charge(long order) {
+  private static String render(long order) {
     return "paid " + order;
   }
 
@@ -38,9 +38,9 @@ class Snippets {
   @Test
   void withLockReturnsBodyResult() {
     BlockingLocker blocking = BlockingLocker.of(locker);
-    String receipt = blocking.withLock("order:42", lock -> charge(42));
+    String invoice = blocking.withLock("order:42", lock -> render(42));
 
-    assertThat(receipt).isEqualTo("paid 42");
+    assertThat(invoice).isEqualTo("paid 42");
   }
 
   @Test
@@ -59,31 +59,31 @@ class Snippets {
 
   @Test
   void blockingCallRunsInPipeline() {
-    Mono<String> receipt =
-        Mono.fromCallable(() -> blocking.withLock("order:42", lock -> charge(42)))
+    Mono<String> invoice =
+        Mono.fromCallable(() -> blocking.withLock("order:42", lock -> render(42)))
             .subscribeOn(Schedulers.boundedElastic());
 
-    assertThat(receipt.block()).isEqualTo("paid 42");
+    assertThat(invoice.block()).isEqualTo("paid 42");
   }
 
   @Test
   void blockingWorkRunsInReactiveBody() {
     LockOptions options = locker.defaults().finishOnCancel(true);
-    Mono<String> work = Mono.fromCallable(() -> charge(42));
-    Mono<String> receipt =
+    Mono<String> work = Mono.fromCallable(() -> render(42));
+    Mono<String> invoice =
         locker.withLock("order:42", options, work.subscribeOn(Schedulers.boundedElastic()));
 
-    assertThat(receipt.block()).isEqualTo("paid 42");
+    assertThat(invoice.block()).isEqualTo("paid 42");
   }
 
   @Test
   void reactiveWorkSeesLockOfBlockingBody() {
     Mono<String> payment = CurrentLock.require("order:42").thenReturn("paid");
 
-    String receipt =
+    String invoice =
         blocking.withLock("order:42", lock -> payment.contextWrite(lock.context()).block());
 
-    assertThat(receipt).isEqualTo("paid");
+    assertThat(invoice).isEqualTo("paid");
   }
 
   @Test

@@ -9,14 +9,10 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
-import io.monolock.LockLostException;
-import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
-import io.monolock.store.Holder;
-import io.monolock.store.LockInfo;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.io.ByteArrayOutputStream;
@@ -45,7 +41,7 @@ class Snippets {
     this.server = server;
   }
 
-  private record Receipt(String order) {}
+  private record Invoice(String order) {}
 
   private record Report(String text) {}
 
@@ -102,29 +98,6 @@ class Snippets {
     locker.close().block(LIMIT);
   }
 
-  @SuppressWarnings("ClassCanBeStatic") // The README shows it as a top-level class.
-  public class HelloLock {
-    public static void main(String[] args) {
-      RedisURI uri = RedisURI.create(args.length > 0 ? args[0] : "redis://localhost:6379");
-      try (RedisClient client = RedisClient.create()) {
-        ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uri));
-        Mono<String> charge = Mono.fromSupplier(() -> "Charged order 42");
-        System.out.println(locker.withLock("order:42", charge).block());
-        locker.close().block();
-      }
-    }
-  }
-
-  @Test
-  void readmeProgramLocksAndReleases() {
-    server.command("CONFIG", "RESETSTAT");
-
-    HelloLock.main(new String[] {server.uri()});
-
-    assertThat(server.commandAsString("INFO", "commandstats")).contains("cmdstat_del:");
-    assertThat(server.commandAsLong("EXISTS", "order:42")).isZero();
-  }
-
   @SuppressWarnings("ClassCanBeStatic") // The manual shows it as a top-level class.
   public class TakeTurns {
     public static void main(String[] args) {
@@ -164,24 +137,24 @@ class Snippets {
 
   @Test
   void withLockEmitsBodyResult() {
-    Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
+    Mono<Invoice> render = Mono.just(new Invoice("order:42"));
 
-    Mono<Receipt> receipt = locker.withLock("order:42", Duration.ofSeconds(30), charge);
+    Mono<Invoice> invoice = locker.withLock("order:42", Duration.ofSeconds(30), render);
 
-    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
+    assertThat(invoice.block(LIMIT)).isEqualTo(new Invoice("order:42"));
   }
 
   @Test
   void withLockAcceptsOptions() {
     LockOptions options = locker.defaults().waitAtMost(Duration.ofSeconds(5));
 
-    Mono<Receipt> receipt = locker.withLock("order:42", options, lock -> charge("order:42"));
+    Mono<Invoice> invoice = locker.withLock("order:42", options, lock -> render("order:42"));
 
-    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("order:42"));
+    assertThat(invoice.block(LIMIT)).isEqualTo(new Invoice("order:42"));
   }
 
-  private static Mono<Receipt> charge(String order) {
-    return Mono.just(new Receipt(order));
+  private static Mono<Invoice> render(String order) {
+    return Mono.just(new Invoice(order));
   }
 
   @Test
@@ -195,25 +168,11 @@ class Snippets {
   }
 
   @Test
-  void lockErrorsMapToFallbackValues() {
-    LockOptions options = locker.defaults().waitAtMost(Duration.ZERO);
-
-    Mono<String> answer =
-        locker
-            .withLock("order:42", options, lock -> charge("order:42"))
-            .thenReturn("Paid")
-            .onErrorReturn(LockNotAcquiredException.class, "Another payment is in progress")
-            .onErrorReturn(LockLostException.class, "Interrupted; check the payment status");
-
-    assertThat(answer.block(LIMIT)).isEqualTo("Paid");
-    assertThat(locker.withLock("order:42", answer).block(LIMIT)).startsWith("Another payment");
-  }
-
-  @Test
   void multiKeyLockHoldsAllKeys() {
     Mono<Long> transfer = locker.list("account:").count();
 
-    Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), transfer);
+    LockOptions toTheEnd = locker.defaults().finishOnCancel(true);
+    Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), toTheEnd, transfer);
 
     assertThat(result.block(LIMIT)).isEqualTo(2);
   }
@@ -260,11 +219,11 @@ class Snippets {
 
   @Test
   void fairLockRunsBody() {
-    Mono<Receipt> book = charge("seats");
+    Mono<Invoice> render = render("order:42");
 
-    Mono<Receipt> receipt = locker.withLock("seats", locker.defaults().fair(true), book);
+    Mono<Invoice> invoice = locker.withLock("order:42", locker.defaults().fair(true), render);
 
-    assertThat(receipt.block(LIMIT)).isEqualTo(new Receipt("seats"));
+    assertThat(invoice.block(LIMIT)).isEqualTo(new Invoice("order:42"));
   }
 
   @Test
@@ -306,19 +265,6 @@ class Snippets {
     locker.acquire("order:42").block(LIMIT);
     assertThat(server.commandAsString("GET", "lock:order:42")).endsWith("orders@host-7");
     locker.close().block(LIMIT);
-  }
-
-  @Test
-  void locksCanBeListedInspectedAndForceReleased() {
-    locker.acquire("order:42", locker.defaults().metadata("host-7")).block(LIMIT);
-
-    Flux<LockInfo> held = locker.list("order:").take(100);
-    Flux<Holder> holders = locker.holders("order:42");
-    Mono<Boolean> released = locker.forceRelease("order:42");
-
-    assertThat(held.single().block(LIMIT).key()).isEqualTo("order:42");
-    assertThat(holders.single().block(LIMIT).metadata()).hasValue("host-7");
-    assertThat(released.block(LIMIT)).isTrue();
   }
 
   @Test

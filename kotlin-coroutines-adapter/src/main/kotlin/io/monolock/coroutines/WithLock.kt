@@ -11,7 +11,7 @@ import kotlin.time.Duration
  * Runs [block] under a lock with a TTL. This is shorthand for [SuspendingLocker.withLock].
  *
  * ```kotlin
- * val receipt = locker.withLock("order:42", 10.seconds) { charge("order:42") }
+ * val invoice = locker.withLock("order:42", 10.seconds) { render("order:42") }
  * ```
  *
  * Call [suspending] for the other functions, whose names the Java methods would shadow.

@@ -3,10 +3,6 @@ package io.monolock.coroutines
 
 import io.lettuce.core.RedisClient
 import io.lettuce.core.RedisURI
-import io.monolock.LockLostException
-import io.monolock.LockNotAcquiredException
-import io.monolock.LockStoreException
-import io.monolock.LockerClosedException
 import io.monolock.ReactiveLocker
 import io.monolock.coroutines.test.asReactorScheduler
 import io.monolock.coroutines.test.virtualLocker
@@ -19,7 +15,6 @@ import io.monolock.test.RedisServer
 import kotlinx.coroutines.ExperimentalCoroutinesApi
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
-import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.asFlow
@@ -28,20 +23,18 @@ import kotlinx.coroutines.flow.map
 import kotlinx.coroutines.flow.toList
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
-import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.test.currentTime
 import kotlinx.coroutines.test.runTest
+import kotlinx.coroutines.withTimeout
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import java.util.concurrent.TimeUnit
 import kotlin.test.assertFailsWith
 import kotlin.time.Duration
-import kotlin.time.Duration.Companion.days
 import kotlin.time.Duration.Companion.milliseconds
-import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
 
 /** Runs the examples of the manual and the KDoc. A test in core checks that the texts match. */
@@ -54,7 +47,7 @@ class Snippets(
   private val rows = flowOf("1", "2")
   private val written = mutableListOf<Long>()
 
-  private fun charge(
+  private fun render(
     order: String,
     number: Long = 0,
   ): String = "$order, $number"
@@ -63,7 +56,7 @@ class Snippets(
     written += number
   }
 
-  private fun reserve(item: String) = assertThat(item).isNotEmpty()
+  private fun reindex(item: String) = assertThat(item).isNotEmpty()
 
   @Test
   fun quickStartRunsBlockUnderLock() {
@@ -72,11 +65,11 @@ class Snippets(
       val client = RedisClient.create()
       val locker = ReactiveLocker.create(RedisLockStore.create(client, uri)).suspending()
 
-      val receipt = locker.withLock("order:42") { charge("order:42") }
+      val invoice = locker.withLock("order:42") { render("order:42") }
 
-      locker.reactive.close().awaitSingleOrNull()
+      locker.close()
       client.shutdown(0, 2, TimeUnit.SECONDS)
-      assertThat(receipt).isEqualTo("order:42, 0")
+      assertThat(invoice).isEqualTo("order:42, 0")
     }
   }
 
@@ -84,8 +77,8 @@ class Snippets(
   fun multiKeyScopeReleasesAllKeys() =
     runBlocking<Unit> {
       locker.withLock(listOf("stock:7", "order:42"), ttl = 10.seconds) { lock ->
-        launch { reserve("stock:7") }
-        launch { reserve("order:42") }
+        launch { reindex("stock:7") }
+        launch { reindex("order:42") }
         println("held for ${lock.remaining()}")
       }
       assertThat(keys()).isEmpty()
@@ -95,21 +88,21 @@ class Snippets(
   fun perCallOptionsEnableFencing() =
     runBlocking<Unit> {
       val options = lockOptions(from = locker.reactive.defaults()) { fenced = true }
-      val receipt =
+      val invoice =
         locker.withLock("order:42", options) { lock ->
-          charge("order:42", lock.fencingToken().asLong)
+          render("order:42", lock.fencingToken().asLong)
         }
 
-      assertThat(receipt).doesNotEndWith(" 0")
+      assertThat(invoice).doesNotEndWith(" 0")
     }
 
   @Test
   fun reactiveLockerOffersSuspendingWithLock() {
     val locker = reactive
     runBlocking<Unit> {
-      val receipt = locker.withLock("order:42", 10.seconds) { charge("order:42") }
+      val invoice = locker.withLock("order:42", 10.seconds) { render("order:42") }
 
-      assertThat(receipt).isEqualTo("order:42, 0")
+      assertThat(invoice).isEqualTo("order:42, 0")
       assertThat(keys()).isEmpty()
     }
     val suspending = locker.suspending()
@@ -120,9 +113,9 @@ class Snippets(
   class Orders(
     private val locker: SuspendingLocker,
   ) {
-    suspend fun pay(id: Long) = locker.withLock("order:$id") { charge(id) }
+    suspend fun pay(id: Long) = locker.withLock("order:$id") { render(id) }
 
-    private suspend fun charge(id: Long): String {
+    private suspend fun render(id: Long): String {
       delay(100.milliseconds)
       return "order:$id"
     }
@@ -168,43 +161,41 @@ class Snippets(
     }
 
   @Test
-  fun leaderLoopResumesAfterLoss() =
+  fun paymentIsChargedOnceIfCallerTimesOutAndRetries() =
     runTest {
-      val locker = virtualLocker().suspending()
-      var terms = 0
+      val store = InMemoryLockStore.create(testScheduler.asReactorScheduler())
+      var charges = 0
+      var paid = false
 
-      suspend fun project() {
-        terms++
-        delay(1.days)
+      suspend fun chargeIfUnpaid(id: Long): Long {
+        if (!paid) {
+          charges++
+          delay(2.seconds)
+          paid = true
+        }
+        return id
       }
 
-      val instance =
-        launch {
-          val untilElected = lockOptions(locker.reactive.defaults()) { waitAtMost = 365.days }
-          while (true) {
-            try {
-              locker.withLock("projection", untilElected) { project() }
-            } catch (lost: LockLostException) {
-              println("Leadership lost: ${lost.message}")
-            }
-          }
-        }
-      delay(1.minutes)
-      locker.reactive.forceRelease("projection").awaitSingle()
-      delay(1.minutes)
-      instance.cancelAndJoin()
+      suspend fun pay(locker: SuspendingLocker): Long {
+        val options = lockOptions(locker.reactive.defaults()) { finishOnCancel = true }
+        val receipt = locker.withLock("order:42", options) { chargeIfUnpaid(42) }
+        return receipt
+      }
 
-      assertThat(terms).isEqualTo(2)
-      assertThat(locker.tryAcquire("projection")).isNotNull()
+      launch { withTimeout(1.seconds) { pay(virtualLocker(store).suspending()) } }
+      delay(1_500.milliseconds)
+
+      assertThat(pay(virtualLocker(store).suspending())).isEqualTo(42)
+      assertThat(charges).isOne()
     }
 
   @Test
   fun mutexRunsBlockAndReleasesKey() =
     runBlocking<Unit> {
       val mutex = locker.mutex("order:42")
-      val receipt = mutex.withLock { charge("order:42") }
+      val invoice = mutex.withLock { render("order:42") }
 
-      assertThat(receipt).isEqualTo("order:42, 0")
+      assertThat(invoice).isEqualTo("order:42, 0")
       assertThat(keys()).isEmpty()
     }
 
@@ -305,31 +296,9 @@ class Snippets(
     runBlocking<Unit> {
       val reentrant = ReentrantLocker.wrap(locker.reactive).suspending()
       reentrant.withLock("order:42") {
-        reentrant.withLock("order:42") { charge("order:42") }
+        reentrant.withLock("order:42") { render("order:42") }
       }
 
       assertThat(keys()).isEmpty()
-    }
-
-  @Test
-  fun busyLockIsCaughtWithRetryAfter() =
-    runBlocking<Unit> {
-      locker.acquire("order:42", 30.seconds)
-      val options = lockOptions(ttl = 30.seconds) { waitAtMost = Duration.ZERO }
-
-      val answer =
-        try {
-          locker.withLock("order:42", options) { charge("order:42") }
-        } catch (busy: LockNotAcquiredException) {
-          "try again in ${busy.retryAfter().orElse(java.time.Duration.ZERO)}"
-        } catch (lost: LockLostException) {
-          "lock lost: ${lost.reason()}"
-        } catch (failure: LockStoreException) {
-          "Redis error: ${failure.reason()}"
-        } catch (closed: LockerClosedException) {
-          "shutting down"
-        }
-
-      assertThat(answer).startsWith("try again in PT")
     }
 }

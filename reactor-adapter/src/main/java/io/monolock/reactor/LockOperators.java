@@ -20,7 +20,7 @@ import reactor.core.publisher.Mono;
  * Lock operators for {@code transform} and {@code transformDeferred}.
  *
  * <pre>{@code
- * Mono<Receipt> receipt = charge.transformDeferred(locked(locker, "order:42", ttl));
+ * Mono<Invoice> invoice = render.transformDeferred(locked(locker, "order:42", ttl));
  * Flux<Row> rows = export.transformDeferred(locked(locker, "export", ttl));
  * }</pre>
  *
@@ -119,8 +119,8 @@ public final class LockOperators {
    * elements with the same key are processed sequentially, in source order.
    *
    * <pre>{@code
-   * Flux<Receipt> receipts =
-   *     orders.transform(lockEach(locker, Order::key, options, order -> ship(order), 8));
+   * Flux<Invoice> invoices =
+   *     orders.transform(lockEach(locker, Order::key, options, order -> format(order), 8));
    * }</pre>
    *
    * <p>An element that waits for another process counts toward {@code concurrency}. Another {@code

@@ -27,8 +27,8 @@ import reactor.core.publisher.Mono;
  *
  * <pre>{@code
  * ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
- * Mono<Receipt> receipt =
- *     reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, charge));
+ * Mono<Invoice> invoice =
+ *     reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, render));
  * }</pre>
  *
  * <p>Ownership follows the Reactor context, not the thread, so a separate subscription waits like

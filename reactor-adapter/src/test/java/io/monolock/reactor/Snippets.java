@@ -51,7 +51,7 @@ class Snippets {
     this.server = server;
   }
 
-  private record Receipt(String order) {}
+  private record Invoice(String order) {}
 
   private record Report(String text) {}
 
@@ -76,8 +76,8 @@ class Snippets {
 
   /** An application class that uses a locker. */
   private record Orders(ReactiveLocker locker) {
-    Mono<Receipt> pay(String order) {
-      return locker.withLock(order, Mono.just(new Receipt(order)));
+    Mono<Invoice> pay(String order) {
+      return locker.withLock(order, Mono.just(new Invoice(order)));
     }
   }
 
@@ -139,13 +139,13 @@ class Snippets {
 
   @Test
   void lockedOperatorWrapsMonoAndFlux() {
-    Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
+    Mono<Invoice> render = Mono.just(new Invoice("order:42"));
     Flux<Row> export = Flux.just(new Row(1), new Row(2));
 
-    Mono<Receipt> receipt = charge.transformDeferred(locked(locker, "order:42", ttl));
+    Mono<Invoice> invoice = render.transformDeferred(locked(locker, "order:42", ttl));
     Flux<Row> rows = export.transformDeferred(locked(locker, "export", ttl));
 
-    assertThat(receipt.block(TIMEOUT)).isEqualTo(new Receipt("order:42"));
+    assertThat(invoice.block(TIMEOUT)).isEqualTo(new Invoice("order:42"));
     assertThat(rows.collectList().block(TIMEOUT)).hasSize(2);
   }
 
@@ -153,14 +153,14 @@ class Snippets {
   void lockEachProcessesEveryElement() {
     Flux<Order> orders = Flux.just(new Order("order:1"), new Order("order:2"));
 
-    Flux<Receipt> receipts =
-        orders.transform(lockEach(locker, Order::key, options, order -> ship(order), 8));
+    Flux<Invoice> invoices =
+        orders.transform(lockEach(locker, Order::key, options, order -> format(order), 8));
 
-    StepVerifier.create(receipts).expectNextCount(2).expectComplete().verify(TIMEOUT);
+    StepVerifier.create(invoices).expectNextCount(2).expectComplete().verify(TIMEOUT);
   }
 
-  private static Mono<Receipt> ship(Order order) {
-    return Mono.just(new Receipt(order.key()));
+  private static Mono<Invoice> format(Order order) {
+    return Mono.just(new Invoice(order.key()));
   }
 
   @Test
@@ -177,13 +177,13 @@ class Snippets {
 
   @Test
   void reentrantLockerAllowsNesting() {
-    Mono<Receipt> charge = Mono.just(new Receipt("order:42"));
+    Mono<Invoice> render = Mono.just(new Invoice("order:42"));
 
     ReactiveLocker reentrant = ReentrantLocker.wrap(locker);
-    Mono<Receipt> receipt =
-        reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, charge));
+    Mono<Invoice> invoice =
+        reentrant.withLock("order:42", ttl, reentrant.withLock("order:42", ttl, render));
 
-    assertThat(receipt.block(TIMEOUT)).isEqualTo(new Receipt("order:42"));
+    assertThat(invoice.block(TIMEOUT)).isEqualTo(new Invoice("order:42"));
   }
 
   @Test

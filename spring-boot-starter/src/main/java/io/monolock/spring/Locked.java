@@ -12,7 +12,7 @@ import org.springframework.aot.hint.annotation.Reflective;
  * Runs a bean method under a distributed lock.
  *
  * <pre>{@code
- * @Locked(keys = "'order:' + #id", ttl = "10s", waitAtMost = "2s")
+ * @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
  * Mono<Receipt> pay(long id) {
  *   return payments.charge(id);
  * }

@@ -50,7 +50,7 @@ class Snippets {
 
     private final Payments payments = new Payments();
 
-    @Locked(keys = "'order:' + #id", ttl = "10s", waitAtMost = "2s")
+    @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
     Mono<Receipt> pay(long id) {
       return payments.charge(id);
     }

@@ -3,6 +3,8 @@ package io.monolock.docs.recipes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.LockStore;
@@ -18,7 +20,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** Runs the recipes of docs/usage.md, with a locker per instance. */
+/** Runs the cache and work item recipes, with a locker per instance. */
 class Snippets {
 
   private static final Duration WORK = Duration.ofSeconds(1);
@@ -50,7 +52,11 @@ class Snippets {
     Mono<String> computeAndCache = work("9.99").doOnNext(value -> cache.put("price:42", value));
 
     Mono<String> computeOnce = cached.switchIfEmpty(computeAndCache);
-    Mono<String> price = cached.switchIfEmpty(locker.withLock("compute:price:42", computeOnce));
+    Mono<String> price =
+        cached.switchIfEmpty(
+            locker
+                .withLock("compute:price:42", computeOnce)
+                .onErrorResume(LockStoreException.class, outage -> computeOnce));
 
     return price;
   }
@@ -61,16 +67,36 @@ class Snippets {
     assertThat(started).hasSize(1);
   }
 
-  private Mono<String> processIfPending(String item) {
+  @Test
+  void cachedValueIsComputedByNextCallerAfterCancellation() {
+    assertThat(onInstances(1, locker -> abandoned(cachedPrice(locker)))).isEmpty();
+
+    assertThat(onInstances(2, this::cachedPrice)).containsExactly("9.99", "9.99");
+    assertThat(started).hasSize(2);
+  }
+
+  @Test
+  void cachedValueIsComputedWithoutStore() {
+    store.close().subscribe();
+
+    assertThat(onInstances(2, this::cachedPrice)).containsExactly("9.99", "9.99");
+  }
+
+  private Mono<String> abandoned(Mono<String> call) {
+    return call.take(WORK.dividedBy(2), time);
+  }
+
+  private Mono<String> runIfPending(String item) {
     return finished.contains(item) ? Mono.empty() : work(item);
   }
 
   private Mono<String> claim(ReactiveLocker locker) {
     List<String> items = List.of("a", "b", "c");
 
+    LockOptions options = locker.defaults().finishOnCancel(true);
     Mono<String> processed =
         Flux.fromIterable(items)
-            .concatMap(item -> locker.tryWithLock("item:" + item, lock -> processIfPending(item)))
+            .concatMap(id -> locker.tryWithLock("item:" + id, options, lock -> runIfPending(id)))
             .next();
 
     return processed;
@@ -80,6 +106,14 @@ class Snippets {
   void eachInstanceClaimsDifferentItem() {
     assertThat(onInstances(2, this::claim)).containsExactlyInAnyOrder("a", "b");
     assertThat(onInstances(2, this::claim)).containsExactly("c");
+    assertThat(started).containsExactly("a", "b", "c");
+  }
+
+  @Test
+  void itemOfCancelledCallerIsNotStartedAgain() {
+    assertThat(onInstances(1, locker -> abandoned(claim(locker)))).isEmpty();
+
+    assertThat(onInstances(2, this::claim)).containsExactlyInAnyOrder("b", "c");
     assertThat(started).containsExactly("a", "b", "c");
   }
 }

@@ -37,7 +37,7 @@ class Snippets {
       this.jdbc = jdbc;
     }
 
-    @Locked(keys = "'order:' + #id", ttl = "10s", waitAtMost = "2s")
+    @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
     Mono<Receipt> pay(long id) {
       return payments.charge(id);
     }

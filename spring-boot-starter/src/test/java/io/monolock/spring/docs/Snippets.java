@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
@@ -100,6 +101,7 @@ class Snippets {
             App.class,
             server,
             "spring.config.additional-location=" + file.toUri(),
+            "HOSTNAME=node-7",
             "monolock.command-timeout=60s");
     locker = app.bean(ReactiveLocker.class);
   }
@@ -139,10 +141,49 @@ class Snippets {
           .uri("/actuator/locks?" + query)
           .exchange()
           .expectBody(String.class)
-          .value(body -> assertThat(body).contains("\"order:7\"", "\"orders@"));
+          .value(
+              body ->
+                  assertThat(body)
+                      .contains("\"order:7\"", "\"orders@", "/" + ProcessHandle.current().pid()));
     }
     app.client().delete().uri("/actuator/locks?key=order:7").exchange().expectStatus().isOk();
     assertThat(lock.release().block(TIMEOUT)).isFalse();
+  }
+
+  @Test
+  void runbookRedisCommandsShowHoldersAndForceRelease(RedisServer server) throws IOException {
+    for (boolean shared : new boolean[] {false, true}) {
+      LockOptions options = locker.defaults().shared(shared).metadata("orders@node-8");
+      Lock lock = locker.acquire("order:42", options).block(TIMEOUT);
+
+      List<String> replies =
+          Files.readAllLines(Path.of("../docs/runbook.md")).stream()
+              .filter(line -> line.matches("redis-cli [A-Z].*"))
+              .map(line -> line.substring("redis-cli ".length()).split(" "))
+              .map(words -> String.valueOf(server.command(words)))
+              .toList();
+
+      assertThat(replies)
+          .contains(shared ? "[orders@node-8]" : "orders@node-8")
+          .noneMatch(reply -> reply.contains(lock.token()));
+      assertThat((List<?>) server.command("KEYS", "lock:order:42*")).isEmpty();
+    }
+  }
+
+  @Test
+  void endpointExplainsNameWithKeyPrefix() {
+    for (String query : new String[] {"key=lock:order:7", "prefix=lock:order:7"}) {
+      assertHintsAtKeyPrefix(app.client().get().uri("/actuator/locks?" + query).exchange());
+    }
+    assertHintsAtKeyPrefix(
+        app.client().delete().uri("/actuator/locks?key=lock:order:7").exchange());
+  }
+
+  private static void assertHintsAtKeyPrefix(WebTestClient.ResponseSpec response) {
+    response
+        .expectBody()
+        .jsonPath("hint")
+        .isEqualTo("Leave out the key prefix 'lock:': try 'order:7'.");
   }
 
   @Test
@@ -200,16 +241,6 @@ class Snippets {
   }
 
   @Test
-  void leaderRunsWork() {
-    Flux<String> events = Flux.just("created", "paid");
-
-    Leadership leadership = Leadership.of(locker, "projection", Duration.ofSeconds(30));
-    Flux<String> processed = leadership.whileLeader(events);
-
-    assertThat(processed.collectList().block(TIMEOUT)).containsExactly("created", "paid");
-  }
-
-  @Test
   void leaderHasFencingToken() {
     Leadership leadership = Leadership.of(locker, "projection", locker.defaults().fenced(true));
     Flux<Long> offsets = leadership.whileLeader(lock -> project(lock.fencingToken().getAsLong()));
@@ -242,7 +273,7 @@ class Snippets {
   void databaseRejectsStaleHolder() throws IOException {
     try (var database = new SingleConnectionDataSource("jdbc:h2:mem:", true)) {
       JdbcTemplate jdbc = new JdbcTemplate(database);
-      jdbc.execute(block("usage.md", "sql"));
+      jdbc.execute(block("recipes.md", "sql"));
       jdbc.update("INSERT INTO account (id, balance) VALUES (1, 100)");
       Accounts accounts = new Accounts(jdbc);
       long stale = nextFencingToken();
@@ -279,7 +310,7 @@ class Snippets {
 class PaymentController {
 
   @PostMapping("/orders/{id}/payment")
-  @Locked(keys = "'order:' + #id", waitAtMost = "0s")
+  @Locked(keys = "'order:' + #id", waitAtMost = "0s", finishOnCancel = true)
   public Mono<String> pay(@PathVariable long id) {
     return Mono.just("Paid order " + id).delayElement(Duration.ofMillis(500));
   }

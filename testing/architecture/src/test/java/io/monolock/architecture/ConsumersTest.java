@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -81,6 +82,11 @@ class ConsumersTest {
   @ValueSource(strings = "2.2.0")
   void kotlinServicePassesItsTests(String version) throws Exception {
     build(copy("kotlin", version), "verify", "-Dkotlin.version=" + version);
+  }
+
+  @Test
+  void ktorServicePassesItsTests() throws Exception {
+    build(copy("ktor", ""), "verify");
   }
 
   @ParameterizedTest

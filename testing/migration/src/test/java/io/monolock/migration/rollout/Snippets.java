@@ -112,15 +112,15 @@ class Snippets {
     Lock oldLock = redisson.getLock("order:42");
     oldLock.lock();
     try {
-      blocking.withLock("lock:order:42", lock -> charge(42));
+      blocking.withLock("lock:order:42", lock -> render(42));
     } finally {
       oldLock.unlock();
     }
   }
 
-  private String charge(int id) {
+  private String render(int id) {
     assertThat(instances.redisson().getLock("order:" + id).tryLock()).isFalse();
     assertThat(instances.monolock().asLock("lock:order:" + id).tryLock()).isFalse();
-    return "receipt";
+    return "invoice";
   }
 }

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor.leader;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.lettuce.core.RedisClient;
+import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.Leadership;
+import io.monolock.redis.RedisLockStore;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
+
+/** Runs the leader recipe on two instances whose default {@code maxHold} is very short. */
+@Tag("thorough")
+class Snippets {
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration MAX_HOLD = Duration.ofMillis(200);
+  private static final Logger log = LoggerFactory.getLogger(Snippets.class);
+
+  private final RedisServer server = RedisServer.start();
+  private final RedisClient client =
+      RedisClient.create(server.uri().replace("://", "://app:secret@"));
+  private final List<ReactiveLocker> instances = List.of(instance(), instance());
+  private final AtomicInteger terms = new AtomicInteger();
+  private final AtomicInteger leaders = new AtomicInteger();
+  private volatile Flux<Long> work = Flux.never();
+
+  private ReactiveLocker instance() {
+    return ReactiveLocker.builder(RedisLockStore.create(client))
+        .defaults(LockOptions.of(MAX_HOLD).maxHold(MAX_HOLD))
+        .build();
+  }
+
+  private Flux<Long> project() {
+    terms.incrementAndGet();
+    leaders.incrementAndGet();
+    return work.doFinally(signal -> leaders.decrementAndGet());
+  }
+
+  private Disposable lead(ReactiveLocker locker) {
+    Disposable leader =
+        Leadership.of(locker, "projection", Duration.ofSeconds(30))
+            .whileLeader(lock -> project())
+            .onErrorComplete(LockerClosedException.class)
+            .doOnError(error -> log.error("Projection failed", error))
+            .retryWhen(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofSeconds(5)))
+            .subscribe();
+    return leader;
+  }
+
+  private void allowLogins() {
+    server.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all");
+  }
+
+  @AfterEach
+  void stop() {
+    Mono.when(instances.stream().map(ReactiveLocker::close).toList()).block(TIMEOUT);
+    client.shutdown(0, 0, TimeUnit.SECONDS);
+    server.close();
+  }
+
+  @Test
+  void leaderOutlastsRefusedLoginsAndMaxHold() {
+    List<Disposable> candidates = instances.stream().map(this::lead).toList();
+    await().atMost(TIMEOUT).until(() -> !((List<?>) server.command("ACL", "LOG")).isEmpty());
+
+    allowLogins();
+
+    await().atMost(TIMEOUT).during(MAX_HOLD.multipliedBy(5)).until(() -> leaders.get() == 1);
+    assertThat(terms).hasValue(1);
+    assertThat(candidates).noneMatch(Disposable::isDisposed);
+    instances.forEach(ReactiveLocker::announceShutdown);
+    await().atMost(TIMEOUT).until(() -> candidates.stream().allMatch(Disposable::isDisposed));
+  }
+
+  @Test
+  void instancesKeepCompetingAfterWorkHasFailedOnBoth() {
+    allowLogins();
+    work = Flux.error(new IllegalStateException("The database is down"));
+    instances.forEach(this::lead);
+    await().atMost(TIMEOUT).until(() -> terms.get() >= 2 && leaders.get() == 0);
+
+    work = Flux.never();
+
+    await().atMost(TIMEOUT).until(() -> leaders.get() == 1);
+  }
+}

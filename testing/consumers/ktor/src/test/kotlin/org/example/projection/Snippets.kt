@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package org.example.projection
+
+import io.ktor.server.application.Application
+import io.ktor.server.application.ApplicationStopping
+import io.ktor.server.application.log
+import io.ktor.server.cio.CIO
+import io.ktor.server.engine.embeddedServer
+import io.lettuce.core.RedisClient
+import io.lettuce.core.RedisURI
+import io.monolock.ReactiveLocker
+import io.monolock.coroutines.suspending
+import io.monolock.redis.RedisLockStore
+import io.monolock.test.RedisServer
+import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.ensureActive
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.runBlocking
+import kotlinx.coroutines.withContext
+import org.junit.jupiter.api.Test
+import java.util.concurrent.LinkedBlockingQueue
+import java.util.concurrent.TimeUnit
+import kotlin.test.assertEquals
+import kotlin.test.assertTrue
+import kotlin.time.Duration.Companion.milliseconds
+import kotlin.time.Duration.Companion.seconds
+
+fun Application.projection(uri: RedisURI) {
+  val client = RedisClient.create()
+  val locker = ReactiveLocker.create(RedisLockStore.create(client, uri)).suspending()
+  val leader =
+    launch {
+      while (true) {
+        try {
+          locker.whileLeader("projection") { project() }
+        } catch (e: Exception) {
+          ensureActive()
+          log.error("Projection failed", e)
+        }
+        delay(5.seconds)
+      }
+    }
+  monitor.subscribe(ApplicationStopping) {
+    runBlocking {
+      leader.cancelAndJoin()
+      locker.close()
+    }
+    client.shutdown()
+  }
+}
+
+private val events = LinkedBlockingQueue<Pair<String, Application>>()
+
+private suspend fun Application.project() {
+  events += "starts" to this
+  try {
+    awaitCancellation()
+  } finally {
+    withContext(NonCancellable) { delay(300.milliseconds) }
+    events += "ends" to this
+  }
+}
+
+/** Runs the Ktor recipe of the manual on two servers. */
+class Snippets {
+  private fun nextEvent() = events.poll(60, TimeUnit.SECONDS)
+
+  @Test
+  fun leaderIsElectedAfterRefusedLoginsAndResignsAtShutdown() {
+    RedisServer.start().use { redis ->
+      val uri = RedisURI.create(redis.uri().replace("://", "://app:secret@"))
+      val servers =
+        List(2) { embeddedServer(CIO, port = 0, host = "127.0.0.1") { projection(uri) }.start() }
+      assertTrue((1..6_000).any { refusedLogins(redis) >= 6 })
+      redis.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
+
+      val elected = nextEvent()
+      val (leader, follower) = servers.sortedBy { it.application != elected.second }
+      val successor = follower.application
+      leader.stop()
+
+      assertEquals("ends" to elected.second, nextEvent())
+      assertEquals("starts" to successor, nextEvent())
+      follower.stop()
+      assertEquals("ends" to successor, nextEvent())
+      assertEquals(0, redis.commandAsLong("EXISTS", "projection"))
+    }
+  }
+
+  private fun refusedLogins(redis: RedisServer): Long {
+    Thread.sleep(10)
+    val entry = (redis.command("ACL", "LOG") as List<*>).firstOrNull() as List<*>?
+    return entry?.get(entry.indexOf("count") + 1) as Long? ?: 0
+  }
+}
