@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
-import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.InVirtualTime;
 
@@ -10,8 +9,4 @@ final class VirtualTimeFixture extends InVirtualTime {
 
   final RecordingStore store = new RecordingStore(memory);
   final ReactiveLocker locker = builder(store).build();
-
-  ReactiveLocker lockerWith(LockOptions defaults) {
-    return builder(store).defaults(defaults).build();
-  }
 }

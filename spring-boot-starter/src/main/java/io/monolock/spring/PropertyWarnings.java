@@ -15,6 +15,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /** Warns about properties that are unknown, misplaced, deprecated or probably mistyped. */
 final class PropertyWarnings {
@@ -51,28 +52,37 @@ final class PropertyWarnings {
   }
 
   private static void logUnknown(Environment environment) {
-    Set<String> structured = new TreeSet<>();
+    Set<String> entries = names(environment, PropertyWarnings::isEntry);
     // The value is not logged: it may be a password.
     for (String name : names(environment, PropertyWarnings::isUnknown)) {
-      PropertyNames.enclosing(name)
-          .ifPresentOrElse(
-              structured::add,
-              () ->
-                  LOG.warn(
-                      "Unknown property {} is ignored. Did you mean {}?",
-                      LockKeys.escaped(name),
-                      PropertyNames.nearest(name)));
+      if (!entries.contains(name)) {
+        LOG.warn(
+            "Unknown property {} is ignored. Did you mean {}?",
+            LockKeys.escaped(name),
+            PropertyNames.nearest(name));
+      }
     }
-    // Nor are the entries of a map, which are parts of the value.
-    for (String name : structured) {
-      LOG.warn(
-          "{} takes a single value, so the map or list below it is ignored. In YAML, put a value"
-              + " that starts with a brace or bracket in quotes.{}",
-          name,
-          name.endsWith("key-prefix")
-              ? " A key prefix cannot contain braces, and a new prefix moves the locks."
-              : "");
-    }
+    entries.stream().map(PropertyWarnings::aboutEntry).distinct().forEach(LOG::warn);
+  }
+
+  /** Returns whether a name is an entry of a map or list where a single value belongs. */
+  private static boolean isEntry(
+      ConfigurationPropertyName name, ConfigurationPropertySource source) {
+    return !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)
+        && isUnknown(name, source)
+        && PropertyNames.enclosing(name.toString()).isPresent();
+  }
+
+  private static String aboutEntry(String entry) {
+    String name = PropertyNames.enclosing(entry).orElseThrow();
+    boolean isSecret = name.endsWith("password") || name.endsWith("url");
+    return name
+        + " takes a single value, so "
+        + (isSecret ? "the map or list below it" : LockKeys.escaped(entry))
+        + " is ignored. In YAML, put a value that starts with a brace or bracket in quotes."
+        + (name.endsWith("key-prefix")
+            ? " A key prefix cannot contain braces, and a new prefix moves the locks."
+            : "");
   }
 
   private static Set<String> names(

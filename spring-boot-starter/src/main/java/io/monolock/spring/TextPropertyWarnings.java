@@ -12,6 +12,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -44,6 +45,10 @@ final class TextPropertyWarnings {
           "monolock.redis.sentinel.password");
 
   private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^${}:]+)[^${}]*}");
+
+  /** A placeholder of Spring or of Kubernetes. */
+  private static final Pattern UNRESOLVED = Pattern.compile("\\$(\\{[^}]+}|\\(\\w+\\))");
+
   private static final Pattern YAML_SCALAR = Pattern.compile("[^\\s,}\\]]+");
   private static final Pattern PADDING = Pattern.compile("^[\\h\\v\"'`´]|[\\h\\v\"'`´]\\z");
 
@@ -57,20 +62,24 @@ final class TextPropertyWarnings {
 
   static void log(Environment environment) {
     for (String name : OTHERS) {
-      problemOf(name, environment).ifPresent(problem -> LOG.warn("{} {}", name, problem));
+      try {
+        problemOf(name, environment).ifPresent(problem -> LOG.warn("{} {}", name, problem));
+      } catch (BindException circularPlaceholder) {
+        LOG.debug("Could not check {}", name); // It fails where it is used, if it is.
+      }
     }
     String prefix = valueOf(KEY_PREFIX, environment);
+    String consequence =
+        prefix.contains("{")
+            ? "A prefix cannot contain braces, and must be the same on all instances."
+            : "That becomes part of every key. If that is a mistake, stop all instances before"
+                + " correcting it: instances with different prefixes do not exclude each other.";
     problemOf(KEY_PREFIX, environment)
         .or(() -> strayCharactersIn(prefix))
         .ifPresent(
             problem ->
                 LOG.warn(
-                    "{} '{}' {} That becomes part of every key. If that is a mistake, stop all"
-                        + " instances before correcting it: instances with different prefixes do"
-                        + " not exclude each other.",
-                    KEY_PREFIX,
-                    LockKeys.escaped(prefix),
-                    problem));
+                    "{} '{}' {} {}", KEY_PREFIX, LockKeys.escaped(prefix), problem, consequence));
   }
 
   private static Optional<String> strayCharactersIn(String prefix) {
@@ -82,10 +91,10 @@ final class TextPropertyWarnings {
   }
 
   private static Optional<String> problemOf(String name, Environment environment) {
-    if (PLACEHOLDER.matcher(valueOf(name, environment)).find()) {
+    if (UNRESOLVED.matcher(valueOf(name, environment)).find()) {
       return Optional.of(
-          "has an unresolved ${...} placeholder, which is used literally. Define the variable, or"
-              + " give it a default as in ${NAME:default}.");
+          "has an unresolved placeholder, which stays in the value. Define the variable, or give it a"
+              + " default as in ${NAME:default}.");
     }
     return find(name, environment)
         .filter(
@@ -150,7 +159,7 @@ final class TextPropertyWarnings {
       return start.getColumn() < line.length() && scalar.find(start.getColumn())
           ? Optional.of(scalar.group())
           : Optional.empty();
-    } catch (IOException e) {
+    } catch (IOException | IllegalStateException unreadableOrReadOnce) {
       return Optional.empty(); // A warning must not prevent startup.
     }
   }

@@ -4,7 +4,9 @@ package io.monolock.spring;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.test.RedisServer;
 import java.io.IOException;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -14,6 +16,7 @@ import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
 
@@ -40,7 +43,7 @@ class PropertyValueTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "${NO_SUCH_POD}-lock | ${NO_SUCH_POD}-lock | unresolved",
+        "$(POD_NAME)-lock | $(POD_NAME)-lock | unresolved",
         "010 | 8 | number or boolean",
         "no # Norway | false | number or boolean",
         "1.10 | 1.1 | number or boolean",
@@ -53,6 +56,28 @@ class PropertyValueTest {
     assertThat(output)
         .containsOnlyOnce("monolock.key-prefix '" + used + "'")
         .contains(cause, "stop all instances");
+  }
+
+  @Test
+  void unresolvedKeyPrefixFailsWithRedisAndWarningExplainsWhy(CapturedOutput output)
+      throws IOException {
+    try (RedisServer redis = RedisServer.start()) {
+      with("key-prefix", "${NO_SUCH_POD}-lock")
+          .withInitializer(
+              context ->
+                  TestPropertyValues.of("monolock.store=redis", "monolock.redis.url=" + redis.uri())
+                      .applyTo(context.getEnvironment(), TestPropertyValues.Type.MAP, "first"))
+          .run(context -> assertThat(context).getFailure().hasStackTraceContaining("NO_SUCH_POD"));
+    }
+
+    assertThat(output)
+        .contains("'${NO_SUCH_POD}-lock' has an unresolved placeholder")
+        .doesNotContain("stop all instances");
+  }
+
+  @Test
+  void unusedCircularPlaceholderDoesNotPreventStartup() throws IOException {
+    start("redis.username", "${monolock.redis.username}");
   }
 
   @ParameterizedTest
@@ -70,8 +95,8 @@ class PropertyValueTest {
     "redis.password, ${secret}, has an unresolved",
     "redis.password, 0777777, differs from what was written",
     "redis.password, {secret}, takes a single value",
-    "key-prefix, {secret}, takes a single value",
-    "key-prefix, [secret], takes a single value"
+    "key-prefix, {orders}, takes a single value",
+    "key-prefix, [orders], takes a single value"
   })
   void misreadValueIsReportedButNotShown(
       String name, String value, String warning, CapturedOutput output) throws IOException {
