@@ -40,7 +40,7 @@ internal class Election<T>(
   private val untilElected =
     options
       .waitAtMost(INDEFINITELY)
-      .maxHold(longestTerm(options))
+      .maxHold(INDEFINITELY)
       .finishOnCancel(false)
       .retry(logging(options.retry()))
   private var pauseMillis = FIRST_PAUSE_MILLIS
@@ -115,16 +115,6 @@ internal class Election<T>(
       LOG.warn("Leader election for {} failed with a store error; retrying", name, e)
     }
     isStoreFailing = e is LockStoreException
-  }
-
-  private fun longestTerm(options: LockOptions): Duration {
-    val inherited = listOf(locker.reactive.defaults(), LockOptions.of(options.ttl()))
-    return if (inherited.any { it.maxHold() == options.maxHold() }) {
-      INDEFINITELY
-    } else {
-      options
-        .maxHold()
-    }
   }
 }
 

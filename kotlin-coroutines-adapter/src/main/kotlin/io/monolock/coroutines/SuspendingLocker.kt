@@ -242,8 +242,7 @@ public class SuspendingLocker internal constructor(
    * instance then competes again, and calls the block again if it is reelected.
    *
    * Store errors, including a refused login, are retried with pauses of up to 5 seconds.
-   * `waitAtMost` and `finishOnCancel` are ignored. `maxHold` limits a term only if it differs from
-   * the locker's default and from the built-in one, which are meant for work that ends.
+   * `waitAtMost`, `finishOnCancel` and `maxHold` are ignored: a term lasts for up to 365 days.
    *
    * If the caller is cancelled, or the block returns or throws, the lock is released after the
    * block has ended, and this instance leaves the election.

@@ -3,7 +3,6 @@ package io.monolock.coroutines
 
 import io.monolock.Lock
 import io.monolock.LockNotAcquiredException
-import io.monolock.LockOptions
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
 import io.monolock.store.StoreFailure
@@ -20,7 +19,6 @@ import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
-import org.junit.jupiter.params.provider.CsvSource
 import org.junit.jupiter.params.provider.EnumSource
 import reactor.core.publisher.Mono
 import kotlin.test.assertFailsWith
@@ -138,20 +136,19 @@ class WhileLeaderTest {
       assertFailsWith<LockStoreException> { env.locker.whileLeader("a") { work("A") } }
     }
 
-  @ParameterizedTest
-  @CsvSource("24, 1", "10, 3")
-  fun onlyMaxHoldOfTheElectionItselfLimitsTerm(
-    hours: Int,
-    terms: Int,
-  ) = runLockTest { env ->
-    val options: LockOptions = lockOptions(10.minutes) { maxHold = hours.hours }
-    val leader = launch { env.locker.whileLeader("a", options) { work("A") } }
+  @Test
+  fun leaderOutlastsMaxHold() =
+    runLockTest { env ->
+      val leader = launch { env.locker.whileLeader("a", 10.minutes) { work("A") } }
+      delay(23.hours)
+      val follower = launch { env.other.whileLeader("a") { work("B") } }
 
-    delay(25.hours)
+      delay(2.hours)
 
-    assertThat(events.count { it == "A starts" }).isEqualTo(terms)
-    leader.cancelAndJoin()
-  }
+      assertThat(events).containsExactly("A starts")
+      follower.cancelAndJoin()
+      leader.cancelAndJoin()
+    }
 
   @Test
   fun lockErrorOfBlockIsThrownAndNotRetried() =

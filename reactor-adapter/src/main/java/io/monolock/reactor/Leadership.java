@@ -126,8 +126,7 @@ public final class Leadership {
    * work is cancelled and this instance becomes a candidate again. If the work completes or fails,
    * the lock is released and the result ends in the same way.
    *
-   * <p>The {@link LockOptions#maxHold} of the options limits a term only if it differs from the
-   * locker's default and from the built-in one, which are meant for work that ends.
+   * <p>A term also ends at {@link LockOptions#maxHold}, so raise that for endless work.
    *
    * <p>Store errors, including a refused login, are retried with a real-time backoff of up to 5
    * seconds, logged once and reported by {@link #changes()}. The result fails with {@link
@@ -157,10 +156,7 @@ public final class Leadership {
       ElectionAttempt attempt, Function<? super Lock, ? extends Publisher<T>> work) {
     AtomicBoolean resigned = new AtomicBoolean();
     LockOptions untilElected =
-        options
-            .waitAtMost(LONGEST_WAIT)
-            .maxHold(longestTerm())
-            .retry(attempt.reporting(options.retry()));
+        options.waitAtMost(LONGEST_WAIT).retry(attempt.reporting(options.retry()));
     return locker
         .withLockMany(key, untilElected, lock -> lock.whileHeldMany(lead(attempt, lock, work)))
         .retryWhen(attempt.retryAfterPause(timer))
@@ -172,14 +168,6 @@ public final class Leadership {
                     resigned.get()
                         ? Mono.error(new LockerClosedException(Set.of(key)))
                         : Mono.empty()));
-  }
-
-  private Duration longestTerm() {
-    Duration limit = options.maxHold();
-    boolean inherited =
-        limit.equals(locker.defaults().maxHold())
-            || limit.equals(LockOptions.of(options.ttl()).maxHold());
-    return inherited ? LONGEST_WAIT : limit;
   }
 
   private <T> Flux<T> lead(

@@ -24,7 +24,6 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
@@ -410,20 +409,6 @@ class LeadershipTest {
 
     assertThat(statuses)
         .containsExactly(Status.IDLE, Status.WAITING, Status.TROUBLED, Status.LEADING);
-  }
-
-  @ParameterizedTest
-  @CsvSource({"PT24H, 1", "PT1H, 1", "PT10H, 3"})
-  void onlyMaxHoldOfTheElectionItselfLimitsTerm(Duration maxHold, int terms) {
-    LockOptions hourly = LockOptions.of(Duration.ofMinutes(10)).maxHold(Duration.ofHours(1));
-    ReactiveLocker locker = env.lockerWith(hourly);
-    Flux<Long> work =
-        Flux.just(1L).concatWith(Flux.never()).doOnNext(one -> workEvents.add("begun"));
-    env.run(newLeadership(locker, hourly.maxHold(maxHold)).whileLeader(work));
-
-    env.advanceTime(Duration.ofHours(25));
-
-    assertThat(workEvents).hasSize(terms);
   }
 
   @ParameterizedTest

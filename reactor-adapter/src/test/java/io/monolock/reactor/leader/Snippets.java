@@ -8,13 +8,16 @@ import io.lettuce.core.RedisClient;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.Leadership;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.LockStore;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,14 +26,14 @@ import org.slf4j.LoggerFactory;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.test.scheduler.VirtualTimeScheduler;
 import reactor.util.retry.Retry;
 
-/** Runs the leader recipe on two instances whose default {@code maxHold} is very short. */
+/** Runs the leader recipe on two instances. */
 @Tag("thorough")
 class Snippets {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
-  private static final Duration MAX_HOLD = Duration.ofMillis(200);
   private static final Logger log = LoggerFactory.getLogger(Snippets.class);
 
   private final RedisServer server = RedisServer.start();
@@ -42,9 +45,7 @@ class Snippets {
   private volatile Flux<Long> work = Flux.never();
 
   private ReactiveLocker instance() {
-    return ReactiveLocker.builder(RedisLockStore.create(client))
-        .defaults(LockOptions.of(MAX_HOLD).maxHold(MAX_HOLD))
-        .build();
+    return ReactiveLocker.create(RedisLockStore.create(client));
   }
 
   private Flux<Long> project() {
@@ -54,8 +55,9 @@ class Snippets {
   }
 
   private Disposable lead(ReactiveLocker locker) {
+    LockOptions endless = locker.defaults().maxHold(Duration.ofDays(365)).finishOnCancel(false);
     Disposable leader =
-        Leadership.of(locker, "projection", Duration.ofSeconds(30))
+        Leadership.of(locker, "projection", endless)
             .whileLeader(lock -> project())
             .onErrorComplete(LockerClosedException.class)
             .doOnError(error -> log.error("Projection failed", error))
@@ -76,17 +78,37 @@ class Snippets {
   }
 
   @Test
-  void leaderOutlastsRefusedLoginsAndMaxHold() {
+  void leaderIsElectedAfterRefusedLogins() {
     List<Disposable> candidates = instances.stream().map(this::lead).toList();
     await().atMost(TIMEOUT).until(() -> !((List<?>) server.command("ACL", "LOG")).isEmpty());
 
     allowLogins();
 
-    await().atMost(TIMEOUT).during(MAX_HOLD.multipliedBy(5)).until(() -> leaders.get() == 1);
+    await().atMost(TIMEOUT).until(() -> leaders.get() == 1);
     assertThat(terms).hasValue(1);
     assertThat(candidates).noneMatch(Disposable::isDisposed);
     instances.forEach(ReactiveLocker::announceShutdown);
     await().atMost(TIMEOUT).until(() -> candidates.stream().allMatch(Disposable::isDisposed));
+  }
+
+  @Test
+  void leaderOutlastsDefaultMaxHoldAndResignsWhenDisposed() {
+    VirtualTimeScheduler time = VirtualTimeScheduler.create();
+    LockStore store = InMemoryLockStore.create(time);
+    LockOptions defaults = LockOptions.of(Duration.ofHours(1)).finishOnCancel(true);
+    Supplier<ReactiveLocker> instance =
+        () -> ReactiveLocker.builder(store).defaults(defaults).timer(time).publishOn(time).build();
+    Disposable leader = lead(instance.get());
+    time.advanceTimeBy(Duration.ofHours(23));
+    lead(instance.get());
+
+    time.advanceTimeBy(Duration.ofHours(2));
+    assertThat(terms).hasValue(1);
+
+    leader.dispose();
+    time.advanceTimeBy(Duration.ofSeconds(1));
+    assertThat(terms).hasValue(2);
+    assertThat(leaders).hasValue(1);
   }
 
   @Test

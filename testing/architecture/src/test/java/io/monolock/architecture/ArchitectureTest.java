@@ -311,7 +311,8 @@ class ArchitectureTest {
           resideInAPackage(API)
               .or(equivalentTo(Holder.class))
               .or(equivalentTo(LockInfo.class))
-              .or(equivalentTo(LockKeys.class)));
+              .or(equivalentTo(LockKeys.class))
+              .or(equivalentTo(StoreProblem.Reason.class)));
 
   @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
