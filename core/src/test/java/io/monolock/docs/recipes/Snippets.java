@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.engine.ScriptedStore;
+import io.monolock.engine.ScriptedStore.StoreOperation;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.LockStore;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,6 +18,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
@@ -24,9 +28,10 @@ import reactor.test.scheduler.VirtualTimeScheduler;
 class Snippets {
 
   private static final Duration WORK = Duration.ofSeconds(1);
+  private static final Logger log = LoggerFactory.getLogger(Snippets.class);
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
-  private final LockStore store = InMemoryLockStore.create(time);
+  private final ScriptedStore store = new ScriptedStore(InMemoryLockStore.create(time));
   private final Map<String, String> cache = new HashMap<>();
   private final List<String> started = new ArrayList<>();
   private final List<String> finished = new ArrayList<>();
@@ -38,7 +43,7 @@ class Snippets {
             .flatMap(recipe)
             .collectList()
             .toFuture();
-    time.advanceTimeBy(Duration.ofSeconds(9));
+    time.advanceTimeBy(Duration.ofSeconds(15));
     assertThat(results).isCompleted();
     return results.join();
   }
@@ -56,6 +61,7 @@ class Snippets {
         cached.switchIfEmpty(
             locker
                 .withLock("compute:price:42", computeOnce)
+                .doOnError(LockStoreException.class, outage -> log.warn("No lock", outage))
                 .onErrorResume(LockStoreException.class, outage -> computeOnce));
 
     return price;
@@ -76,8 +82,8 @@ class Snippets {
   }
 
   @Test
-  void cachedValueIsComputedWithoutStore() {
-    store.close().subscribe();
+  void cachedValueIsComputedDuringOutage() {
+    store.always(StoreOperation.ACQUIRE, ScriptedStore.fails(Reason.UNAVAILABLE, true));
 
     assertThat(onInstances(2, this::cachedPrice)).containsExactly("9.99", "9.99");
   }

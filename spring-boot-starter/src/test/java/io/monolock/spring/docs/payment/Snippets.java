@@ -62,7 +62,7 @@ class Snippets {
   static class Receipts {
     final Map<Long, Receipt> rows = new ConcurrentHashMap<>();
 
-    Mono<Receipt> findById(long id) {
+    Mono<Receipt> findByOrderId(long id) {
       return Mono.fromSupplier(() -> rows.get(id));
     }
 
@@ -78,7 +78,7 @@ class Snippets {
     public Mono<Receipt> pay(@PathVariable long id) {
       String idempotencyKey = "order-" + id;
       Mono<Receipt> charge = Mono.defer(() -> gateway.charge(id, idempotencyKey));
-      return receipts.findById(id).switchIfEmpty(charge.flatMap(receipts::save));
+      return receipts.findByOrderId(id).switchIfEmpty(charge.flatMap(receipts::save));
     }
   }
 
