@@ -53,8 +53,8 @@ public final class MonolockAutoConfiguration {
   MonolockAutoConfiguration() {}
 
   @Bean
-  static TimesHaveUnits monolockTimesHaveUnits() {
-    return new TimesHaveUnits();
+  static PropertyUnits monolockPropertyUnits() {
+    return new PropertyUnits();
   }
 
   /** Runs before other beans are created, because a misspelled name may be why they fail. */

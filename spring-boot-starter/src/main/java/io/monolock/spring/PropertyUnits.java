@@ -18,7 +18,7 @@ import org.springframework.util.unit.DataSize;
  * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader. It also adds the
  * accepted spelling to the error for a malformed time or size.
  */
-final class TimesHaveUnits implements ConfigurationPropertiesBindHandlerAdvisor {
+final class PropertyUnits implements ConfigurationPropertiesBindHandlerAdvisor {
 
   private static final ConfigurationPropertyName OURS = ConfigurationPropertyName.of("monolock");
   private static final Pattern NUMBER = Pattern.compile("\\s*[+-]?\\d+\\s*");
