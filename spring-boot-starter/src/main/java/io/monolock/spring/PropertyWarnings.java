@@ -2,9 +2,9 @@
 package io.monolock.spring;
 
 import io.monolock.store.LockKeys;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.BiPredicate;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,13 +27,27 @@ final class PropertyWarnings {
   private static final Pattern OTHER_USE =
       Pattern.compile("^monolock\\.|\\.io\\.monolock\\.|^management\\.(metrics|observations)\\.");
 
+  /** A property name and a source that lists it. */
+  private record Listed(ConfigurationPropertyName name, ConfigurationPropertySource source) {}
+
   private PropertyWarnings() {}
 
   static void log(Environment environment) {
-    logUnknown(environment);
+    List<Listed> properties = properties(environment);
+    properties.stream()
+        .filter(property -> isUnknown(property.name(), property.source()))
+        .sorted(Comparator.comparing(property -> property.name().toString()))
+        .map(PropertyWarnings::aboutUnknown)
+        .distinct()
+        .forEach(LOG::warn);
     Binder binder = Binder.get(environment);
-    Set<String> misplaced =
-        names(environment, (name, source) -> isMisplaced(name.toString(), binder));
+    List<String> misplaced =
+        properties.stream()
+            .map(property -> property.name().toString())
+            .filter(name -> isMisplaced(name, binder))
+            .distinct()
+            .sorted()
+            .toList();
     if (!misplaced.isEmpty()) {
       LOG.warn(
           "Monolock ignores {}. Move the monolock: block to the top level, so that the names start"
@@ -51,30 +65,22 @@ final class PropertyWarnings {
     TextPropertyWarnings.log(environment);
   }
 
-  private static void logUnknown(Environment environment) {
-    Set<String> entries = names(environment, PropertyWarnings::isEntry);
-    // The value is not logged: it may be a password.
-    for (String name : names(environment, PropertyWarnings::isUnknown)) {
-      if (!entries.contains(name)) {
-        LOG.warn(
-            "Unknown property {} is ignored. Did you mean {}?",
-            LockKeys.escaped(name),
-            PropertyNames.nearest(name));
-      }
-    }
-    entries.stream().map(PropertyWarnings::aboutEntry).distinct().forEach(LOG::warn);
+  /** The value is not part of the warning: it may be a password. */
+  private static String aboutUnknown(Listed property) {
+    String name = property.name().toString();
+    boolean isVariable =
+        property.source().getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
+    return PropertyNames.enclosing(name)
+        .filter(enclosing -> !isVariable)
+        .map(enclosing -> aboutEntry(name, enclosing))
+        .orElseGet(
+            () ->
+                "Unknown property %s is ignored. Did you mean %s?"
+                    .formatted(LockKeys.escaped(name), PropertyNames.nearest(name)));
   }
 
-  /** Returns whether a name is an entry of a map or list where a single value belongs. */
-  private static boolean isEntry(
-      ConfigurationPropertyName name, ConfigurationPropertySource source) {
-    return !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)
-        && isUnknown(name, source)
-        && PropertyNames.enclosing(name.toString()).isPresent();
-  }
-
-  private static String aboutEntry(String entry) {
-    String name = PropertyNames.enclosing(entry).orElseThrow();
+  /** Describes an entry of a map or list below a property that takes a single value. */
+  private static String aboutEntry(String entry, String name) {
     boolean isSecret = name.endsWith("password") || name.endsWith("url");
     return name
         + " takes a single value, so "
@@ -85,15 +91,11 @@ final class PropertyWarnings {
             : "");
   }
 
-  private static Set<String> names(
-      Environment environment,
-      BiPredicate<ConfigurationPropertyName, ConfigurationPropertySource> filter) {
-    Set<String> found = new TreeSet<>();
+  private static List<Listed> properties(Environment environment) {
+    List<Listed> found = new ArrayList<>();
     for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
       if (source instanceof IterableConfigurationPropertySource names) {
-        names.stream()
-            .filter(name -> filter.test(name, source))
-            .forEach(name -> found.add(name.toString()));
+        names.forEach(name -> found.add(new Listed(name, source)));
       }
     }
     return found;

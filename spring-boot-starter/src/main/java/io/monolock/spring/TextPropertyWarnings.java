@@ -63,7 +63,8 @@ final class TextPropertyWarnings {
   static void log(Environment environment) {
     for (String name : OTHERS) {
       try {
-        problemOf(name, environment).ifPresent(problem -> LOG.warn("{} {}", name, problem));
+        problemOf(name, valueOf(name, environment), environment)
+            .ifPresent(problem -> LOG.warn("{} {}", name, problem));
       } catch (BindException circularPlaceholder) {
         LOG.debug("Could not check {}", name); // It fails where it is used, if it is.
       }
@@ -74,7 +75,7 @@ final class TextPropertyWarnings {
             ? "A prefix cannot contain braces, and must be the same on all instances."
             : "That becomes part of every key. If that is a mistake, stop all instances before"
                 + " correcting it: instances with different prefixes do not exclude each other.";
-    problemOf(KEY_PREFIX, environment)
+    problemOf(KEY_PREFIX, prefix, environment)
         .or(() -> strayCharactersIn(prefix))
         .ifPresent(
             problem ->
@@ -90,8 +91,8 @@ final class TextPropertyWarnings {
         : Optional.empty();
   }
 
-  private static Optional<String> problemOf(String name, Environment environment) {
-    if (UNRESOLVED.matcher(valueOf(name, environment)).find()) {
+  private static Optional<String> problemOf(String name, String value, Environment environment) {
+    if (UNRESOLVED.matcher(value).find()) {
       return Optional.of(
           "has an unresolved placeholder, which stays in the value. Define the variable, or give it a"
               + " default as in ${NAME:default}.");
