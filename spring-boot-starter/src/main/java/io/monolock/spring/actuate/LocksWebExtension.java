@@ -47,13 +47,18 @@ class LocksWebExtension {
           WebEndpointResponse.STATUS_BAD_REQUEST, "Pass either key or prefix, not both.");
     }
     if (key != null) {
-      return respond(key, () -> StoredLocks.find(endpoint.locker(locker), key));
+      return respond(
+          () ->
+              StoredLocks.find(endpoint.locker(locker), key)
+                  .map(LocksWebExtension::ok)
+                  .defaultIfEmpty(notLocked(key)));
     }
     if (prefix != null) {
       int most = limit != null ? limit : StoredLocks.DEFAULT_LIMIT;
       return respond(
-          prefix,
-          () -> StoredLocks.list(endpoint.locker(locker), prefix, most, hints.forMiss(prefix)));
+          () ->
+              StoredLocks.list(endpoint.locker(locker), prefix, most, hints.forMiss(prefix))
+                  .map(LocksWebExtension::ok));
     }
     return new WebEndpointResponse<>(endpoint.locks());
   }
@@ -66,22 +71,17 @@ class LocksWebExtension {
           "Force release is disabled. Set monolock.endpoint.force-release-enabled=true.");
     }
     return respond(
-        key,
         () ->
             endpoint
                 .locker(locker)
                 .forceRelease(key)
-                .map(held -> new Release(key, held, held ? null : hints.forMiss(key))));
+                .map(held -> ok(new Release(key, held, held ? null : hints.forMiss(key)))));
   }
 
-  private WebEndpointResponse<Object> respond(String key, Supplier<Mono<?>> operation) {
+  private static WebEndpointResponse<Object> respond(
+      Supplier<Mono<WebEndpointResponse<Object>>> operation) {
     try {
-      Object body = operation.get().block();
-      return body != null
-          ? new WebEndpointResponse<>(body)
-          : new WebEndpointResponse<>(
-              new Failure("The key is not locked.", hints.forMiss(key)),
-              WebEndpointResponse.STATUS_NOT_FOUND);
+      return operation.get().blockOptional().orElseThrow();
     } catch (IllegalArgumentException | UnsupportedOperationException e) {
       return failure(WebEndpointResponse.STATUS_BAD_REQUEST, e.getMessage());
     } catch (LockException e) {
@@ -89,6 +89,16 @@ class LocksWebExtension {
       return failure(
           refused ? CONFLICT : WebEndpointResponse.STATUS_SERVICE_UNAVAILABLE, e.getMessage());
     }
+  }
+
+  private static WebEndpointResponse<Object> ok(Object body) {
+    return new WebEndpointResponse<>(body);
+  }
+
+  private WebEndpointResponse<Object> notLocked(String key) {
+    return new WebEndpointResponse<>(
+        new Failure("The key is not locked.", hints.forMiss(key)),
+        WebEndpointResponse.STATUS_NOT_FOUND);
   }
 
   private static WebEndpointResponse<Object> failure(int status, @Nullable String message) {

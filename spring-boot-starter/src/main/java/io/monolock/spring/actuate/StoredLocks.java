@@ -52,7 +52,7 @@ final class StoredLocks {
           AtomicBoolean complete = new AtomicBoolean();
           return scan.doOnComplete(() -> complete.set(true))
               .distinct(LockInfo::key)
-              .map(StoredLock::of)
+              .map(lock -> StoredLock.of(lock, null))
               .take(limit + 1L)
               .take(SCAN_TIMEOUT)
               .collectSortedList(Comparator.comparing(StoredLock::key))
@@ -81,7 +81,7 @@ final class StoredLocks {
         .list(holder.key())
         .filter(lock -> lock.key().equals(holder.key()))
         .next()
-        .map(lock -> StoredLock.of(lock).withQueueHint())
+        .map(lock -> StoredLock.of(lock, lock.queued().orElse(0) > 0 ? EndpointHints.QUEUED : null))
         .defaultIfEmpty(StoredLock.unlisted(holder, "unknown", NOT_LISTED))
         .timeout(SCAN_TIMEOUT)
         .onErrorReturn(StoredLock.unlisted(holder, "unknown", SCAN_FAILED));
@@ -112,7 +112,7 @@ final class StoredLocks {
       @Nullable String hint)
       implements OperationResponseBody {
 
-    static StoredLock of(LockInfo lock) {
+    static StoredLock of(LockInfo lock, @Nullable String hint) {
       return new StoredLock(
           lock.key(),
           lock.mode().name().toLowerCase(Locale.ROOT),
@@ -121,19 +121,7 @@ final class StoredLocks {
           lock.holders().stream().limit(MAX_HOLDERS).map(StoredHolder::of).toList(),
           lock.queued().isPresent() ? lock.queued().getAsInt() : null,
           detailOf(lock),
-          null);
-    }
-
-    StoredLock withQueueHint() {
-      return new StoredLock(
-          key,
-          mode,
-          remainingMillis,
-          holderCount,
-          holders,
-          queued,
-          detail,
-          queueHint(List.of(this)));
+          hint);
     }
 
     private static @Nullable String detailOf(LockInfo lock) {
