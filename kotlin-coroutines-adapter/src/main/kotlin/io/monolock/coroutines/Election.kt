@@ -28,8 +28,9 @@ private val INDEFINITELY = Duration.ofDays(365)
 private val LOG = LoggerFactory.getLogger(SuspendingLocker::class.java)
 
 /**
- * One call of [SuspendingLocker.whileLeader]. It follows the rules of
- * [io.monolock.reactor.Leadership], which cannot wait for cancelled work to end.
+ * One call of [SuspendingLocker.whileLeader]. It cannot build on [io.monolock.reactor.Leadership],
+ * which does not wait for cancelled work to end, so it repeats the rules and pauses of that class's
+ * `ElectionAttempt`. Change both together.
  */
 internal class Election<T>(
   private val locker: SuspendingLocker,
@@ -84,7 +85,7 @@ internal class Election<T>(
     return unlessFailedBy(lock.keepAlive<Any>()) { block(lock) }
   }
 
-  /** Errors of the block's own lock calls are its errors, and not those of the election. */
+  /** Once the block has started, only the loss of its own lock leads to another round. */
   private fun competesAgainAfter(e: LockException): Boolean {
     val lock = term
     return when (e) {

@@ -19,6 +19,8 @@ import reactor.util.retry.RetryBackoffSpec;
 /**
  * One subscription of {@link Leadership#whileLeader}: reports its status, and decides which
  * failures end it and after which it contends again.
+ *
+ * <p>The Kotlin adapter's {@code Election} applies the same rules and pauses. Change both together.
  */
 final class ElectionAttempt {
 
