@@ -20,11 +20,11 @@ import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
+import org.awaitility.Awaitility.await
 import org.junit.jupiter.api.Test
 import java.util.concurrent.LinkedBlockingQueue
 import java.util.concurrent.TimeUnit
 import kotlin.test.assertEquals
-import kotlin.test.assertTrue
 import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.seconds
 
@@ -74,7 +74,7 @@ class Snippets {
       val uri = RedisURI.create(redis.uri().replace("://", "://app:secret@"))
       val servers =
         List(2) { embeddedServer(CIO, port = 0, host = "127.0.0.1") { projection(uri) }.start() }
-      assertTrue((1..6_000).any { refusedLogins(redis) >= 6 })
+      await().atMost(60, TimeUnit.SECONDS).until { refusedLogins(redis) >= 6 }
       redis.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
 
       val elected = nextEvent()
@@ -91,7 +91,6 @@ class Snippets {
   }
 
   private fun refusedLogins(redis: RedisServer): Long {
-    Thread.sleep(10)
     val entry = (redis.command("ACL", "LOG") as List<*>).firstOrNull() as List<*>?
     return entry?.get(entry.indexOf("count") + 1) as Long? ?: 0
   }
