@@ -15,7 +15,9 @@ import kotlinx.coroutines.cancel
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.test.TestScope
 import kotlinx.coroutines.withContext
+import kotlinx.coroutines.withTimeout
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
@@ -28,6 +30,16 @@ import kotlin.time.Duration.Companion.seconds
 
 class WhileLeaderTest {
   private val events = mutableListOf<String>()
+
+  /** An election that never ends would keep virtual time running, so this fails and stops it. */
+  private fun runElectionTest(test: suspend TestScope.(TestScopeLocker) -> Unit) =
+    runLockTest { env ->
+      try {
+        withTimeout(10.minutes) { test(env) }
+      } finally {
+        env.locker.close()
+      }
+    }
 
   /** Runs until cancelled, and then takes longer than the TTL to clean up. */
   private suspend fun work(name: String) {
@@ -47,7 +59,7 @@ class WhileLeaderTest {
 
   @Test
   fun followerTakesOverAfterCancelledBlockHasEnded() =
-    runLockTest { env ->
+    runElectionTest { env ->
       val finishing = options { finishOnCancel = true }
       val leader = launch { env.locker.whileLeader("a", finishing) { work("A") } }
       delay(1.seconds)
@@ -62,7 +74,7 @@ class WhileLeaderTest {
 
   @Test
   fun lostTermIsJoinedBeforeNextOne() =
-    runLockTest { env ->
+    runElectionTest { env ->
       val leader = launch { env.locker.whileLeader("a", TTL) { work("A") } }
       delay(1.seconds)
 
@@ -75,7 +87,7 @@ class WhileLeaderTest {
 
   @Test
   fun releaseEndsTerm() =
-    runLockTest { env ->
+    runElectionTest { env ->
       val locks = mutableListOf<Lock>()
       val leader =
         launch {
@@ -95,7 +107,7 @@ class WhileLeaderTest {
 
   @Test
   fun leaderIsReelectedAfterRefusedLoginsWithoutFloodingStore() =
-    runLockTest { env ->
+    runElectionTest { env ->
       val leader = launch { env.locker.whileLeader("a", TTL) { work("A") } }
       delay(1.seconds)
 
@@ -114,7 +126,7 @@ class WhileLeaderTest {
 
   @Test
   fun outageIsLoggedOnceWhileWaiting() =
-    runLockTest { env ->
+    runElectionTest { env ->
       val outage = StoreFailure(Reason.UNAVAILABLE, true, "down", null)
       env.store.onAcquire = { Mono.error<Any>(outage) }
 
@@ -130,7 +142,7 @@ class WhileLeaderTest {
   @ParameterizedTest
   @EnumSource(names = ["MISUSE", "UNAVAILABLE"])
   fun misuseOrClosedStoreIsThrown(reason: Reason) =
-    runLockTest { env ->
+    runElectionTest { env ->
       env.failWith(reason)
 
       assertFailsWith<LockStoreException> { env.locker.whileLeader("a") { work("A") } }
@@ -152,7 +164,7 @@ class WhileLeaderTest {
 
   @Test
   fun lockErrorOfBlockIsThrownAndNotRetried() =
-    runLockTest { env ->
+    runElectionTest { env ->
       env.other.acquire("busy", 1.hours)
 
       assertFailsWith<LockNotAcquiredException> {
@@ -163,7 +175,7 @@ class WhileLeaderTest {
 
   @Test
   fun announcedShutdownJoinsBlockAndReleases() =
-    runLockTest { env ->
+    runElectionTest { env ->
       launch {
         delay(1.seconds)
         env.locker.reactive.announceShutdown()
@@ -177,7 +189,7 @@ class WhileLeaderTest {
 
   @Test
   fun closeInCancelledCoroutineEndsElection() =
-    runLockTest { env ->
+    runElectionTest { env ->
       launch {
         delay(1.seconds)
         cancel()
