@@ -14,7 +14,7 @@ import org.springframework.aot.hint.annotation.Reflective;
  * <pre>{@code
  * @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
  * Mono<Receipt> pay(long id) {
- *   return payments.charge(id);
+ *   return payments.chargeIfUnpaid(id);
  * }
  * }</pre>
  *

@@ -25,7 +25,7 @@ class Snippets {
   record Receipt(Set<String> lockedKeys) {}
 
   interface Payments {
-    Mono<Receipt> charge(long id);
+    Mono<Receipt> chargeIfUnpaid(long id);
   }
 
   @EnableTransactionManagement
@@ -39,7 +39,7 @@ class Snippets {
 
     @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
     Mono<Receipt> pay(long id) {
-      return payments.charge(id);
+      return payments.chargeIfUnpaid(id);
     }
 
     @Locked(keys = "'order:' + #id")
