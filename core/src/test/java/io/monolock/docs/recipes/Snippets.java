@@ -37,13 +37,18 @@ class Snippets {
   private final List<String> finished = new ArrayList<>();
 
   private List<String> onInstances(int count, Function<ReactiveLocker, Mono<String>> recipe) {
+    return onInstances(count, Duration.ofSeconds(9), recipe);
+  }
+
+  private List<String> onInstances(
+      int count, Duration within, Function<ReactiveLocker, Mono<String>> recipe) {
     CompletableFuture<List<String>> results =
         Flux.range(0, count)
             .map(instance -> ReactiveLocker.builder(store).timer(time).publishOn(time).build())
             .flatMap(recipe)
             .collectList()
             .toFuture();
-    time.advanceTimeBy(Duration.ofSeconds(15));
+    time.advanceTimeBy(within);
     assertThat(results).isCompleted();
     return results.join();
   }
@@ -85,7 +90,8 @@ class Snippets {
   void cachedValueIsComputedDuringOutage() {
     store.always(StoreOperation.ACQUIRE, ScriptedStore.fails(Reason.UNAVAILABLE, true));
 
-    assertThat(onInstances(2, this::cachedPrice)).containsExactly("9.99", "9.99");
+    assertThat(onInstances(2, Duration.ofSeconds(15), this::cachedPrice))
+        .containsExactly("9.99", "9.99");
   }
 
   private Mono<String> abandoned(Mono<String> call) {
