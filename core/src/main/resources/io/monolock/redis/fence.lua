@@ -1,7 +1,7 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Fence: fencing tokens. A fence key holds '<last fencing token> <owner>'.
 -- Requires: clock
-local Fence = {LIMIT = 2 ^ 52, TTL = 24 * 60 * 60 * 1000}
+local Fence = {LIMIT = 4503599627370496, TTL = 24 * 60 * 60 * 1000}
 
 -- Returns the last fencing token and its owner, or nil if the key holds other data.
 function Fence.read(key)

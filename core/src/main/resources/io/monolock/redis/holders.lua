@@ -8,7 +8,7 @@ local Holders = {
   -- Lua limits how many arguments one command can have.
   MAX_MEMBERS = 1000,
   -- How long unknown holders are assumed to stay if the lock key has no TTL, in ms.
-  MAX_UNKNOWN = 2 ^ 36,
+  MAX_UNKNOWN = 68719476736,
   -- A batch leaves out the holders that would take it beyond this many members. The sender bounds it
   -- by their weights, but does not know that of a token that has reentered or was attached.
   MAX_WRITTEN = 16384, SKIPPED = 2,

@@ -5,7 +5,7 @@
 -- Each prefix has its own band of scores, so a range query returns one kind in FIFO order. The four
 -- bands fill the range in which a score is an exact integer.
 -- Requires: lock, clock
-local Overflow = {EXPIRY = 'e', BAND_WIDTH = 2 ^ 52, MAX_PRUNED = 32, BANDS = {x = -2, p = -1, s = 0, e = 1}}
+local Overflow = {EXPIRY = 'e', BAND_WIDTH = 4503599627370496, MAX_PRUNED = 32, BANDS = {x = -2, p = -1, s = 0, e = 1}}
 
 function Overflow.score(band, time)
   return Clock.format(Overflow.BANDS[band] * Overflow.BAND_WIDTH + time)

@@ -17,7 +17,9 @@ function Reply.granted(reentered, fencingToken, othersQueued)
 end
 
 function Reply.busy(millis, ahead, shared, holdsSome)
-  local FOREVER, AHEAD_UNIT, MAX_AHEAD, SHARED_BIT, HOLDS_SOME_BIT = 2 ^ 36 - 1, 2 ^ 36, 1023, 2 ^ 46, 2 ^ 47
+  -- Literals, because a power is a float in Lua 5.4, which servers return as a string or a double.
+  local FOREVER, AHEAD_UNIT, MAX_AHEAD = 68719476735, 68719476736, 1023
+  local SHARED_BIT, HOLDS_SOME_BIT = 70368744177664, 140737488355328
   local wait = millis == math.huge and FOREVER or math.max(0, math.min(millis, FOREVER - 1))
   return -1 - wait - AHEAD_UNIT * math.min(ahead, MAX_AHEAD) - (shared and SHARED_BIT or 0)
       - (holdsSome and HOLDS_SOME_BIT or 0)

@@ -235,4 +235,12 @@ class ScriptsTest extends RedisStoreTestBase {
           .allMatch(ALLOWED.asMatchPredicate());
     }
   }
+
+  /** In Lua 5.4, as on Dragonfly, a power is a float, and so is every reply computed from it. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"acquire", "acquire_fair", "acquire_shared", "acquire_readers", "transfer"})
+  void grantingScriptsComputeNoPowers(String script) {
+    assertThat(text(script).replaceAll("'[^']*'", "")).doesNotContain("^");
+  }
 }
