@@ -5,6 +5,7 @@ import io.monolock.quorum.ReleaseRetries.Debt;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -172,7 +173,9 @@ final class MemberLease {
       if (debt.wasInDoubt) {
         lateReleaseUntil = Math.max(lateReleaseUntil, debt.onItsWayUntil(member.settings.now()));
       }
-      if (call.isSent() && (failure == null || !failure.isTransient())) {
+      boolean mayPass =
+          failure != null && (failure.isTransient() || failure.reason() == Reason.SERVER_STATE);
+      if (call.isSent() && !mayPass) {
         owed.remove(debt.keys, debt);
       }
     }

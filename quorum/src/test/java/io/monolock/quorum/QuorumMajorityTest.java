@@ -930,4 +930,25 @@ class QuorumMajorityTest {
         .hasMessageContaining("2 of 5")
         .hasMessageContaining("3 are needed");
   }
+
+  private static TestMember.Behavior unknownReply() {
+    return new TestMember.Behavior() {
+      @Override
+      public <T> Mono<T> apply(Mono<T> call) {
+        return Mono.error(new StoreFailure(Reason.SERVER_STATE, false, "ERR odd", null).halfDone());
+      }
+    };
+  }
+
+  @Test
+  void releaseIsRepeatedAfterUnknownReplyOfOneMember() {
+    assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
+    quorum.member(2).is(unknownReply());
+
+    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    quorum.member(2).recover();
+    quorum.advanceTime(SECOND.multipliedBy(2));
+
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+  }
 }

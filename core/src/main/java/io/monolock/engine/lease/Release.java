@@ -76,6 +76,7 @@ public final class Release implements KeyedSet.Element {
   private boolean possiblyFreed;
 
   private long retryDelay = FIRST_RETRY_DELAY;
+  private int unknownReplies;
   private TimerWheel.@Nullable Timeout retryTimer;
   private @Nullable StoreFailure lastFailure;
 
@@ -234,7 +235,9 @@ public final class Release implements KeyedSet.Element {
     possiblyFreed |= failure.isInDoubt() || (wasTransfer && holdWasValid);
     if (wasTransfer) {
       submitCommand();
-    } else if (failure.isTransient()) {
+    } else if (failure.isTransient()
+        || (Failures.isUnknownReply(failure)
+            && ++unknownReplies <= Failures.UNKNOWN_REPLY_REPEATS)) {
       scheduleRetry();
     } else {
       lease.onReleaseRejected();

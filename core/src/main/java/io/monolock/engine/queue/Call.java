@@ -90,6 +90,11 @@ final class Call {
     return Nanos.sum(startedAt, limit);
   }
 
+  /** Returns whether the caller would wait for the store to recover. */
+  boolean waitsForStore() {
+    return !singleAttempt || engine.now() < storeRetryDeadline();
+  }
+
   int attempts() {
     return attempts;
   }

@@ -7,6 +7,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
+import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
@@ -48,6 +49,9 @@ final class Place implements AcquireCommand.Listener {
   /** More than the store lets entries deviate from their reported age, plus normal jitter. */
   private static final long HEAD_START = MILLISECONDS.toNanos(10);
 
+  /** Doubles with each repeat. */
+  private static final long UNKNOWN_REPLY_PAUSE = MILLISECONDS.toNanos(100);
+
   private final QueueState state;
   private final WaitStrategies strategies;
   private final Listener listener;
@@ -68,6 +72,9 @@ final class Place implements AcquireCommand.Listener {
   private long earlyGrantDueAt = Nanos.NEVER;
   private boolean wasRefused;
   private boolean entryConfirmed;
+
+  /** The unknown error replies since the last refusal. Later waiters do not start over. */
+  private int unknownReplies;
 
   /** Whether two attempts were in flight at once, which the store may execute in either order. */
   private boolean attemptsOverlapped;
@@ -335,12 +342,23 @@ final class Place implements AcquireCommand.Listener {
             .map(remaining -> Nanos.sum(Math.max(0, Nanos.of(remaining)), EXPIRY_MARGIN))
             .orElse(Nanos.NEVER);
     wasRefused = true;
+    unknownReplies = 0;
     entryConfirmed |= latest == entry;
     int ahead = latest == entry ? busy.ahead() : AttemptSchedule.NOT_QUEUED;
     schedule.allowParking(mayPark(attempt, busy));
     boolean movedUp = schedule.isMoveUp(ahead);
     schedule.onRefused(now, Math.min(untilExpiry, maxDelay(now)), ahead);
     return movedUp;
+  }
+
+  /** Schedules a repeat after an unknown error reply, and returns false if none is left. */
+  boolean tryRepeatAfterUnknownReply(long now) {
+    if (unknownReplies == Failures.UNKNOWN_REPLY_REPEATS) {
+      return false;
+    }
+    onFailed(now);
+    schedule.yieldUntil(now + (UNKNOWN_REPLY_PAUSE << unknownReplies++));
+    return true;
   }
 
   void onFailed(long now) {

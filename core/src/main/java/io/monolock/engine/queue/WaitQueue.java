@@ -384,6 +384,12 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
         place.leaveStoreQueue();
       }
       repeat(place, attempt, false);
+    } else if (Failures.isUnknownReply(failure)
+        && attempt.waiter().call().waitsForStore()
+        && place.awaits(attempt)
+        && place.tryRepeatAfterUnknownReply(engine.now())) {
+      state.onFailure(failure);
+      advance();
     } else {
       reportFailure(place, attempt, failure);
     }
