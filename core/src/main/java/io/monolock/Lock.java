@@ -263,7 +263,8 @@ public interface Lock {
    * forward this method.
    *
    * @param body the work's result; its cancellation should tell the work to stop
-   * @param stopped ends when the work is not running and can no longer start
+   * @param stopped ends when the work is not running and can no longer start; a {@code
+   *     CancellationException} says that the work did not finish
    * @param <T> the type of the body's value
    * @return the result that {@code withLock} would signal
    */

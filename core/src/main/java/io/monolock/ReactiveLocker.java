@@ -1167,7 +1167,8 @@ public interface ReactiveLocker {
   /**
    * Waits for the running bodies that {@link #close} would wait for, but leaves the locker open.
    * Call it at shutdown before closing the clients that those bodies use, as the Spring Boot
-   * starter does. The wait counts toward the {@link Builder#closeTimeout}.
+   * starter does. It waits for at most the {@link Builder#closeTimeout}, and {@link #close} then
+   * has that time again.
    *
    * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended,
    * is idle in its pool or is the subscribing thread; an adapter names that thread in the
@@ -1189,7 +1190,8 @@ public interface ReactiveLocker {
    * and their subscribers receive the same error, except that bodies with {@link
    * LockOptions#finishOnCancel(boolean)} get until the {@link Builder#closeTimeout} to finish. All
    * locks are then released, except those of blocking code or coroutines that are still running at
-   * the close timeout: these are left to expire.
+   * the close timeout: these are left to expire. A warning names each cancelled body whose keys
+   * stay locked because of {@link LockOptions#holdAtLeast(Duration)}.
    *
    * @return a {@code Mono} that completes after shutdown, within the close timeout plus one second
    *     for final releases and one command timeout for closing the store
@@ -1267,7 +1269,8 @@ public interface ReactiveLocker {
 
     /**
      * Sets how long {@link ReactiveLocker#close()} waits for releases and for bodies that use
-     * {@link LockOptions#finishOnCancel(boolean)}.
+     * {@link LockOptions#finishOnCancel(boolean)}. {@link ReactiveLocker#drain()} has the same
+     * limit, so a shutdown that calls both can take twice as long.
      *
      * @param budget 0 to 1 hour; the default is 5 seconds
      * @return this builder

@@ -29,19 +29,12 @@ final class Drain {
   private final Queue<Hold> holds;
   private final Thread caller = Thread.currentThread();
   private final long deadline;
-  private volatile Duration unusedTime;
 
   Drain(EngineContext engine, List<Hold> holds, Duration timeout) {
     this.engine = engine;
     this.holds = new ArrayDeque<>(holds);
 
     this.deadline = Nanos.after(engine.now(), timeout);
-    this.unusedTime = timeout;
-  }
-
-  /** Returns the part of the timeout that has not been spent waiting. */
-  Duration unusedTime() {
-    return unusedTime;
   }
 
   /** Completes when the work has ended or the time is up. Subscribe once. */
@@ -55,8 +48,7 @@ final class Drain {
     while (!holds.isEmpty() && !isWorking(holds.element())) {
       holds.remove();
     }
-    unusedTime = Duration.ofNanos(Math.max(0, deadline - engine.now()));
-    return holds.isEmpty() || unusedTime.isZero();
+    return holds.isEmpty() || engine.now() >= deadline;
   }
 
   private boolean isWorking(Hold hold) {

@@ -46,7 +46,6 @@ final class Shutdown {
   private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
-  private volatile @Nullable Drain latestDrain;
 
   /**
    * Prepares the shutdown of one locker.
@@ -67,6 +66,7 @@ final class Shutdown {
   }
 
   void announce() {
+    engine.markShuttingDown();
     announced.tryEmitEmpty();
   }
 
@@ -74,16 +74,10 @@ final class Shutdown {
     return announced.asMono();
   }
 
-  /** Starts to wait for running work, at the expense of the close timeout. */
+  /** Starts to wait for running work. */
   Mono<Void> drain() {
-    Drain drain = new Drain(engine, leases.holdsWithFinishingWork(), remainingCloseTimeout());
-    latestDrain = drain;
-    return finished().or(drain.await());
-  }
-
-  private Duration remainingCloseTimeout() {
-    Drain drain = latestDrain;
-    return drain == null ? closeTimeout : drain.unusedTime();
+    engine.markShuttingDown();
+    return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
   }
 
   /** Completes when the locker is closed. */
@@ -102,8 +96,7 @@ final class Shutdown {
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
     settled
         .asMono()
-        .timeout(
-            engine.timers().delay(remainingCloseTimeout()), Mono.defer(this::abortRemainingBodies))
+        .timeout(engine.timers().delay(closeTimeout), Mono.defer(this::abortRemainingBodies))
         .then(closeStore())
         .subscribe(
             null,

@@ -72,15 +72,12 @@ final class StoreLocker implements ReactiveLocker {
     this.acquisitionOperator = acquisitionOperator;
   }
 
-  /** Verifies all held locks whenever the store switches primaries, until the locker is closed. */
+  /** Verifies all held locks whenever the store may have lost some, until the locker is closed. */
   void watchPrimaryChanges() {
     Flux.defer(engine.store()::primaryChanges)
-        .onBackpressureLatest()
-        // Moves to the timer, because visiting all locks would stall the store's event loop.
-        .concatMap(primary -> engine.timers().delay(Duration.ZERO).thenReturn(primary))
         .takeUntilOther(shutdown.finished())
         .subscribe(
-            primary -> leases.verifyAll(),
+            primary -> engine.lock().run(leases::onPrimaryChanged),
             error ->
                 LOG.warn(
                     "LockStore.primaryChanges failed. A lock that is lost in a failover is now"

@@ -374,14 +374,16 @@ public interface LockStore {
   // Connections and health
 
   /**
-   * Signals that the store has switched to another primary server, which may lack recently granted
-   * locks. The locker then verifies its held locks without waiting for their next refresh.
+   * Signals that the store may have lost locks: it has switched to another primary server, or has
+   * lost a connection, as it does when a server restarts. The locker then verifies its held locks
+   * without waiting for their next refresh, and retries until the store responds.
    *
    * <p>The stream is hot and never fails. Subscribing opens no connection. An element is emitted
-   * after the switch, on any thread; subscribers must request unbounded demand and must not block.
+   * after the switch or the loss, on any thread; subscribers must request unbounded demand and must
+   * not block. One event may cause several elements.
    *
-   * @return a description of each new primary for logging, such as {@code host:port}, without
-   *     credentials; by default never emits
+   * @return a description of each new or disconnected primary for logging, such as {@code
+   *     host:port}, without credentials; by default never emits
    */
   default Flux<String> primaryChanges() {
     return Flux.never();
@@ -393,7 +395,8 @@ public interface LockStore {
    * <p>If a connection has answered none of its in-flight calls for that long, the store should
    * fail those calls and reconnect. A single slow response is not enough. Calls that have waited
    * that long for a connection fail as {@code UNAVAILABLE} and must never be sent, although the
-   * connection attempt may continue.
+   * connection attempt may continue. No call of that age may be sent again, for example after a
+   * redirection.
    *
    * @param timeout the locker's command timeout
    * @return the part of the timeout spent without a connection, which the locker adds to the call's

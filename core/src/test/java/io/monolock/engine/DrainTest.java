@@ -37,11 +37,11 @@ class DrainTest {
   }
 
   @Test
-  void drainAndCloseShareCloseTimeout() {
+  void drainAndCloseEachHaveCloseTimeout() {
     var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
 
     var closed = env.run(env.locker.drain().then(env.locker.close()));
-    env.advanceTime(Duration.ofMillis(4_900));
+    env.advanceTime(Duration.ofMillis(9_900));
     assertThat(body.isPending()).isTrue();
     env.advanceTime(Duration.ofMillis(200));
 

@@ -13,6 +13,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -111,5 +112,89 @@ class PrimaryChangeTest {
     env.advanceTime(Duration.ZERO);
 
     assertThat(probe.values).noneMatch(Lock::isValid);
+  }
+
+  private void failOverRepeatedly(int times, Duration interval) {
+    for (int i = 0; i < times; i++) {
+      env.store.changePrimary();
+      env.advanceTime(interval);
+    }
+  }
+
+  @Test
+  void repeatedChangesShareOneRetryThatBacksOffToTwoSeconds() {
+    Lock lock = env.get(env.locker.acquire("a", LockOptions.of(Duration.ofHours(1))));
+    env.get(env.memory.forceRelease("a"));
+    env.store.always(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    failOverRepeatedly(20, Duration.ofMillis(70));
+    env.advanceTime(Duration.ofSeconds(10));
+
+    long before = env.store.count(EXTEND);
+    env.advanceTime(Duration.ofSeconds(20));
+    assertThat(env.store.count(EXTEND) - before).isEqualTo(10);
+
+    env.store.heal(EXTEND);
+    env.advanceTime(Duration.ofSeconds(2));
+    assertThat(lock.isValid()).isFalse();
+  }
+
+  @Test
+  void newPrimaryIsCheckedWithoutWaitingForBackoff() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    env.get(env.memory.forceRelease("a"));
+    env.store.always(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+    failOver();
+    env.advanceTime(Duration.ofMillis(8_100));
+
+    env.store.heal(EXTEND);
+    failOver();
+
+    assertThat(lock.isValid()).isFalse();
+  }
+
+  @Test
+  void flappingLinkCausesOneCheckEveryTwoSecondsAndLastChangeIsChecked() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+
+    failOverRepeatedly(400, Duration.ofMillis(50));
+    assertThat(env.store.count(EXTEND)).isBetween(10L, 14L);
+
+    env.get(env.memory.forceRelease("a"));
+    env.store.changePrimary();
+    env.advanceTime(Duration.ofSeconds(2));
+    assertThat(lock.isValid()).isFalse();
+  }
+
+  @Test
+  void checkInFlightIsRepeatedOnlyAfterItsReply() {
+    Lock lock = env.get(env.locker.acquire("a", OPTIONS));
+    HeldBack reply = HeldBack.reply();
+    env.store.next(EXTEND, reply);
+    failOver();
+    env.get(env.memory.forceRelease("a"));
+
+    failOverRepeatedly(3, Duration.ofMillis(500));
+    assertThat(env.store.count(EXTEND)).isEqualTo(1);
+
+    reply.letThrough();
+    env.advanceTime(Duration.ZERO);
+    assertThat(lock.isValid()).isFalse();
+  }
+
+  @Test
+  void manyLocksAreCheckedInPortions() {
+    List<Lock> locks =
+        IntStream.range(0, 3_000)
+            .mapToObj(i -> env.get(env.locker.acquire("k" + i, OPTIONS)))
+            .toList();
+    env.get(env.memory.forceRelease("k2999"));
+    env.store.always(EXTEND, ScriptedStore.repliesAfter(Duration.ofMillis(10), env.time));
+
+    failOver();
+    assertThat(env.store.count(EXTEND)).isEqualTo(1_024);
+
+    env.advanceTime(Duration.ofMillis(30));
+    assertThat(env.store.count(EXTEND)).isEqualTo(3_000);
+    assertThat(locks).filteredOn(lock -> !lock.isValid()).containsExactly(locks.get(2_999));
   }
 }

@@ -64,8 +64,11 @@ internal class LockScope(
         currentCoroutineContext().ensureActive() // finishOnCancel shields the block, not the caller
         value
       }
+    val wasCancelled = !currentCoroutineContext().isActive && added[Job] != NonCancellable
     try {
-      withContext(NonCancellable) { scope.close().await() }
+      withContext(NonCancellable) {
+        (if (wasCancelled) scope.closeCancelled() else scope.close()).await()
+      }
     } catch (loss: LockException) {
       throw errorOf(loss, outcome.exceptionOrNull())
     }

@@ -2,12 +2,15 @@
 package io.monolock.coroutines
 
 import io.monolock.LockLostException
+import io.monolock.test.CapturedLog
 import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.TimeoutCancellationException
 import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.test.runCurrent
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeout
 import kotlinx.coroutines.withTimeoutOrNull
@@ -16,6 +19,7 @@ import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import reactor.core.publisher.Sinks
 import kotlin.test.assertFailsWith
+import kotlin.test.assertTrue
 import kotlin.test.fail
 import kotlin.time.Duration.Companion.hours
 import kotlin.time.Duration.Companion.milliseconds
@@ -295,4 +299,27 @@ class CoroutineCancelTest {
 
   private fun kotlin.coroutines.CoroutineContext.cancelJob() =
     this[kotlinx.coroutines.Job]!!.cancel()
+
+  @Test
+  fun onlyBlockThatShutdownCutsOffIsReported() =
+    runLockTest { env ->
+      CapturedLog().use { log ->
+        val jobs =
+          listOf(false, true).map { finishes ->
+            val job =
+              options {
+                holdAtLeast = 5.seconds
+                finishOnCancel = finishes
+              }
+            launch { env.locker.withLock("finishes-$finishes", job) { delay(1.seconds) } }
+          }
+        runCurrent()
+
+        env.locker.reactive.announceShutdown()
+        jobs.forEach { it.cancelAndJoin() }
+
+        val warning = log.lines("WARN").single { "Shutdown cancelled" in it }
+        assertTrue("finishes-false" in warning, warning)
+      }
+    }
 }

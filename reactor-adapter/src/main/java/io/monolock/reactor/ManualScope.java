@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -59,7 +60,7 @@ public final class ManualScope {
 
   private Mono<Void> placeholder(ContextView inside) {
     context = inside;
-    return workEnded.asMono().doOnCancel(this::abort);
+    return workEnded.asMono().onErrorComplete().doOnCancel(this::abort);
   }
 
   private void onError(Throwable error) {
@@ -108,5 +109,15 @@ public final class ManualScope {
           workEnded.tryEmitEmpty();
           return outcome.asMono();
         });
+  }
+
+  /**
+   * Like {@link #close}, for work that was cancelled before it had finished.
+   *
+   * @return the result of {@link #close}
+   */
+  public Mono<Void> closeCancelled() {
+    return Mono.fromRunnable(() -> workEnded.tryEmitError(new CancellationException()))
+        .then(outcome.asMono());
   }
 }

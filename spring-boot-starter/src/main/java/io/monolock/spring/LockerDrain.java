@@ -26,7 +26,7 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
   private final Collection<ReactiveLocker> lockers;
   private volatile boolean running;
 
-  /** A context that is merely stopped or paused must not use up the close timeout. */
+  /** A context that is merely stopped or paused does not wait for its work. */
   private volatile boolean closing;
 
   LockerDrain(ApplicationContext context) {

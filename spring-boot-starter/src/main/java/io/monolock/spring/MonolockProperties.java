@@ -39,7 +39,8 @@ import reactor.util.retry.RetryBackoffSpec;
  *     Must be the same on all instances.
  * @param parkAttempts Whether fair and permit waiters send their attempt ahead of a release, over
  *     up to four more connections per Redis primary.
- * @param closeTimeout Maximum time that shutdown waits for running bodies and releases.
+ * @param closeTimeout Maximum time that shutdown waits for running bodies and releases. It applies
+ *     twice: before clients are stopped, and when the locker closes.
  * @param turn Maximum time for which this instance hands a lock between its own callers before
  *     yielding to other instances. Zero releases the lock after every caller.
  * @param approximatePermitOrder Whether busy semaphores trade FIFO order across instances for

@@ -111,7 +111,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
       return; // The handle calls onLockEnded.
     }
     if (ownsLock && !lock.setOwningBody(this)) {
-      abort(new LockerClosedException(lock.keys()));
+      abortForClose();
     }
     if (body != null && !decided.get()) {
       started = true;
@@ -150,7 +150,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   void onLockerClosed() {
-    callbacks.execute(() -> abort(new LockerClosedException(lock.keys())));
+    callbacks.execute(this::abortForClose);
   }
 
   void abortOnCallbackThread(Throwable error) {
@@ -242,6 +242,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
       if (body == null) {
         markStopped();
       } else {
+        reportCancellation();
         cancelOnCallbackThread();
       }
     }
@@ -287,15 +288,22 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   private boolean abortIfLost() {
     LockLostException loss = loss();
-    if (loss != null) {
-      abort(loss);
+    if (loss != null && decide()) {
+      cancelBodyAndFail(loss);
     }
     return loss != null;
   }
 
-  private void abort(Throwable error) {
+  private void abortForClose() {
     if (decide()) {
-      cancelBodyAndFail(error);
+      reportCancellation();
+      cancelBodyAndFail(new LockerClosedException(lock.keys()));
+    }
+  }
+
+  private void reportCancellation() {
+    if (ownsLock) {
+      lock.onWorkCancelled();
     }
   }
 

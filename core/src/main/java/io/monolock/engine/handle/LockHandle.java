@@ -241,6 +241,12 @@ public final class LockHandle implements Lock, HoldListener {
     return loss != null && engine.lock().call(hold::isReleased) ? null : loss;
   }
 
+  void onWorkCancelled() {
+    if (!hold.options().holdAtLeast().isZero()) {
+      engine.lock().run(hold::onWorkCancelled);
+    }
+  }
+
   void releaseInBackground() {
     engine.lock().run(hold::release);
   }

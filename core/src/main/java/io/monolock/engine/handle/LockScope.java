@@ -7,6 +7,7 @@ import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -36,7 +37,11 @@ public final class LockScope {
   static <T> Mono<T> untilStopped(LockHandle handle, Mono<T> body, Mono<Void> stopped) {
     return Mono.defer(
         () -> {
-          CompletableFuture<?> workEnd = stopped.onErrorComplete().toFuture();
+          CompletableFuture<?> workEnd =
+              stopped
+                  .doOnError(CancellationException.class, cancelled -> handle.onWorkCancelled())
+                  .onErrorComplete()
+                  .toFuture();
           Mono<Void> lateClose =
               Mono.fromFuture(workEnd, true)
                   .then()

@@ -30,6 +30,7 @@ import reactor.util.context.Context;
  * the deadline with the clock, so correctness does not depend on a punctual timer.
  */
 public final class Hold implements KeyedSet.Element {
+  private static final Duration SHUTDOWN_LEAD_TIME = Duration.ofSeconds(1);
 
   private final EngineContext engine;
   private final Lease lease;
@@ -53,6 +54,7 @@ public final class Hold implements KeyedSet.Element {
   private @Nullable String exposedToken;
   private boolean extended;
   private boolean releaseAnnounced;
+  private boolean workCancelled;
 
   Hold(Lease lease, Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     this.engine = lease.engine();
@@ -276,13 +278,6 @@ public final class Hold implements KeyedSet.Element {
     }
   }
 
-  /** Asks the store whether the lock still exists. */
-  void verify() {
-    if (isValid()) {
-      new OwnershipCheck(engine, this).start();
-    }
-  }
-
   long maxHoldEnd() {
     return Nanos.after(grantedAt, options().maxHold());
   }
@@ -441,6 +436,29 @@ public final class Hold implements KeyedSet.Element {
   void onReleaseFinished(long startedAt, boolean wasOwned) {
     if (listener != null) {
       engine.observer().released(id(), keys(), Duration.ofNanos(startedAt - grantedAt), wasOwned);
+    }
+  }
+
+  /**
+   * Warns if a shutdown cancels work that no other instance will then repeat. An application may
+   * cancel its jobs just before it closes the locker, so that counts too.
+   */
+  public void onWorkCancelled() {
+    if (hasEnded() || workCancelled) {
+      return;
+    }
+    workCancelled = true;
+    if (engine.isShuttingDown()) {
+      warnIfKeptAtShutdown();
+    } else {
+      engine.timers().afterOrOnStop(SHUTDOWN_LEAD_TIME, this::warnIfKeptAtShutdown);
+    }
+  }
+
+  private void warnIfKeptAtShutdown() {
+    Duration keptFor = lease.remainingMinimumHold(keys());
+    if (engine.isShuttingDown() && !keptFor.isZero()) {
+      engine.warnings().cancelledAtShutdown(keys(), keptFor);
     }
   }
 

@@ -325,9 +325,7 @@ public final class Lease {
 
   /** Verifies a hold whose latest confirmation may have come from a former primary. */
   void verifyIfPrimaryChanged(Hold hold, long requestedAt) {
-    if (registry.hasPrimaryChangedSince(requestedAt)) {
-      hold.verify();
-    }
+    registry.ownershipChecks().checkIfChangedSince(hold, requestedAt);
   }
 
   // Holding

@@ -40,8 +40,9 @@ public final class LeaseRegistry {
 
   private final PendingReleases pendingReleases = new PendingReleases();
   private final RefreshGroups refreshGroups;
+  private final OwnershipChecks ownershipChecks;
   private long invalidatedAt = Nanos.PAST;
-  private long primaryChangedAt = Nanos.PAST;
+
   private boolean releasesAbandoned;
   private @Nullable Runnable onAllSettled;
 
@@ -49,6 +50,7 @@ public final class LeaseRegistry {
     this.engine = engine;
     this.listener = listener;
     this.refreshGroups = new RefreshGroups(engine);
+    this.ownershipChecks = new OwnershipChecks(engine, this);
   }
 
   EngineContext engine() {
@@ -125,8 +127,14 @@ public final class LeaseRegistry {
     return invalidatedAt >= time;
   }
 
-  boolean hasPrimaryChangedSince(long time) {
-    return primaryChangedAt >= time;
+  /** Checks with the store that every held lock still exists. */
+  public void onPrimaryChanged() {
+    invalidateGrants();
+    ownershipChecks.onPrimaryChanged();
+  }
+
+  OwnershipChecks ownershipChecks() {
+    return ownershipChecks;
   }
 
   boolean areReleasesAbandoned() {
@@ -148,18 +156,6 @@ public final class LeaseRegistry {
   }
 
   // The remaining methods are called without the engine lock and take it once per lease or hold.
-
-  /** Checks with the store that every held lock still exists, as is necessary after a failover. */
-  public void verifyAll() {
-    engine
-        .lock()
-        .run(
-            () -> {
-              primaryChangedAt = engine.now();
-              invalidateGrants();
-            });
-    forEachHold(Hold::verify);
-  }
 
   /** Ends all holds; see {@link HoldListener#onLockerClosing}. */
   public void closeAll(boolean force) {
@@ -197,7 +193,7 @@ public final class LeaseRegistry {
     return collect(lease -> lease.holds().stream().filter(Hold::hasFinishingWork).toList());
   }
 
-  private void forEachHold(Consumer<Hold> action) {
+  void forEachHold(Consumer<Hold> action) {
     List<Hold> holds = collect(Lease::holds);
     holds.sort(Comparator.comparingLong(Hold::id));
     holds.forEach(hold -> engine.lock().run(() -> action.accept(hold)));

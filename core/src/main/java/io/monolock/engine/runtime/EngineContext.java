@@ -29,6 +29,7 @@ public final class EngineContext {
   private final Warnings warnings;
 
   private @Nullable RandomGenerator seededRandom;
+  private volatile boolean shuttingDown;
   private boolean closed;
 
   /**
@@ -96,7 +97,16 @@ public final class EngineContext {
     return ACQUISITION_IDS.incrementAndGet();
   }
 
+  public void markShuttingDown() {
+    shuttingDown = true;
+  }
+
   // The remaining methods require the engine lock.
+
+  /** Returns whether a shutdown has been announced, or the locker is draining or closed. */
+  public boolean isShuttingDown() {
+    return shuttingDown || isClosed();
+  }
 
   /** Submits a callback to a subscriber's executor after the current transition. */
   public void dispatch(Executor executor, Runnable callback) {

@@ -24,6 +24,7 @@ public final class Warnings {
   private final RateLimitedLog losses = new RateLimitedLog("lost locks");
   private final RateLimitedLog forceReleases = new RateLimitedLog("force releases");
   private final RateLimitedLog failedReleases = new RateLimitedLog("failed releases");
+  private final RateLimitedLog cancelledJobs = new RateLimitedLog("work cancelled at shutdown");
 
   Warnings(EngineLock lock, TimerWheel timers) {
     this.lock = lock;
@@ -52,6 +53,15 @@ public final class Warnings {
         "Lock on {} could not be released and remains until its TTL expires: {}",
         keys,
         String.valueOf(failure.getMessage()));
+  }
+
+  public void cancelledAtShutdown(LockKeys keys, Duration keptFor) {
+    cancelledJobs.warn(
+        "Shutdown cancelled the work under lock {}, and holdAtLeast keeps other instances from"
+            + " repeating it for {} ms. To let such work finish, set finishOnCancel and a"
+            + " closeTimeout that covers it. To allow a run now, force-release the key.",
+        keys,
+        keptFor.toMillis());
   }
 
   private static String explain(LockLostException.Reason reason) {
