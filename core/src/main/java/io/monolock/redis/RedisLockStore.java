@@ -10,6 +10,7 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
 import io.monolock.redis.connection.ReplicaRequirement;
+import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.primary.Servers;
@@ -84,6 +85,7 @@ public final class RedisLockStore implements LockStore {
 
   final Topology topology;
 
+  final Resends resends = new Resends();
   private final ScriptStore locks;
   private final String prefix;
   private final boolean requiresReplicas;
@@ -96,7 +98,7 @@ public final class RedisLockStore implements LockStore {
     this.topology = builder.topology.apply(builder, wakeUps);
     this.locks =
         new ScriptStore(
-            new TopologyTransport(topology, builder.replicas),
+            new TopologyTransport(topology, resends, builder.replicas),
             wakeUps,
             new KeyNames(
                 prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
@@ -526,6 +528,7 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Duration overdue(Duration timeout) {
+    resends.onTimeout(timeout);
     return topology.onTimeout(timeout);
   }
 

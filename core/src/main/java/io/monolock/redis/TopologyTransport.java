@@ -5,6 +5,7 @@ import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReplicaRequirement;
+import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
@@ -22,17 +23,19 @@ import reactor.core.publisher.Mono;
 final class TopologyTransport implements ScriptTransport {
 
   private final Topology topology;
+  private final Resends resends;
   private final @Nullable ReplicaRequirement replicas;
 
-  TopologyTransport(Topology topology, @Nullable ReplicaRequirement replicas) {
+  TopologyTransport(Topology topology, Resends resends, @Nullable ReplicaRequirement replicas) {
     this.topology = topology;
+    this.resends = resends;
     this.replicas = replicas;
   }
 
   @Override
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.ANY);
-    return new ScriptCall<>(route, request, (reply, connection) -> decoder.apply(reply));
+    return new ScriptCall<>(route, resends, request, (reply, connection) -> decoder.apply(reply));
   }
 
   @Override
@@ -44,6 +47,7 @@ final class TopologyTransport implements ScriptTransport {
     }
     return new ScriptCall<Mono<T>>(
             topology.route(request.keys()[0], Purpose.GRANT),
+            resends,
             request,
             (reply, connection) -> {
               T result = decoder.apply(reply);
@@ -59,7 +63,7 @@ final class TopologyTransport implements ScriptTransport {
     return Mono.defer(
         () -> {
           ParkingConnections pool = topology.parking(request.keys()[0]);
-          return pool == null ? Mono.empty() : pool.run(lists, timeout, request);
+          return pool == null ? Mono.empty() : pool.run(lists, timeout, resends, request);
         });
   }
 

@@ -6,9 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.api.StatefulRedisConnection;
-import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.lettuce.core.protocol.RedisCommand;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
+import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.OrderedFuture;
@@ -26,7 +27,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.BaseSubscriber;
-import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Tests, without a server, when calls are flushed and how their replies are tracked. */
@@ -41,14 +41,15 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
   private final List<Thread> flushes = new CopyOnWriteArrayList<>();
   private volatile Runnable duringFlush = () -> {};
   private volatile boolean open = true;
-  private volatile Flux<Long> reply = Flux.never();
+  private volatile Throwable errorReply;
 
   private final StatefulRedisConnection<String, String> connection = connection();
   private final PipelinedConnection link = pipelined();
 
   private PipelinedConnection pipelined() {
     return new PipelinedConnection(
-        connection, new PipelinedConnection.Link(null, loop, () -> false));
+        connection,
+        new PipelinedConnection.Link(null, loop, () -> false, new CompletableFuture<>()));
   }
 
   @AfterEach
@@ -66,19 +67,19 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
                 switch (method.getName()) {
                   case "getResources" -> client.getResources();
                   case "getOptions" -> ClientOptions.create();
-                  case "reactive" -> commands();
+                  case "dispatch" -> lostWithConnection((RedisCommand<?, ?, ?>) args[0]);
                   case "isOpen" -> open;
                   case "flushCommands" -> flushed();
                   default -> null;
                 });
   }
 
-  /** Returns commands whose scripts never reply and are lost with the connection. */
-  private Object commands() {
-    return Proxy.newProxyInstance(
-        getClass().getClassLoader(),
-        new Class<?>[] {RedisReactiveCommands.class},
-        (proxy, method, args) -> reply.doOnSubscribe(any -> open = false));
+  private Object lostWithConnection(RedisCommand<?, ?, ?> command) {
+    open = false;
+    if (errorReply != null) {
+      command.completeExceptionally(errorReply);
+    }
+    return command;
   }
 
   private Object flushed() {
@@ -198,7 +199,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
 
   @Test
   void replyThatClosesTheConnectionBeforeSendReturnsDecidesTheOutcome() {
-    reply = Flux.error(new RedisCommandExecutionException("NOAUTH Authentication required."));
+    errorReply = new RedisCommandExecutionException("NOAUTH Authentication required.");
     ReconnectingConnection shared =
         new ReconnectingConnection(
             attempt ->
@@ -208,7 +209,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
                         new RedisCommandExecutionException("WRONGPASS")),
             CompletableFuture::completedFuture);
 
-    Mono<Object> call = new ScriptCall<>(shared, REQUEST, (value, over) -> value);
+    Mono<Object> call = new ScriptCall<>(shared, new Resends(), REQUEST, (value, over) -> value);
 
     assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
@@ -217,7 +218,8 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
   void callLostWithConnectionHasUnknownOutcome() {
     ReconnectingConnection shared =
         new ReconnectingConnection(attempt -> CompletableFuture.completedFuture(link));
-    ScriptCall<Object> call = new ScriptCall<>(shared, REQUEST, (value, over) -> value);
+    ScriptCall<Object> call =
+        new ScriptCall<>(shared, new Resends(), REQUEST, (value, over) -> value);
     assertThat(failure(call).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
 }

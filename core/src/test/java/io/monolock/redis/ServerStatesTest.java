@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.LuaScript;
@@ -291,6 +292,7 @@ class ServerStatesTest extends RedisStoreTestBase {
     Mono<Boolean> call =
         new ScriptCall<>(
             store.topology.route("lock:a", Topology.Purpose.ANY),
+            new Resends(),
             new ScriptRequest(
                 LuaScript.load("remaining"),
                 ScriptRequest.ReplyType.INTEGER,

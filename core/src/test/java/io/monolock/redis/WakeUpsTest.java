@@ -13,6 +13,7 @@ import io.lettuce.core.protocol.ProtocolVersion;
 import io.monolock.redis.connection.ClientTracking;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Grant;
@@ -542,7 +543,7 @@ class WakeUpsTest extends RedisStoreTestBase {
           return CompletableFuture.failedFuture(new RedisException("by test"));
         };
     WakeUps wakeUps = new WakeUps();
-    RedisNode node = new RedisNode(down, wakeUps, key -> false);
+    RedisNode node = new RedisNode(down, wakeUps, key -> false, new PrimaryChanges(), "down");
     Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::ensureTracking).subscribe();
 
     await().during(Duration.ofSeconds(2)).until(() -> opened.get() == 1);
@@ -557,7 +558,9 @@ class WakeUpsTest extends RedisStoreTestBase {
     try (CapturedLog log = new CapturedLog()) {
       for (int primary = 0; primary < 3; primary++) {
         ClientTracking tracking = new ClientTracking(wakeUps, () -> {});
-        var link = new PipelinedConnection.Link(null, Runnable::run, () -> false);
+        var link =
+            new PipelinedConnection.Link(
+                null, Runnable::run, () -> false, new CompletableFuture<>());
         assertThat(tracking.prepare(new PipelinedConnection(resp2Client.connect(), link)))
             .succeedsWithin(TIMEOUT);
       }

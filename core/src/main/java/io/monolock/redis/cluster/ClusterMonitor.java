@@ -44,7 +44,7 @@ final class ClusterMonitor {
   private final Function<SlotMap, Flux<SlotMap>> views;
   private final Function<Address, RedisNode> nodes;
   private final Runnable wakeAll;
-  private final PrimaryChanges changes = new PrimaryChanges();
+  private final PrimaryChanges changes;
   private final Map<Address, Primary> primaries = new ConcurrentHashMap<>();
   private final AtomicReference<SlotMap> slots = new AtomicReference<>(SlotMap.EMPTY);
 
@@ -63,19 +63,17 @@ final class ClusterMonitor {
    * @param views starts a refresh, given the current map
    * @param nodes creates the node for an address, whose connections open on first use
    * @param wakeAll wakes the waiters, whose keys may be tracked by a former owner
+   * @param changes receives each node that starts to serve slots, as a promoted replica does
    */
   ClusterMonitor(
       Function<SlotMap, Flux<SlotMap>> views,
       Function<Address, RedisNode> nodes,
-      Runnable wakeAll) {
+      Runnable wakeAll,
+      PrimaryChanges changes) {
+    this.changes = changes;
     this.wakeAll = wakeAll;
     this.views = views;
     this.nodes = nodes;
-  }
-
-  /** Emits the address of each node that starts to serve slots, as a promoted replica does. */
-  Flux<String> primaryChanges() {
-    return changes.asFlux();
   }
 
   private SlotMap currentSlots() {
@@ -172,7 +170,7 @@ final class ClusterMonitor {
     }
     owners.stream()
         .filter(owner -> !before.isEmpty() && !before.contains(owner))
-        .forEach(changes::publish);
+        .forEach(owner -> changes.publish(owner.toString()));
   }
 
   /** Removes a server that is no longer a primary, and closes it after its last calls. */

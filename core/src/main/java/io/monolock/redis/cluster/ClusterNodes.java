@@ -13,9 +13,11 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
+import io.monolock.redis.connection.Credentials;
 import io.monolock.redis.connection.ExactUtf8Codec;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
+import io.monolock.redis.connection.MaintenanceNotices;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisUris;
@@ -85,7 +87,7 @@ final class ClusterNodes {
         uri,
         () -> {
           // The options may have changed since the store was created, or with the credentials.
-          client.setOptions(cluster.getOptions());
+          client.setOptions(MaintenanceNotices.ignoredIn(cluster.getOptions()));
           return client.connectAsync(ExactUtf8Codec.INSTANCE, uri);
         },
         attempt);
@@ -104,7 +106,7 @@ final class ClusterNodes {
     seeds.stream()
         .max(
             Comparator.comparing((RedisURI seed) -> RedisUris.addressOf(seed).equals(node))
-                .thenComparing(seed -> seed.isSsl() || RedisUris.hasSecret(seed)))
+                .thenComparing(seed -> seed.isSsl() || Credentials.hasSecret(seed)))
         .ifPresent(
             seed -> {
               uri.applyAuthentication(seed);

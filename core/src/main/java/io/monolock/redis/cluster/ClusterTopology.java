@@ -7,6 +7,7 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Route;
@@ -36,6 +37,7 @@ public final class ClusterTopology implements Topology {
 
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
+  private final PrimaryChanges changes = new PrimaryChanges();
   private final ClusterMonitor monitor;
 
   /**
@@ -45,11 +47,17 @@ public final class ClusterTopology implements Topology {
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.nodes = new ClusterNodes(cluster, settings);
     this.listener = listener;
-    this.monitor = new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated);
+    this.monitor =
+        new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated, changes);
   }
 
   private RedisNode node(Address address) {
-    return new RedisNode(new NodeConnections(address), listener, key -> isOwner(address, key));
+    return new RedisNode(
+        new NodeConnections(address),
+        listener,
+        key -> isOwner(address, key),
+        changes,
+        address.toString());
   }
 
   private boolean isOwner(Address address, String key) {
@@ -95,7 +103,7 @@ public final class ClusterTopology implements Topology {
 
   @Override
   public Flux<String> primaryChanges() {
-    return monitor.primaryChanges();
+    return changes.asFlux();
   }
 
   @Override

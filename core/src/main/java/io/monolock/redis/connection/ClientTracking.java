@@ -99,7 +99,7 @@ public final class ClientTracking implements ReconnectingConnection.Initializer 
   }
 
   @Override
-  public void onLost() {
+  public void onEnded() {
     isActive = null;
     reopen.run();
   }

@@ -7,6 +7,9 @@ public interface ConnectionEvents {
   /** The connection was reset or has timed out; it was last known to work at that time. */
   default void onDead(long silentSince) {}
 
+  /** The connection has ended for any reason other than the store's or the application's choice. */
+  default void onLost() {}
+
   /** The server no longer accepts the connection's login. */
   default void onLoggedOut() {}
 

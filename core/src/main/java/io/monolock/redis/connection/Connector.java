@@ -4,7 +4,6 @@ package io.monolock.redis.connection;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisConnectionStateListener;
-import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.resource.EventLoopGroupProvider;
@@ -29,7 +28,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
-import reactor.util.context.Context;
 
 /**
  * Opens Lettuce connections without blocking the caller.
@@ -39,11 +37,6 @@ import reactor.util.context.Context;
  * loops inherit it if the connection is their first.
  */
 public final class Connector {
-  /**
-   * Marks the one request for credentials that precedes each connection. No thread waits for it, so
-   * the Spring Boot starter's provider takes the time to renew its settings.
-   */
-  private static final Context BEFORE_CONNECT = Context.of("io.monolock.redis.beforeConnect", true);
 
   private final @Nullable ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
 
@@ -59,7 +52,6 @@ public final class Connector {
    *
    * @param start makes the client connect; may block
    */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   public CompletionStage<PipelinedConnection> connect(
       RedisClient client,
       RedisURI uri,
@@ -69,29 +61,16 @@ public final class Connector {
       // The errors of Lettuce and of the resolver would quote the host.
       return CompletableFuture.failedFuture(ErrorMapping.malformedHost());
     }
-    return runOnNewThread(
-            () ->
-                uri.getCredentialsProvider()
-                    .resolveCredentials()
-                    .contextWrite(BEFORE_CONNECT)
-                    .toFuture())
+    return runOnNewThread(() -> Credentials.beforeConnect(uri))
         .thenCompose(
-            login -> runOnNewThread(() -> connectNow(client, start, () -> isOutdated(login, uri))))
+            login ->
+                runOnNewThread(
+                    () -> connectNow(client, start, () -> Credentials.areOutdated(login, uri))))
         .thenApply(
             connection -> {
               attempt.own(connection);
               return connection;
             });
-  }
-
-  /** A provider that does not respond immediately is assumed to have new credentials. */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
-  private static boolean isOutdated(@Nullable RedisCredentials login, RedisURI uri) {
-    CompletableFuture<Boolean> differs =
-        CompletableFuture.completedFuture(uri.getCredentialsProvider())
-            .thenCompose(provider -> provider.resolveCredentials().toFuture())
-            .handle((current, e) -> e != null || !RedisUris.areEqual(login, current));
-    return differs.getNow(true);
   }
 
   private static CompletionStage<PipelinedConnection> connectNow(
@@ -106,10 +85,20 @@ public final class Connector {
       return CompletableFuture.completedFuture(start)
           .thenCompose(Supplier::get)
           .whenComplete((opened, e) -> client.removeListener(links))
-          .thenApply(opened -> new PipelinedConnection(opened, links.of(opened)));
+          .thenApply(opened -> wrap(opened, links.of(opened)));
     } finally {
       // The provider counts references, and the client has its own by now.
       var unused = provider.release(loops, 0, 2, TimeUnit.SECONDS);
+    }
+  }
+
+  private static PipelinedConnection wrap(
+      StatefulRedisConnection<String, String> opened, Link link) {
+    try {
+      return new PipelinedConnection(opened, link);
+    } catch (RuntimeException | LinkageError e) {
+      CompletableFuture<Void> unused = opened.closeAsync();
+      throw e;
     }
   }
 
@@ -138,11 +127,14 @@ public final class Connector {
 
     @Override
     public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress remote) {
-      links.put(connection, new Link(remote, currentLoop(), hasOutdatedLogin));
+      links.put(
+          connection,
+          new Link(remote, currentLoop(), hasOutdatedLogin, MaintenanceNotices.watch(connection)));
     }
 
     Link of(StatefulRedisConnection<String, String> connection) {
-      return links.getOrDefault(connection, new Link(null, currentLoop(), hasOutdatedLogin));
+      return links.getOrDefault(
+          connection, new Link(null, currentLoop(), hasOutdatedLogin, new CompletableFuture<>()));
     }
 
     private Executor currentLoop() {

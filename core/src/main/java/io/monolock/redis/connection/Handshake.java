@@ -51,7 +51,7 @@ public final class Handshake {
         failure.isTransient()
             && failure.reason() != Reason.UNKNOWN_OUTCOME
             && !ErrorReply.isSlotUnavailable(error);
-    if (notReady || failure.reason() == Reason.PERMISSION) {
+    if (notReady || failure.reason() == Reason.PERMISSION || ErrorMapping.isLinkageError(error)) {
       throw failure;
     }
   }

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A private client on the threads and options of the application's client. Its commands produce no
- * traces, metrics or events, and it can connect to one particular address of a host name.
+ * traces, metrics or events, it ignores {@link MaintenanceNotices}, and it can connect to one
+ * particular address of a host name.
  */
 public final class MonitorClient {
   private interface Start {
@@ -93,7 +94,9 @@ public final class MonitorClient {
     }
     try {
       // The options may have changed since the store was created, or with the credentials.
-      monitorClient.setOptions(application.getOptions().mutate().autoReconnect(false).build());
+      monitorClient.setOptions(
+          MaintenanceNotices.ignoredIn(
+              application.getOptions().mutate().autoReconnect(false).build()));
       return start.on(monitorClient);
     } finally {
       synchronized (this) {

@@ -50,7 +50,8 @@ public final class ParkingConnections {
    * Reserves a connection for a script behind a pop from the lists. The result must be subscribed
    * to once, and is empty if no connection is free.
    */
-  public Mono<ParkedReply> run(String[] lists, Duration timeout, ScriptRequest request) {
+  public Mono<ParkedReply> run(
+      String[] lists, Duration timeout, Resends resends, ScriptRequest request) {
     for (Slot slot : slots) {
       PipelinedConnection connection = slot.reconnecting.usable();
       if (connection != null && connection.isIdle() && slot.reserve()) {
@@ -59,7 +60,10 @@ public final class ParkingConnections {
             () -> slot,
             reserved ->
                 new ScriptCall<>(
-                    route, request, (reply, any) -> new ParkedReply(reply, !route.wasRejected)),
+                    route,
+                    resends,
+                    request,
+                    (reply, any) -> new ParkedReply(reply, !route.wasRejected)),
             Slot::free);
       }
     }

@@ -7,9 +7,11 @@ import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisFuture;
+import io.lettuce.core.RedisReactiveCommandsImpl;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.SharedTimer;
 import java.io.IOException;
@@ -17,6 +19,7 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -52,9 +55,13 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
    * @param remote the server's address, if known
    * @param loop the event loop; in rare cases another thread, but always the same one
    * @param hasOutdatedLogin whether the credentials may have changed since
+   * @param moving see {@link MaintenanceNotices#watch}
    */
   public record Link(
-      @Nullable SocketAddress remote, Executor loop, BooleanSupplier hasOutdatedLogin) {}
+      @Nullable SocketAddress remote,
+      Executor loop,
+      BooleanSupplier hasOutdatedLogin,
+      CompletionStage<Duration> moving) {}
 
   private static final Duration MAX_DRAIN_TIME = Duration.ofSeconds(10);
 
@@ -76,14 +83,14 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   private volatile long readyAt = aliveAt;
 
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   public PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
     this.link = link;
     this.lettuce = lettuce;
-    this.commands = lettuce.reactive();
+    this.commands = new RedisReactiveCommandsImpl<>(lettuce, ExactUtf8Codec.INSTANCE);
     this.replicaAcks = new ReplicaAcks(this);
     this.coalesces = !lettuce.getResources().tracing().isEnabled();
     lettuce.addListener(this);
+    CompletionStage<Void> unused = link.moving.thenRun(this::onMoving);
   }
 
   public Link link() {
@@ -103,6 +110,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     if (coalesces && renewsCredentials()) {
       flushPeriodically();
     }
+  }
+
+  long readyAt() {
+    return readyAt;
   }
 
   /** Returns the time since the connection became ready. */
@@ -187,6 +198,8 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
       // Not every demoted primary closes its connections.
       observers.forEach(ConnectionEvents::onReadOnly);
       retire();
+    } else if (ErrorMapping.isLinkageError(e)) {
+      retire();
     }
   }
 
@@ -209,8 +222,20 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   }
 
   private void reportDead() {
-    if (!ended.isDone() && !isIdle()) {
-      observers.forEach(observer -> observer.onDead(aliveAt));
+    if (!ended.isDone()) {
+      if (!isIdle()) {
+        observers.forEach(observer -> observer.onDead(aliveAt));
+      }
+      observers.forEach(ConnectionEvents::onLost);
+    }
+  }
+
+  /** Lettuce closes the connection as soon as all commands that it has written are answered. */
+  private void onMoving() {
+    if (!ended.isDone()) {
+      observers.forEach(ConnectionEvents::onLost);
+      retire();
+      lettuce.flushCommands();
     }
   }
 

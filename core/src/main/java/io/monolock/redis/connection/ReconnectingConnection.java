@@ -56,7 +56,10 @@ public final class ReconnectingConnection implements Route {
     /** Reports that calls now use the prepared connection. */
     default void onReady() {}
 
-    /** Reports that a connection that was in use has been closed. */
+    /** Reports that a connection that was in use takes no more calls, for any reason. */
+    default void onEnded() {}
+
+    /** See {@link ConnectionEvents#onLost}. */
     default void onLost() {}
 
     /** See {@link ConnectionEvents#onDead}. */
@@ -247,11 +250,8 @@ public final class ReconnectingConnection implements Route {
         factory
             .open(new ConnectAttempt(future, startedAt))
             .thenCompose(connection -> initializer.prepare(connection).thenApply(any -> connection))
-            .handle(
-                (connection, e) ->
-                    e == null
-                        ? onPrepared(connection, future)
-                        : onAttemptFailed(future, startedAt, e));
+            .thenApply(connection -> onPrepared(connection, future))
+            .exceptionally(e -> onAttemptFailed(future, startedAt, e));
   }
 
   /** Ignores the failure if a later attempt has started. */
@@ -287,7 +287,7 @@ public final class ReconnectingConnection implements Route {
     }
     new KeepAlive(connection).start();
     initializer.onReady();
-    connection.whenEnded(initializer::onLost);
+    connection.whenEnded(initializer::onEnded);
     return true;
   }
 
@@ -333,6 +333,13 @@ public final class ReconnectingConnection implements Route {
       // A connection that was never used may have led to another server.
       if (connection.equals(future.value())) {
         initializer.onDead(silentSince);
+      }
+    }
+
+    @Override
+    public void onLost() {
+      if (connection.equals(future.value())) {
+        initializer.onLost();
       }
     }
 

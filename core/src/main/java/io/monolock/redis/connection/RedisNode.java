@@ -30,6 +30,8 @@ public final class RedisNode implements Topology {
   private final ConnectionFactory factory;
   private final Predicate<String> hasKey;
   private final InvalidationListener listener;
+  private final PrimaryChanges changes;
+  private final String name;
   private final ClientTracking tracking;
   private final ReconnectingConnection main;
   private final ReconnectingConnection tracked;
@@ -43,13 +45,19 @@ public final class RedisNode implements Topology {
   /** Whether this node has been replaced or closed, and so no longer notifies waiters. */
   private volatile boolean isRetired;
 
-  /** Creates a node that has all keys. */
-  public RedisNode(ConnectionFactory factory, InvalidationListener listener) {
-    this(factory, listener, key -> true);
-  }
-
+  /**
+   * @param hasKey whether this node has a key
+   * @param changes receives the loss of a connection, which may mean that the server has restarted
+   * @param name names the server in those reports
+   */
   public RedisNode(
-      ConnectionFactory factory, InvalidationListener listener, Predicate<String> hasKey) {
+      ConnectionFactory factory,
+      InvalidationListener listener,
+      Predicate<String> hasKey,
+      PrimaryChanges changes,
+      String name) {
+    this.changes = changes;
+    this.name = name;
     this.hasKey = hasKey;
     this.factory = factory;
     this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
@@ -81,8 +89,15 @@ public final class RedisNode implements Topology {
           }
 
           @Override
+          public void onEnded() {
+            initializer.onEnded();
+          }
+
+          @Override
           public void onLost() {
-            initializer.onLost();
+            if (!isRetired) {
+              changes.publish(name);
+            }
           }
 
           @Override
@@ -96,7 +111,7 @@ public final class RedisNode implements Topology {
 
   @Override
   public Flux<String> primaryChanges() {
-    return Flux.never();
+    return changes.asFlux();
   }
 
   public ReconnectingConnection connectionFor(Purpose purpose) {

@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
-import io.lettuce.core.RedisCredentials;
-import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.StaticCredentialsProvider;
 import io.monolock.redis.support.Address;
 import io.netty.util.NetUtil;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /** Reads and derives Lettuce URIs. */
 public final class RedisUris {
@@ -48,21 +42,5 @@ public final class RedisUris {
   public static Duration timeout(RedisURI uri) {
     Duration timeout = uri.getTimeout();
     return timeout.isZero() || timeout.isNegative() ? RedisURI.DEFAULT_TIMEOUT_DURATION : timeout;
-  }
-
-  /** Returns whether the URI has a password, or may get one. */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
-  public static boolean hasSecret(RedisURI uri) {
-    RedisCredentialsProvider provider = uri.getCredentialsProvider();
-    return provider instanceof StaticCredentialsProvider known
-        ? known.resolveCredentialsNow().hasPassword()
-        : provider != null;
-  }
-
-  static boolean areEqual(@Nullable RedisCredentials one, @Nullable RedisCredentials other) {
-    return one != null
-        && other != null
-        && Objects.equals(one.getUsername(), other.getUsername())
-        && Arrays.equals(one.getPassword(), other.getPassword());
   }
 }

@@ -6,6 +6,7 @@ import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.StoreFailure;
 import java.util.NoSuchElementException;
@@ -29,6 +30,7 @@ import reactor.util.context.Context;
 public final class ScriptCall<T> extends Mono<T> {
 
   private final Route route;
+  private final Resends resends;
   private final ScriptRequest request;
   private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder;
 
@@ -38,9 +40,11 @@ public final class ScriptCall<T> extends Mono<T> {
    */
   public ScriptCall(
       Route route,
+      Resends resends,
       ScriptRequest request,
       BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder) {
     this.route = route;
+    this.resends = resends;
     this.request = request;
     this.decoder = decoder;
   }
@@ -92,7 +96,12 @@ public final class ScriptCall<T> extends Mono<T> {
     private boolean useEval;
     private boolean hasReply;
     private boolean resent;
+
+    /** When the call started. The locker does not count the wait for its first connection. */
     private long since;
+
+    /** Why the server did not run the call, once it is being sent again. */
+    private @Nullable Throwable rejection;
 
     Exchange(ScriptCall<T> call, CoreSubscriber<? super T> subscriber) {
       this.call = call;
@@ -103,6 +112,7 @@ public final class ScriptCall<T> extends Mono<T> {
     @Override
     public void request(long n) {
       if (Operators.validate(n) && STATE.compareAndSet(this, NEW, IN_FLIGHT)) {
+        since = System.nanoTime();
         start(route);
       }
     }
@@ -113,7 +123,6 @@ public final class ScriptCall<T> extends Mono<T> {
       if (connection != null) {
         send(connection, false);
       } else {
-        since = since == 0 ? System.nanoTime() : since;
         route.open(since, this::onConnectResult);
       }
     }
@@ -137,13 +146,30 @@ public final class ScriptCall<T> extends Mono<T> {
       }
     }
 
-    private void send(PipelinedConnection connection, boolean useEval) {
+    private void send(PipelinedConnection connection, boolean isUncached) {
+      LuaScript script = call.request.script();
+      if (rejection == null) {
+        since = connection.readyAt() - since > 0 ? connection.readyAt() : since;
+      } else if (call.resends.hasTimedOut(since)) {
+        if (isUncached) {
+          call.resends.onLeftUncached(connection, script);
+        }
+        fail(ErrorMapping.notResent(rejection));
+        return;
+      }
       this.connection = connection;
-      this.useEval = useEval;
-      route.sendPrecedingCommands(connection);
-      Publisher<Object> command = command(connection.commands, call.request, useEval);
-      pending = command;
-      connection.sendReactive(command, this);
+      this.useEval = isUncached || call.resends.takeUncached(connection, script);
+      Publisher<Object> command;
+      try {
+        route.sendPrecedingCommands(connection);
+        command = command(connection.commands, call.request, useEval);
+        pending = command;
+        connection.sendReactive(command, this);
+      } catch (LinkageError e) {
+        connection.close();
+        fail(ErrorMapping.ofCall(e));
+        return;
+      }
       // The reply may already have arrived and closed the connection; then it decides the outcome.
       if (!connection.lettuce.isOpen() && command.equals(pending)) {
         // Lettuce may have accepted the command just after it failed all others.
@@ -192,6 +218,7 @@ public final class ScriptCall<T> extends Mono<T> {
     @Override
     public void onError(Throwable e) {
       pending = null;
+      rejection = e;
       PipelinedConnection connection =
           Objects.requireNonNull(this.connection, "a failed command implies a connection");
       connection.onCallFailed(e);

@@ -42,7 +42,7 @@ public interface Topology {
   /** The main connection to each primary, for commands without a key; see {@link Commands#send}. */
   Flux<ReconnectingConnection> primaries();
 
-  /** Emits after calls have moved to another primary. Never fails. */
+  /** Emits after calls have moved to another primary, or a connection was lost. Never fails. */
   Flux<String> primaryChanges();
 
   /** Describes the unsafe settings that the primaries reveal. Never fails. */

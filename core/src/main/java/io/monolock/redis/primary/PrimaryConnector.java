@@ -6,6 +6,7 @@ import io.lettuce.core.RedisException;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
+import io.monolock.redis.connection.MaintenanceNotices;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.primary.policy.Decision;
 import io.monolock.redis.primary.policy.Endpoint;
@@ -18,12 +19,14 @@ import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The application's client connects by name, so that its tracing and listeners apply. If the
  * name does not lead to the chosen server, or an earlier connect hangs, the monitors' client
- * connects to that server's address.
+ * connects to that server's address. That client also takes over for as long as the endpoint is
+ * announced to be moving; see {@link MaintenanceNotices}.
  *
  * <p>Confined to the thread of {@link SharedTimer}.
  */
@@ -45,6 +49,9 @@ final class PrimaryConnector {
 
   /** The connects by name that have not ended. */
   private final List<Attempt> pending = new ArrayList<>();
+
+  /** The end of the latest announced maintenance. Written on event loops. */
+  private volatile long movingUntil = System.nanoTime();
 
   /**
    * Creates a connector.
@@ -73,14 +80,47 @@ final class PrimaryConnector {
       return connectToAddress(target, term, attempt);
     }
     pending.add(attempt);
-    CompletionStage<PipelinedConnection> opened =
-        client == null
-            ? monitors.connect(target, attempt)
-            : connector.connect(client, servers.uriOf(target), attempt);
-    return opened
+    boolean wasMoving = isMoving();
+    return open(target, attempt)
         .thenCompose(connection -> admit(connection, reached(target, connection), term))
         .whenComplete((connection, e) -> SharedTimer.execute(() -> pending.remove(attempt)))
-        .exceptionallyComposeAsync(e -> afterFailure(e, term, attempt), SharedTimer::execute);
+        .exceptionallyComposeAsync(
+            e ->
+                isMoving() && !wasMoving && !attempt.isSuperseded()
+                    ? connect(target, attempt)
+                    : afterFailure(e, term, attempt),
+            SharedTimer::execute);
+  }
+
+  private CompletionStage<PipelinedConnection> open(Endpoint target, Attempt attempt) {
+    if (client == null) {
+      return monitors.connect(target, attempt);
+    }
+    if (isMoving()) {
+      return monitors.connect(target, attempt).thenApply(this::retireAfterMaintenance);
+    }
+    return connector
+        .connect(client, servers.uriOf(target), attempt)
+        .thenApply(this::watchForMaintenance);
+  }
+
+  private boolean isMoving() {
+    return movingUntil - System.nanoTime() > 0;
+  }
+
+  private PipelinedConnection watchForMaintenance(PipelinedConnection connection) {
+    CompletionStage<?> unused =
+        connection
+            .link()
+            .moving()
+            .thenAccept(time -> movingUntil = System.nanoTime() + time.toNanos());
+    return connection;
+  }
+
+  private PipelinedConnection retireAfterMaintenance(PipelinedConnection connection) {
+    Future<?> unused =
+        SharedTimer.schedule(Duration.ofNanos(movingUntil - System.nanoTime()), connection::retire);
+    return connection;
   }
 
   private Endpoint reached(Endpoint target, PipelinedConnection connection) {

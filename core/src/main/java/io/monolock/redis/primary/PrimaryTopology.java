@@ -28,6 +28,8 @@ import reactor.core.publisher.Mono;
 
 /** One primary at a time, found by a single URI, a list of servers or Sentinels. */
 public final class PrimaryTopology implements Topology, ConnectionFactory {
+  private static final String NAME = "the current primary";
+
   private final PrimaryChanges changes = new PrimaryChanges();
   private final Servers servers;
   private final PrimarySession.Settings settings;
@@ -47,9 +49,9 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
             servers,
             new Connector(),
             keyPrefix,
-            changes::publish,
+            primary -> changes.publish(primary.toString()),
             () -> hasSeenReplica = true);
-    this.node = new RedisNode(this, listener);
+    this.node = new RedisNode(this, listener, key -> true, changes, NAME);
   }
 
   /** Returns the topology for a client whose URI is unknown, which cannot follow a failover. */
@@ -66,7 +68,10 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
                         CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
                     attempt)
                 .thenCompose(connection -> Handshake.run(connection).thenApply(id -> connection)),
-        listener);
+        listener,
+        key -> true,
+        new PrimaryChanges(),
+        NAME);
   }
 
   @Override

@@ -2,7 +2,7 @@
 package io.monolock.redis.primary;
 
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.StaticCredentialsProvider;
+import io.monolock.redis.connection.Credentials;
 import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.PrimaryPolicy;
@@ -50,7 +50,7 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
     return new ServerRoles.Uri(
         RedisUris.addressOf(uri),
         RedisUris.hasHostName(uri),
-        trustsReplicas || !RedisUris.hasSecret(uri));
+        trustsReplicas || !Credentials.hasSecret(uri));
   }
 
   /** Returns the URIs whose host names are looked up. */
@@ -76,7 +76,6 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
   }
 
   /** Returns the URI for the name of an endpoint. */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   RedisURI uriOf(Endpoint endpoint) {
     if (hasSentinels()) {
       return RedisUris.at(endpoint.name(), uris.get(0));
@@ -92,7 +91,7 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
     RedisURI reported = RedisUris.at(endpoint.name(), origin);
     if (!trustsReplicas) {
       // The replica is followed because its URI had no password, but it may get one later.
-      reported.setCredentialsProvider(new StaticCredentialsProvider(null, null));
+      Credentials.removeFrom(reported);
     }
     return reported;
   }

@@ -40,6 +40,9 @@ public final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
+    if (isLinkageError(error)) {
+      return incompatibleLibraries(error).halfDone();
+    }
     Throwable redacted = RedactedError.of(error, args);
     ErrorReply reply = ErrorReply.in(error);
     if (reply != null) {
@@ -109,6 +112,9 @@ public final class ErrorMapping {
     if (error instanceof StoreFailure failure) {
       return failure;
     }
+    if (isLinkageError(error)) {
+      return incompatibleLibraries(error);
+    }
     Throwable redacted = RedactedError.of(error);
     // If the seeds are unreadable, Lettuce's refresh has the servers' replies only in its message.
     ErrorReply reply =
@@ -143,6 +149,26 @@ public final class ErrorMapping {
     return isShutDown
         ? unavailable(false, SHUT_DOWN, redacted)
         : unavailable(true, "Could not connect to Redis", redacted);
+  }
+
+  /** Whether a class or method was missing, which no retry can change. */
+  public static boolean isLinkageError(Throwable error) {
+    for (Throwable t = error; t != null; t = t.getCause()) {
+      if (t instanceof LinkageError) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static StoreFailure incompatibleLibraries(Throwable error) {
+    Throwable redacted = RedactedError.of(error);
+    return new StoreFailure(
+        Reason.MISUSE,
+        false,
+        "The libraries in use do not fit together: %s. Lettuce 7 needs Netty 4.2; with Netty 4.1, use Lettuce 6.6 (%s)"
+            .formatted(LibraryVersions.describe(), messageWithRootCause(redacted)),
+        redacted);
   }
 
   private static StoreFailure failure(ErrorReply reply, Throwable redacted, String text) {
@@ -197,6 +223,18 @@ public final class ErrorMapping {
         true,
         "Nothing was sent because no connection to Redis was ready in time; check the address, TLS settings, credentials provider and network",
         null);
+  }
+
+  /** Returns the failure for a call that the server did not run, and that is too old to resend. */
+  public static StoreFailure notResent(Throwable reply) {
+    Throwable redacted = RedactedError.of(reply);
+    return new StoreFailure(
+        Reason.SERVER_STATE,
+        true,
+        "Redis did not run the call, and it was not sent again because it had timed out ("
+            + redacted.getMessage()
+            + ")",
+        redacted);
   }
 
   /** Returns the failure for a read-only call that timed out. */

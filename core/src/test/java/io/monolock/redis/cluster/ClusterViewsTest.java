@@ -4,6 +4,7 @@ package io.monolock.redis.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
+import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.waiting.WakeUps;
@@ -53,8 +54,15 @@ class ClusterViewsTest {
     ClusterMonitor monitor =
         new ClusterMonitor(
             current -> Flux.just(BEFORE_FAILOVER, AFTER_FAILOVER),
-            address -> new RedisNode(attempt -> new CompletableFuture<>(), new WakeUps()),
-            () -> woken.complete(null));
+            address ->
+                new RedisNode(
+                    attempt -> new CompletableFuture<>(),
+                    new WakeUps(),
+                    key -> true,
+                    new PrimaryChanges(),
+                    "node"),
+            () -> woken.complete(null),
+            new PrimaryChanges());
 
     monitor.refresh();
 

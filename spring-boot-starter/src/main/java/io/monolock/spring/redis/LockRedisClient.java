@@ -86,11 +86,29 @@ final class LockRedisClient {
         .build();
   }
 
-  private void setOptions(ClientOptions options) {
+  private void setOptions(ClientOptions configured) {
+    ClientOptions options = withoutMaintenanceNotices(configured);
     if (client instanceof RedisClusterClient cluster) {
       cluster.setOptions((ClusterClientOptions) options);
     } else {
       ((RedisClient) client).setOptions(options);
+    }
+  }
+
+  /**
+   * Lettuce 7 closes a connection whose endpoint is announced to be moving, which only interrupts a
+   * store that reconnects by name. Lettuce 6 has no such option.
+   */
+  private static ClientOptions withoutMaintenanceNotices(ClientOptions options) {
+    try {
+      Class<?> config = Class.forName("io.lettuce.core.MaintNotificationsConfig");
+      ClientOptions.Builder builder = options.mutate();
+      ClientOptions.Builder.class
+          .getMethod("maintNotificationsConfig", config)
+          .invoke(builder, config.getMethod("disabled").invoke(null));
+      return builder.build();
+    } catch (ReflectiveOperationException unsupported) {
+      return options;
     }
   }
 

@@ -38,7 +38,7 @@ public final class Checker implements StoreListener {
   final List<Call> calls = new ArrayList<>();
   final List<Handle> open = new ArrayList<>();
   final Map<String, TokenHistory> tokens = new LinkedHashMap<>();
-  private final LateReleases lateReleases = new LateReleases();
+
   private final Invariant[] invariants;
   private final Predicate<String> tolerated;
   private final Set<String> toleratedSignatures = new LinkedHashSet<>();
@@ -362,7 +362,7 @@ public final class Checker implements StoreListener {
     }
     if (command.kind() == Command.Kind.RELEASE) {
       history.releaseSentAt = world.now();
-      lateReleases.onSent(command, world.now());
+
     } else if (command.kind() == Command.Kind.TRANSFER) {
       history(command.next()).keys.addAll(command.keys().asList());
     }
@@ -395,7 +395,6 @@ public final class Checker implements StoreListener {
         }
       }
       case RELEASE -> {
-        history.releasedLate |= lateReleases.onExecuted(command, history.grantedAt);
         if (succeeded) {
           history.freed(server, command, world.now());
         } else {
@@ -424,11 +423,6 @@ public final class Checker implements StoreListener {
     for (Invariant invariant : invariants) {
       invariant.executed(server, command, result);
     }
-  }
-
-  @Override
-  public void timedOut(SimulatedProcess process, long sentBy) {
-    lateReleases.onTimedOut(process, sentBy);
   }
 
   @Override

@@ -14,7 +14,8 @@ import reactor.core.publisher.MonoSink;
 /**
  * One connection. Requests and replies each keep their order, but are not ordered relative to other
  * connections. It opens on first use, and again after a cut. A script that the server has not
- * cached is sent again, after the requests that were sent in the meantime.
+ * cached is sent again, after the requests that were sent in the meantime, unless the call has
+ * timed out; see {@code Resends}.
  */
 public final class Connection implements Keyspace.Tracker {
 
@@ -33,13 +34,15 @@ public final class Connection implements Keyspace.Tracker {
   private static final class Call {
     final Request request;
     final MonoSink<Object> sink;
+    final long startedAt;
     long sentAt;
     boolean executed;
     boolean survives;
     boolean hasPopped;
     boolean finished;
 
-    Call(Request request, MonoSink<Object> sink) {
+    Call(Request request, MonoSink<Object> sink, long startedAt) {
+      this.startedAt = startedAt;
       this.request = request;
       this.sink = sink;
     }
@@ -92,7 +95,7 @@ public final class Connection implements Keyspace.Tracker {
   }
 
   void send(Request request, MonoSink<Object> sink) {
-    Call call = new Call(request, sink);
+    Call call = new Call(request, sink, world.now());
     if (isOpen()) {
       write(call);
     } else {
@@ -170,7 +173,9 @@ public final class Connection implements Keyspace.Tracker {
   }
 
   private void sendAgain(Call call) {
-    if (!call.finished) {
+    if (call.startedAt <= link.timedOutUpTo) {
+      end(call, new StoreFailure(Reason.SERVER_STATE, true, "NOSCRIPT after the timeout", null));
+    } else if (!call.finished) {
       call.request.commands().forEach(link.storeListener::sentAgain);
       inFlight.remove(call);
       write(call);

@@ -30,6 +30,10 @@ public final class Link {
   final Connection grants;
   final List<Connection> parking;
   final SplittableRandom random;
+
+  /** The latest start of a call that the store regards as timed out. */
+  long timedOutUpTo = Long.MIN_VALUE;
+
   private final Latency latency;
   private final List<Runnable> onParking = new ArrayList<>();
   private long mutedUntil;

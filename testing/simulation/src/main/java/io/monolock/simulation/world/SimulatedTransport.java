@@ -126,7 +126,9 @@ final class SimulatedTransport implements ScriptTransport {
   }
 
   void overdue(Duration timeout) {
-    link.storeListener.timedOut(link.process, link.world.now() - timeout.toNanos());
+    link.timedOutUpTo =
+        Math.max(
+            link.timedOutUpTo, link.world.now() - timeout.minus(timeout.dividedBy(8)).toNanos());
     link.connections().forEach(connection -> connection.overdue(timeout.toNanos()));
   }
 

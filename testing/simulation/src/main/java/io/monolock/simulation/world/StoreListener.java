@@ -20,9 +20,6 @@ public interface StoreListener {
    */
   default void executed(Server server, Command command, @Nullable Object result) {}
 
-  /** A process has stopped waiting for the commands that it sent up to the given time. */
-  default void timedOut(SimulatedProcess process, long sentBy) {}
-
   /** A command reaches a server late, after its sender was notified that it failed. */
   default void late(Command command) {}
 
