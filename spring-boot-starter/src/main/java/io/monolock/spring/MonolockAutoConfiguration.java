@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import static org.springframework.context.ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME;
+
 import io.monolock.LockObserver;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.redis.RedisStoreConfiguration;
 import io.monolock.store.LockStore;
 import java.util.List;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -17,6 +20,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
+import org.springframework.context.annotation.Role;
 import org.springframework.context.annotation.Scope;
 import org.springframework.core.env.Environment;
 
@@ -53,14 +57,15 @@ public final class MonolockAutoConfiguration {
   MonolockAutoConfiguration() {}
 
   @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
   static PropertyUnits monolockPropertyUnits() {
     return new PropertyUnits();
   }
 
   /** Runs before other beans are created, because a misspelled name may be why they fail. */
   @Bean
-  static BeanFactoryPostProcessor monolockPropertyWarnings(Environment environment) {
-    return beans -> PropertyWarnings.log(environment);
+  static BeanFactoryPostProcessor monolockPropertyWarnings() {
+    return beans -> PropertyWarnings.log(beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class));
   }
 
   /** A prototype, because each builder creates one locker. */

@@ -4,6 +4,7 @@ package io.monolock.spring;
 import java.time.Duration;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.bind.AbstractBindHandler;
 import org.springframework.boot.context.properties.bind.BindContext;
@@ -18,7 +19,8 @@ import org.springframework.util.unit.DataSize;
  * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader. It also adds the
  * accepted spelling to the error for a malformed time or size.
  */
-final class PropertyUnits implements ConfigurationPropertiesBindHandlerAdvisor {
+final class PropertyUnits
+    implements ConfigurationPropertiesBindHandlerAdvisor, AopInfrastructureBean {
 
   private static final ConfigurationPropertyName OURS = ConfigurationPropertyName.of("monolock");
   private static final Pattern NUMBER = Pattern.compile("\\s*[+-]?\\d+\\s*");
@@ -37,6 +39,13 @@ final class PropertyUnits implements ConfigurationPropertiesBindHandlerAdvisor {
               .ifBound(text -> check(name, text));
         }
         return super.onSuccess(name, target, context, result);
+      }
+
+      /** The superclass does not pass this on to the application's handlers. */
+      @Override
+      public Object onCreate(
+          ConfigurationPropertyName name, Bindable<?> target, BindContext context, Object result) {
+        return handler.onCreate(name, target, context, result);
       }
 
       /** Spring Boot trims numbers, booleans and enums, but not durations. */

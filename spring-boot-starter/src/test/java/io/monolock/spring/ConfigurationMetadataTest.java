@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -49,16 +47,14 @@ class ConfigurationMetadataTest {
   }
 
   private static List<Map<String, Object>> all() throws IOException {
-    try (InputStream json =
-        MonolockProperties.class.getResourceAsStream(
-            "/META-INF/spring-configuration-metadata.json")) {
-      String text = new String(json.readAllBytes(), StandardCharsets.UTF_8);
-      @SuppressWarnings("unchecked")
-      List<Map<String, Object>> properties =
-          (List<Map<String, Object>>)
-              JsonParserFactory.getJsonParser().parseMap(text).get("properties");
-      return properties;
-    }
+    // On the class path, the metadata of the test classes comes first.
+    String text =
+        Files.readString(Path.of("target/classes/META-INF/spring-configuration-metadata.json"));
+    @SuppressWarnings("unchecked")
+    List<Map<String, Object>> properties =
+        (List<Map<String, Object>>)
+            JsonParserFactory.getJsonParser().parseMap(text).get("properties");
+    return properties;
   }
 
   private static Set<String> names() throws IOException {

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.BeanUtils;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
@@ -26,7 +27,7 @@ import org.springframework.util.ClassUtils;
  * It runs before the bean is initialized, and after the post-processors that record annotated
  * callbacks in the bean definition.
  */
-final class CallbackCheck implements MergedBeanDefinitionPostProcessor {
+final class CallbackCheck implements MergedBeanDefinitionPostProcessor, AopInfrastructureBean {
 
   private static final Logger LOG = LoggerFactory.getLogger(CallbackCheck.class);
 

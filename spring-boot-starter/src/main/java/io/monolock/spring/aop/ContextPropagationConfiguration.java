@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import static org.springframework.context.ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME;
+
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -18,8 +20,9 @@ final class ContextPropagationConfiguration {
    * Enabling the hook twice is harmless.
    */
   @Bean
-  static BeanFactoryPostProcessor monolockContextPropagation(Environment environment) {
+  static BeanFactoryPostProcessor monolockContextPropagation() {
     return beans -> {
+      Environment environment = beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class);
       if ("auto"
           .equalsIgnoreCase(
               environment.getProperty("spring.reactor.context-propagation", "").trim())) {

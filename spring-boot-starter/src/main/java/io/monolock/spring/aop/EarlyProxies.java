@@ -6,7 +6,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
 import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -22,6 +25,8 @@ import org.springframework.util.ClassUtils;
  * any other result in a cycle.
  */
 final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Ordered {
+
+  static final String BEAN_NAME = "monolockEarlyProxies";
 
   private static final Logger LOG = LoggerFactory.getLogger(EarlyProxies.class);
 
@@ -73,12 +78,16 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
 
   /** Runs last: Spring registers unordered merged-definition post-processors after all others. */
   static final class Last
-      implements SmartInstantiationAwareBeanPostProcessor, MergedBeanDefinitionPostProcessor {
+      implements SmartInstantiationAwareBeanPostProcessor,
+          MergedBeanDefinitionPostProcessor,
+          BeanFactoryAware,
+          AopInfrastructureBean {
 
-    private final Map<String, Early> inCreation;
+    private Map<String, Early> inCreation = Map.of();
 
-    Last(EarlyProxies first) {
-      this.inCreation = first.inCreation;
+    @Override
+    public void setBeanFactory(BeanFactory beans) {
+      inCreation = beans.getBean(BEAN_NAME, EarlyProxies.class).inCreation;
     }
 
     @Override

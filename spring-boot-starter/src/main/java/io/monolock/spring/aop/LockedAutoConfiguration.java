@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
@@ -9,6 +11,7 @@ import io.monolock.spring.transaction.TransactionPostProcessor;
 import io.monolock.spring.transaction.Transactions;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.config.AopConfigUtils;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
@@ -16,15 +19,14 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
-import org.springframework.boot.context.properties.bind.BindResult;
-import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Role;
-import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
 
 /**
@@ -47,21 +49,10 @@ public final class LockedAutoConfiguration {
   private static final String SPRING_TX =
       "org.springframework.transaction.TransactionExecutionListener";
 
+  private static final String TRANSACTIONS = "monolockTransactionPostProcessor";
+
   /** Created by Spring. */
   LockedAutoConfiguration() {}
-
-  /** Made before all other beans, so it must not ask for any of them yet. */
-  @Bean
-  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-  static LockedAdvisor monolockLockedAdvisor(
-      ConfigurableBeanFactory beans, Environment environment) {
-    return new LockedAdvisor(
-        new LockedMethods(
-            new LockedMethod.Reader(beans, new AttributeResolver(beans, environment))),
-        new Lockers(beans),
-        beans.getBeanProvider(SkipObserver.class),
-        transactionsOf(beans));
-  }
 
   @Bean
   static CallbackCheck monolockCallbackCheck() {
@@ -84,25 +75,43 @@ public final class LockedAutoConfiguration {
   }
 
   private static @Nullable Transactions transactionsOf(ConfigurableBeanFactory beans) {
-    return beans.getBeanProvider(Transactions.class).getIfAvailable();
+    return beans.containsBean(TRANSACTIONS)
+        ? beans.getBean(TRANSACTIONS, TransactionPostProcessor.class).transactions()
+        : null;
+  }
+
+  /** The advisor is created before all other beans, so it must not look up any by type yet. */
+  @Configuration(proxyBeanMethods = false)
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static final class AdvisorConfiguration
+      implements ApplicationContextAware, AopInfrastructureBean {
+
+    private @Nullable ApplicationContext context;
+
+    @Override
+    public void setApplicationContext(ApplicationContext context) {
+      this.context = context;
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    LockedAdvisor monolockLockedAdvisor() {
+      var beans = (ConfigurableBeanFactory) requireNonNull(context).getAutowireCapableBeanFactory();
+      AttributeResolver attributes = new AttributeResolver(beans, context.getEnvironment());
+      return new LockedAdvisor(
+          new LockedMethods(new LockedMethod.Reader(beans, attributes)),
+          new Lockers(beans),
+          beans.getBeanProvider(SkipObserver.class),
+          transactionsOf(beans));
+    }
   }
 
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(name = SPRING_TX)
   static final class TransactionConfiguration {
-    @Bean
-    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Transactions monolockTransactions(
-        ConfigurableBeanFactory beans, Environment environment) {
-      BindResult<Boolean> holdUntilCommit =
-          Binder.get(environment).bind("monolock.hold-until-commit", Boolean.class);
-      return new Transactions(
-          beans, LockedAdvisor.ORDER, holdUntilCommit.isBound() ? holdUntilCommit.get() : null);
-    }
-
-    @Bean
-    static TransactionPostProcessor monolockTransactionPostProcessor(Transactions transactions) {
-      return new TransactionPostProcessor(transactions);
+    @Bean(TRANSACTIONS)
+    static TransactionPostProcessor monolockTransactionPostProcessor() {
+      return new TransactionPostProcessor(LockedAdvisor.ORDER);
     }
   }
 

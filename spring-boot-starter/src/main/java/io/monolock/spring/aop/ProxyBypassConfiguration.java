@@ -8,14 +8,14 @@ import org.springframework.context.annotation.Configuration;
 @Configuration(proxyBeanMethods = false)
 final class ProxyBypassConfiguration {
 
-  @Bean
+  @Bean(EarlyProxies.BEAN_NAME)
   static EarlyProxies monolockEarlyProxies() {
     return new EarlyProxies();
   }
 
   @Bean
-  static EarlyProxies.Last monolockEarlyProxiesLast(EarlyProxies monolockEarlyProxies) {
-    return new EarlyProxies.Last(monolockEarlyProxies);
+  static EarlyProxies.Last monolockEarlyProxiesLast() {
+    return new EarlyProxies.Last();
   }
 
   @Bean(UnproxiedBeans.BEAN_NAME)

@@ -11,6 +11,7 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -27,7 +28,7 @@ import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
  * The lock cannot move outward instead, as it would precede security advice. Being unordered, this
  * post-processor runs after the one that adds the retry advice.
  */
-final class RetryPlacement implements BeanPostProcessor {
+final class RetryPlacement implements BeanPostProcessor, AopInfrastructureBean {
 
   // By name, because Spring Framework 6 has neither.
   private static final String PACKAGE = "org.springframework.resilience.";
@@ -36,7 +37,7 @@ final class RetryPlacement implements BeanPostProcessor {
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
-    if (bean instanceof Advised proxy && !proxy.isFrozen()) {
+    if (bean instanceof Advised proxy && !proxy.isFrozen() && isLocking(proxy)) {
       Advisor[] advisors = proxy.getAdvisors();
       int retry = -1;
       for (int i = 0; i < advisors.length; i++) {
@@ -55,6 +56,11 @@ final class RetryPlacement implements BeanPostProcessor {
       }
     }
     return bean;
+  }
+
+  /** Checked first, because asking an advisor for its advice can create a lazy bean. */
+  private static boolean isLocking(Advised proxy) {
+    return Stream.of(proxy.getAdvisors()).anyMatch(LockedAdvisor.class::isInstance);
   }
 
   private static boolean isRetry(Advisor advisor) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.redis;
 
+import static org.springframework.context.ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME;
+
 import io.monolock.store.LockStore;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -30,8 +32,9 @@ public final class RedisStoreConfiguration {
 
   /** Runs before the properties are bound. */
   @Bean
-  static BeanFactoryPostProcessor monolockRedisSecretsCheck(Environment environment) {
-    return beans -> LockRedisProperties.checkSecrets(environment);
+  static BeanFactoryPostProcessor monolockRedisSecretsCheck() {
+    return beans ->
+        LockRedisProperties.checkSecrets(beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class));
   }
 
   @Bean

@@ -1,31 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.ReactiveLocker;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.target.AbstractBeanFactoryBasedTargetSource;
 import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.boot.context.properties.bind.BindResult;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextAware;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.ConfigurableTransactionManager;
 
 /**
  * Connects the transaction managers and the locker builder of a context to {@link Transactions}.
  */
-public final class TransactionPostProcessor implements BeanPostProcessor, PriorityOrdered {
+public final class TransactionPostProcessor
+    implements BeanPostProcessor, PriorityOrdered, ApplicationContextAware {
 
-  private final Transactions transactions;
+  private final int lockOrder;
+  private @Nullable Transactions transactions;
 
-  public TransactionPostProcessor(Transactions transactions) {
-    this.transactions = transactions;
+  /** Takes the order of the lock advice. */
+  public TransactionPostProcessor(int lockOrder) {
+    this.lockOrder = lockOrder;
+  }
+
+  @Override
+  public void setApplicationContext(ApplicationContext context) {
+    BindResult<Boolean> holdUntilCommit =
+        Binder.get(context.getEnvironment()).bind("monolock.hold-until-commit", Boolean.class);
+    transactions =
+        new Transactions(
+            context.getAutowireCapableBeanFactory(),
+            lockOrder,
+            holdUntilCommit.isBound() ? holdUntilCommit.get() : null);
+  }
+
+  /** Returns the integration for this context. */
+  public Transactions transactions() {
+    return requireNonNull(transactions);
   }
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
-    if (bean instanceof ConfigurableTransactionManager manager) {
-      transactions.listenTo(manager);
+    if (bean instanceof ConfigurableTransactionManager manager && !forwardsToBean(manager)) {
+      transactions().listenTo(manager);
     } else if (bean instanceof ReactiveLocker.Builder builder
         && name.equals("monolockLockerBuilder")) {
-      return builder.onEachAcquisition(transactions::watchDirectAcquisition);
+      return builder.onEachAcquisition(transactions()::watchDirectAcquisition);
     }
     return bean;
+  }
+
+  /** A call to a scoped or lazy proxy would create its target, which is post-processed itself. */
+  private static boolean forwardsToBean(Object bean) {
+    return bean instanceof Advised proxy
+        && proxy.getTargetSource() instanceof AbstractBeanFactoryBasedTargetSource;
   }
 
   /** As a priority post-processor, it sees a manager before any proxy hides it. */

@@ -46,7 +46,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
    * @param lockOrder the order of the lock advice
    * @param holdUntilCommit the value of the property, or null if it is not set
    */
-  public Transactions(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
+  Transactions(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.rules = new TransactionRules(beans, lockOrder, holdUntilCommit);
   }
 
