@@ -22,21 +22,25 @@ class ApplicationStoreConfiguration {
 
   private static final Logger LOG = LoggerFactory.getLogger(ApplicationStoreConfiguration.class);
 
-  ApplicationStoreConfiguration(MonolockProperties properties, Environment environment) {
-    if (properties.store() == MonolockProperties.Store.REDIS) {
-      rejectIf(!properties.keyPrefix().isEmpty(), "monolock.key-prefix");
-      rejectIf(properties.hashTagAuxiliaryKeys(), "monolock.hash-tag-auxiliary-keys");
-      rejectIf(!properties.parkAttempts(), "monolock.park-attempts");
+  ApplicationStoreConfiguration(Environment environment) {
+    if (MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS) {
+      Binder binder = Binder.get(environment);
+      rejectUnlessDefault(binder, "monolock.key-prefix", "");
+      rejectUnlessDefault(binder, "monolock.hash-tag-auxiliary-keys", false);
+      rejectUnlessDefault(binder, "monolock.park-attempts", true);
       // The application may read this name itself to build its store.
-      if (Binder.get(environment).bind("monolock.replicas.count", String.class).isBound()) {
+      if (binder.bind("monolock.replicas.count", String.class).isBound()) {
         LOG.warn(
             "monolock.replicas.count has no effect on the application's own LockStore bean. Call replicas(count, timeout) on that store's builder.");
       }
     }
   }
 
-  private static void rejectIf(boolean set, String property) {
-    if (set) {
+  private static void rejectUnlessDefault(Binder binder, String property, Object defaultValue) {
+    if (!binder
+        .bind(property, defaultValue.getClass())
+        .map(defaultValue::equals)
+        .orElseGet(() -> true)) {
       throw new IllegalStateException(
           property
               + " has no effect on the application's own LockStore bean. Set it on that store's"

@@ -34,11 +34,6 @@ import reactor.util.retry.RetryBackoffSpec;
  *     nor shared holds its lock less strictly.
  * @param fair Whether to grant exclusive locks in FIFO order across instances.
  * @param commandTimeout Timeout for one call to the store.
- * @param keyPrefix Prefix added to every key in Redis. Not visible to callers or in meters.
- * @param hashTagAuxiliaryKeys Whether to hash-tag auxiliary keys, for a cluster behind one address.
- *     Must be the same on all instances.
- * @param parkAttempts Whether fair and permit waiters send their attempt ahead of a release, over
- *     up to four more connections per Redis primary.
  * @param closeTimeout Maximum time that shutdown waits for running bodies and releases. It applies
  *     twice: before clients are stopped, and when the locker closes.
  * @param turn Maximum time for which this instance hands a lock between its own callers before
@@ -69,9 +64,6 @@ record MonolockProperties(
     @DefaultValue("true") boolean holdUntilCommit,
     @DefaultValue("false") boolean fair,
     @DefaultValue("2s") Duration commandTimeout,
-    @DefaultValue("") String keyPrefix,
-    @DefaultValue("false") boolean hashTagAuxiliaryKeys,
-    @DefaultValue("true") boolean parkAttempts,
     @DefaultValue("5s") Duration closeTimeout,
     @DefaultValue("100ms") Duration turn,
     @DefaultValue("false") boolean approximatePermitOrder,

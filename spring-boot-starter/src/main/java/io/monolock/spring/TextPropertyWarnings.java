@@ -33,9 +33,8 @@ final class TextPropertyWarnings {
   private static final Logger LOG = LoggerFactory.getLogger(PropertyWarnings.class);
 
   private static final String KEY_PREFIX = "monolock.key-prefix";
-  private static final List<String> OTHERS =
+  private static final List<String> CONNECTION =
       List.of(
-          "monolock.metadata",
           "monolock.redis.url",
           "monolock.redis.username",
           "monolock.redis.password",
@@ -61,14 +60,23 @@ final class TextPropertyWarnings {
   private TextPropertyWarnings() {}
 
   static void log(Environment environment) {
-    for (String name : OTHERS) {
-      try {
-        problemOf(name, valueOf(name, environment), environment)
-            .ifPresent(problem -> LOG.warn("{} {}", name, problem));
-      } catch (BindException circularPlaceholder) {
-        LOG.debug("Could not check {}", name); // It fails where it is used, if it is.
-      }
+    check("monolock.metadata", environment);
+    if (MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS) {
+      CONNECTION.forEach(name -> check(name, environment));
+      checkKeyPrefix(environment);
     }
+  }
+
+  private static void check(String name, Environment environment) {
+    try {
+      problemOf(name, valueOf(name, environment), environment)
+          .ifPresent(problem -> LOG.warn("{} {}", name, problem));
+    } catch (BindException circularPlaceholder) {
+      LOG.debug("Could not check {}", name); // It fails where it is used, if it is.
+    }
+  }
+
+  private static void checkKeyPrefix(Environment environment) {
     String prefix = valueOf(KEY_PREFIX, environment);
     String consequence =
         prefix.contains("{")

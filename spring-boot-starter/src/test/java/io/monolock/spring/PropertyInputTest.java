@@ -237,7 +237,8 @@ class PropertyInputTest {
   @ParameterizedTest
   @ValueSource(strings = {"lock:", "bücher:", "锁:", "o'clock jobs:"})
   void ordinaryKeyPrefixCausesNoWarning(String prefix, CapturedOutput output) {
-    start(with(Map.of("monolock.key-prefix", prefix)));
+    with(Map.of("monolock.store", "redis", "monolock.key-prefix", prefix))
+        .run(context -> assertThat(context).hasNotFailed());
 
     assertThat(output).doesNotContain("PropertyWarnings");
   }

@@ -4,6 +4,8 @@ package io.monolock.spring;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.LockStore;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -25,7 +27,7 @@ import org.springframework.core.io.ByteArrayResource;
 class PropertyValueTest {
 
   private static ApplicationContextRunner with(String name, String value) throws IOException {
-    String yaml = "shard: 010\nport: 8080\nmonolock:\n  store: memory\n  " + name + ": " + value;
+    String yaml = "shard: 010\nport: 8080\nmonolock:\n  " + name + ": " + value;
     PropertySource<?> source =
         new YamlPropertySourceLoader()
             .load("yaml", new ByteArrayResource(yaml.getBytes(UTF_8)))
@@ -36,7 +38,12 @@ class PropertyValueTest {
   }
 
   private static void start(String name, String value) throws IOException {
-    with(name, value).run(context -> assertThat(context).hasNotFailed());
+    ApplicationContextRunner runner = with(name, value);
+    // Without a store bean, these properties would require a Redis URL.
+    (name.startsWith("redis.")
+            ? runner.withBean(LockStore.class, InMemoryLockStore::create)
+            : runner)
+        .run(context -> assertThat(context).hasNotFailed());
   }
 
   @ParameterizedTest

@@ -5,10 +5,10 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.ConfigurationCondition;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /** Connects to {@code monolock.redis.url}. Does not need Spring Data Redis. */
@@ -27,7 +27,13 @@ class OwnRedisConfiguration {
   }
 
   /** {@code @ConditionalOnProperty} would quote a URL that has an unresolvable placeholder. */
-  static final class OnUrl implements Condition {
+  static final class OnUrl implements ConfigurationCondition {
+
+    /** In this phase, Spring does not evaluate the condition if there is another store. */
+    @Override
+    public ConfigurationPhase getConfigurationPhase() {
+      return ConfigurationPhase.REGISTER_BEAN;
+    }
 
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {

@@ -8,11 +8,21 @@ import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
 import java.time.Duration;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.test.context.ContextConfiguration;
+import org.springframework.test.context.TestPropertySource;
+import reactor.core.publisher.Mono;
 
 /** With {@code monolock.store=memory}, the application needs no Redis. */
 class MemoryStorePropertyTest {
@@ -74,6 +84,45 @@ class MemoryStorePropertyTest {
     memory
         .withPropertyValues("monolock.key-prefix=lock:")
         .run(context -> assertThat(context).hasSingleBean(ReactiveLocker.class));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "redis.url",
+        "redis.username",
+        "redis.password",
+        "redis.database",
+        "redis.client-name",
+        "redis.connect-timeout",
+        "redis.ssl.enabled",
+        "redis.ssl.bundle",
+        "redis.sentinel.username",
+        "redis.sentinel.password",
+        "replicas.count",
+        "replicas.timeout",
+        "key-prefix",
+        "hash-tag-auxiliary-keys",
+        "park-attempts"
+      })
+  @ExtendWith(OutputCaptureExtension.class)
+  void redisSettingIsNeitherValidatedNorReported(String name, CapturedOutput output) {
+    memory
+        .withPropertyValues("monolock." + name + "=${SET_ONLY_IN_PRODUCTION}")
+        .run(context -> assertThat(context).hasSingleBean(ReactiveLocker.class));
+
+    assertThat(output).doesNotContain("monolock." + name);
+  }
+
+  @Nested
+  @MonolockTest
+  @ContextConfiguration(classes = CustomStore.class)
+  @TestPropertySource(properties = "monolock.redis.url=${SET_ONLY_IN_PRODUCTION}")
+  class InTestSlice {
+    @Test
+    void redisUrlIsNotResolved(@Autowired ReactiveLocker locker) {
+      assertThat(locker.withLock("a", Mono.just("locked")).block()).isEqualTo("locked");
+    }
   }
 
   @Test
