@@ -58,6 +58,7 @@ final class PropertyNames {
           "monolock.web.enabled",
           "monolock.web.not-acquired-status",
           "monolock.web.show-keys",
+          "monolock.web.cancel-on-write-error",
           "monolock.endpoint.force-release-enabled");
 
   /** Each deprecated name with its remaining effect. */

@@ -143,7 +143,6 @@ class ClientDisconnectTest {
     Socket client = app.request(path);
     await().atMost(TIMEOUT).until(() -> isHeld(server));
     if (path.endsWith("/stream")) {
-      // WebFlux can lose the cancellation if the client leaves just before the first element.
       assertThat(client.getInputStream().read()).isPositive();
     }
     client.close();

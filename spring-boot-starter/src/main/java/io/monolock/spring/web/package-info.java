@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
  * Maps lock errors to HTTP problem details in WebFlux and Spring MVC. See {@link
- * io.monolock.spring.web.WebAutoConfiguration}.
+ * io.monolock.spring.web.WebAutoConfiguration}. {@code FailedWritesAutoConfiguration} cancels the
+ * response bodies that older versions of WebFlux abandon.
  */
 @NullMarked
 package io.monolock.spring.web;

@@ -57,19 +57,29 @@ class ConsumersTest {
     buildWithBoot("spring", version);
   }
 
+  /** The Spring Framework of later 4.0 releases cancels the body itself. */
+  @Test
+  void failedWriteReleasesLockOnEarlierBoot4() throws Exception {
+    build(copyForBoot("spring", "4.0.7"), "verify", "-Dtest=FailedWriteTest");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {OLDEST_BOOT, NEWEST_BOOT})
   void lockedChangesNothingButTheLocking(String version) throws Exception {
     buildWithBoot("advice", version);
   }
 
-  private static void buildWithBoot(String name, String version) throws Exception {
+  private static Path copyForBoot(String name, String version) throws IOException {
     Path project = copy(name, version);
     Path pom = project.resolve("pom.xml");
     String parent = "<artifactId>spring-boot-starter-parent</artifactId>\n    <version>";
     Files.writeString(
         pom, Files.readString(pom).replaceFirst("(" + parent + ")[^<]+", "$1" + version));
+    return project;
+  }
 
+  private static void buildWithBoot(String name, String version) throws Exception {
+    Path project = copyForBoot(name, version);
     // Spring Boot 3.5 manages Kotlin 1.9, whose compiler needs JDK 21 or older.
     if (version.startsWith("3.") && Runtime.version().feature() > 21) {
       build(project, "verify", "-Dkotlin.version=2.2.21");
