@@ -58,8 +58,8 @@ final class BootChanges {
     }
     latest =
         access.withLogins(
-            Uris.isSameLogin(factory.login(), original.login()) ? current.login() : factory.login(),
-            Uris.isSameLogin(factory.sentinelLogin(), original.sentinelLogin())
+            factory.login().isSameAs(original.login()) ? current.login() : factory.login(),
+            factory.sentinelLogin().isSameAs(original.sentinelLogin())
                 ? current.sentinelLogin()
                 : factory.sentinelLogin());
     return current.database() == original.database()

@@ -102,7 +102,6 @@ final class BootSettings {
   }
 
   /** Translates the details to Lettuce, with TLS if either they or the caller require it. */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   RedisAccess access(boolean requireTls) {
     Getters details = details();
     // Read first, so that a concurrent refresh cannot pair new credentials with the old address.
@@ -125,7 +124,7 @@ final class BootSettings {
     for (RedisURI uri : uris) {
       uri.setSsl(requireTls || bundle != null || url.startsWith("rediss:"));
       uri.setDatabase(topology.find("Database") instanceof Integer database ? database : 0);
-      uri.setCredentialsProvider(login.getCredentialsProvider());
+      Login.of(login).applyTo(uri);
     }
     return topology.is("Cluster")
         ? RedisAccess.toCluster(uris, options.build(), null, null)

@@ -6,7 +6,6 @@ import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
-import io.lettuce.core.StaticCredentialsProvider;
 import io.lettuce.core.resource.SocketAddressResolver;
 import java.lang.reflect.Method;
 import java.net.SocketAddress;
@@ -30,7 +29,6 @@ import org.springframework.data.redis.connection.lettuce.LettuceConverters;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
-import reactor.core.publisher.Mono;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.HostAndPortMapper;
@@ -217,9 +215,9 @@ final class JedisSettings implements FactorySettings {
     if (client.getCustomizer().isPresent()) {
       // A custom provider may rotate its credentials. It is called synchronously, because Lettuce 7
       // blocks its event loop on an asynchronous provider anyway.
-      uri.setCredentialsProvider(() -> Mono.fromSupplier(() -> credentials(settings)));
+      Login.supplied(() -> credentials(settings)).applyTo(uri);
     } else {
-      uri.setCredentialsProvider(new StaticCredentialsProvider(credentials(settings)));
+      Login.constant(credentials(settings)).applyTo(uri);
     }
     return uri;
   }

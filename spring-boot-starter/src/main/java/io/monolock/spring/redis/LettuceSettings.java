@@ -118,29 +118,21 @@ final class LettuceSettings implements FactorySettings {
     return withServerSettings(uri);
   }
 
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI sentinels(RedisSentinelConfiguration sentinels) {
     RedisURI uri =
         withServerSettings(
             Uris.withStaticCredentials(
                 LettuceConverters.sentinelConfigurationToRedisURI(sentinels)));
     uri.getSentinels().forEach(this::applyTransport);
-    client
-        .getRedisCredentialsProviderFactory()
-        .map(providers -> providers.createSentinelCredentialsProvider(sentinels))
-        .ifPresent(
-            provider -> uri.getSentinels().forEach(node -> node.setCredentialsProvider(provider)));
+    Login.ofSentinels(client, sentinels)
+        .ifPresent(login -> uri.getSentinels().forEach(login::applyTo));
     return uri;
   }
 
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI withServerSettings(RedisURI uri) {
     applyTransport(uri);
     uri.setDatabase(factory.getDatabase());
-    client
-        .getRedisCredentialsProviderFactory()
-        .map(providers -> providers.createCredentialsProvider(servers))
-        .ifPresent(uri::setCredentialsProvider);
+    Login.ofServers(client, servers).ifPresent(login -> login.applyTo(uri));
     return uri;
   }
 

@@ -4,7 +4,6 @@ package io.monolock.spring.redis;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
-import io.lettuce.core.StaticCredentialsProvider;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -58,11 +57,10 @@ record LockRedisProperties(
    * @param username Sentinel ACL username. Requires a password.
    * @param password Sentinel password.
    */
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   record Sentinel(@Nullable String username, @Nullable String password) {
 
     void applyTo(RedisURI uri) {
-      StaticCredentialsProvider credentials =
+      Login credentials =
           credentials(
               "monolock.redis.sentinel", username, password, "Set it, or remove the username.");
       if (credentials == null) {
@@ -74,7 +72,7 @@ record LockRedisProperties(
                 + " redis-sentinel://host:26379#master-name. For a server's password, set"
                 + " monolock.redis.password.");
       }
-      uri.getSentinels().forEach(node -> node.setCredentialsProvider(credentials));
+      uri.getSentinels().forEach(credentials::applyTo);
     }
 
     @Override
@@ -83,11 +81,11 @@ record LockRedisProperties(
     }
   }
 
-  private static @Nullable StaticCredentialsProvider credentials(
+  private static @Nullable Login credentials(
       String prefix, @Nullable String username, @Nullable String password, String fix) {
     if (password != null) {
       String user = username == null || username.isBlank() ? null : username.strip();
-      return new StaticCredentialsProvider(user, password.toCharArray());
+      return Login.constant(user, password.toCharArray());
     }
     if (username != null) {
       throw new IllegalStateException(
@@ -153,13 +151,12 @@ record LockRedisProperties(
     return RedisAccess.toPrimary(List.of(uri), options.build(), null);
   }
 
-  @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private RedisURI uri() {
     RedisURI uri = Uris.withStaticCredentials(RedisUrl.parse(String.valueOf(url)));
-    StaticCredentialsProvider credentials =
+    Login credentials =
         credentials("monolock.redis", username, password, "Set it, or put both in the URL.");
     if (credentials != null) {
-      uri.setCredentialsProvider(credentials);
+      credentials.applyTo(uri);
     }
     sentinel.applyTo(uri);
     if (database != null) {

@@ -2,10 +2,8 @@
 package io.monolock.spring.redis;
 
 import io.lettuce.core.ClientOptions;
-import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SslOptions;
-import io.lettuce.core.StaticCredentialsProvider;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.SocketAddressResolver;
@@ -29,7 +27,6 @@ import org.springframework.util.StringUtils;
  * @param resources shared event loops, which their owner shuts down, or null to create new ones
  * @param resolver redirects addresses if there are no shared resources, or null
  */
-@SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
 record RedisAccess(
     Deployment deployment,
     List<RedisURI> uris,
@@ -83,7 +80,7 @@ record RedisAccess(
     return new RedisAccess(deployment, uris, options, resources, null);
   }
 
-  RedisAccess withLogins(RedisCredentialsProvider login, RedisCredentialsProvider sentinelLogin) {
+  RedisAccess withLogins(Login login, Login sentinelLogin) {
     List<RedisURI> copies = uris.stream().map(uri -> Uris.copy(uri, login, sentinelLogin)).toList();
     return new RedisAccess(deployment, copies, options, resources, resolver);
   }
@@ -95,15 +92,13 @@ record RedisAccess(
   }
 
   /** Returns the credentials that all data servers share. */
-  RedisCredentialsProvider login() {
-    return uris.get(0).getCredentialsProvider();
+  Login login() {
+    return Login.of(uris.get(0));
   }
 
-  RedisCredentialsProvider sentinelLogin() {
+  Login sentinelLogin() {
     List<RedisURI> sentinels = uris.get(0).getSentinels();
-    return sentinels.isEmpty()
-        ? new StaticCredentialsProvider(null, null)
-        : sentinels.get(0).getCredentialsProvider();
+    return sentinels.isEmpty() ? Login.NONE : Login.of(sentinels.get(0));
   }
 
   /**

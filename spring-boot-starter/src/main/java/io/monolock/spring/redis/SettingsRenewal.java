@@ -27,8 +27,8 @@ final class SettingsRenewal {
   private final String keyPrefix;
   private final Consumer<ClientOptions> options;
   private final RenewalSchedule schedule;
-  private final RenewableCredentials login;
-  private final RenewableCredentials sentinelLogin;
+  private final Login.Renewable login;
+  private final Login.Renewable sentinelLogin;
 
   SettingsRenewal(
       SettingsSource source,
@@ -42,8 +42,8 @@ final class SettingsRenewal {
     this.options = options;
     this.schedule = new RenewalSchedule(context, source::hasChanged, this::renew);
     Mono<Void> renewal = Mono.fromFuture(schedule::request, true).then();
-    this.login = new RenewableCredentials(initial.login(), renewal);
-    this.sentinelLogin = new RenewableCredentials(initial.sentinelLogin(), renewal);
+    this.login = new Login.Renewable(initial.login(), renewal);
+    this.sentinelLogin = new Login.Renewable(initial.sentinelLogin(), renewal);
   }
 
   /** Returns the initial addresses, with credentials that are renewed before each connection. */

@@ -8,6 +8,7 @@ import static io.monolock.spring.redis.SecuredRedis.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.CredentialsProvider;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.monolock.Lock;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -74,7 +76,8 @@ class ConnectionMatrixTest {
     PROXIED_FACTORY,
     WRAPPED_FACTORY,
     WRAPPED_FACTORY_WITH_CONNECTION_DETAILS,
-    CREDENTIALS_PROVIDER
+    CREDENTIALS_PROVIDER,
+    ASYNC_CREDENTIALS_PROVIDER
   }
 
   record Case(Topology topology, Client client, Source source) {
@@ -84,6 +87,7 @@ class ConnectionMatrixTest {
       // Jedis has no replica lists, and one credentials provider for both servers and Sentinels.
       return client == Client.LETTUCE
           || !(topology == Topology.REPLICA_LIST
+              || source == Source.ASYNC_CREDENTIALS_PROVIDER
               || (topology == Topology.SENTINEL && source == Source.CREDENTIALS_PROVIDER));
     }
 
@@ -211,6 +215,10 @@ class ConnectionMatrixTest {
       case WRAPPED_FACTORY_WITH_CONNECTION_DETAILS ->
           base.withBean(DataRedisConnectionDetails.class, redis::connectionDetails)
               .withBean(FactoryWrapper.class);
+      case ASYNC_CREDENTIALS_PROVIDER ->
+          withWrongProperties.withBean(
+              LettuceClientConfigurationBuilderCustomizer.class,
+              () -> builder -> builder.redisCredentialsProviderFactory(new AsyncVault()));
       case CREDENTIALS_PROVIDER ->
           withWrongProperties
               .withBean(
@@ -274,6 +282,28 @@ class ConnectionMatrixTest {
       ProxyFactory proxy = new ProxyFactory(bean);
       proxy.setOpaque(true);
       return proxy.getProxy();
+    }
+  }
+
+  /**
+   * Uses the current API. It answers at once, or the application's client would block an event
+   * loop.
+   */
+  @SuppressWarnings("deprecation") // Spring Data Redis accepts only the adapted type
+  private static final class AsyncVault implements RedisCredentialsProviderFactory {
+    @Override
+    public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration servers) {
+      return RedisCredentialsProvider.adapt(provider(USER, PASSWORD));
+    }
+
+    @Override
+    public RedisCredentialsProvider createSentinelCredentialsProvider(
+        RedisSentinelConfiguration sentinels) {
+      return RedisCredentialsProvider.adapt(provider(SENTINEL_USER, SENTINEL_PASSWORD));
+    }
+
+    private static CredentialsProvider provider(String user, String password) {
+      return () -> CompletableFuture.completedFuture(RedisCredentials.just(user, password));
     }
   }
 
