@@ -23,9 +23,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -148,5 +152,30 @@ class DrainAtShutdownTest {
     application.close();
 
     assertThat(redis.commandAsLong("EXISTS", "handle", "stream", "leader")).isZero();
+  }
+
+  @EnableScheduling
+  static class Report {
+    final CompletableFuture<Object> started = new CompletableFuture<>();
+
+    CompletableFuture<Object> started() {
+      return started;
+    }
+
+    @Scheduled(fixedRate = 3_600_000)
+    @Locked(key = "hourly-report", onBusy = Locked.OnBusy.SKIP, holdAtLeast = "30m")
+    public Mono<Void> write() {
+      return Mono.<Void>never().doOnSubscribe(started::complete);
+    }
+  }
+
+  @Test
+  @ExtendWith(OutputCaptureExtension.class)
+  void scheduledJobThatIsCutOffIsReported(RedisServer redis, CapturedOutput output) {
+    try (ConfigurableApplicationContext context = start(redis, Report.class)) {
+      assertThat(context.getBean(Report.class).started()).succeedsWithin(Duration.ofSeconds(30));
+    }
+
+    assertThat(output).containsOnlyOnce("Shutdown cancelled the work under lock [hourly-report]");
   }
 }

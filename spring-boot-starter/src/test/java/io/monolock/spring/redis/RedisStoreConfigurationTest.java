@@ -13,12 +13,15 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
 import io.monolock.test.Stranger;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -30,6 +33,7 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails.Standalone;
 import org.springframework.boot.data.redis.autoconfigure.LettuceClientConfigurationBuilderCustomizer;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
@@ -508,5 +512,22 @@ class RedisStoreConfigurationTest {
               assertLocksIn(server, context);
               assertThat(server.commandAsLong("EXISTS", "{order:42}:fence")).isOne();
             });
+  }
+
+  @Test
+  void lockClientDoesNotAskForMaintenanceNotices(RedisServer server) {
+    List<String> words = new CopyOnWriteArrayList<>();
+    CommandProxy.Rule recorder =
+        command -> {
+          words.addAll(command);
+          return Optional.empty();
+        };
+    try (CommandProxy proxy = CommandProxy.before(server, () -> recorder)) {
+      withSpringData
+          .withPropertyValues("spring.data.redis.url=" + proxy.uri())
+          .run(context -> assertLocksIn(server, context));
+    }
+
+    assertThat(words).contains("HELLO").doesNotContain("MAINT_NOTIFICATIONS");
   }
 }
