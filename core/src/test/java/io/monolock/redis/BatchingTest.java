@@ -20,6 +20,8 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Turn;
 import io.monolock.test.CommandProxy;
+import io.monolock.test.FaultProxy;
+import io.monolock.test.HeldReplies;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -250,5 +252,28 @@ class BatchingTest extends RedisStoreTestBase {
             store, i -> READER.of(store).acquire(A, i == 0 ? BOB : ALICE, "", LONG, false));
 
     assertThat(grants).filteredOn(grant -> ((Granted) grant).fresh()).hasSize(2);
+  }
+
+  @Test
+  void batchesContinueAfterLostConnection() {
+    try (FaultProxy proxy = FaultProxy.before(server)) {
+      RedisLockStore behindProxy = RedisLockStore.create(client, RedisURI.create(proxy.uri()));
+      callConcurrently(behindProxy, i -> behindProxy.acquire(key(i), token(i), "", LONG, false));
+      assertThat(extendAll(behindProxy, LockType::token)).containsOnly(true);
+      HeldReplies replies = proxy.holdReplies();
+      var lost =
+          CompletableFuture.supplyAsync(
+              () -> extendAll(behindProxy, LockType::token), task -> new Thread(task).start());
+      await().until(replies::isHolding);
+      proxy.cut();
+      replies.release();
+      assertThat(lost.join()).contains(Reason.UNKNOWN_OUTCOME);
+      long before = calls(server, "evalsha");
+
+      assertThat(extendAll(behindProxy, LockType::token)).containsOnly(true);
+
+      assertThat(calls(server, "evalsha") - before).isLessThan(5);
+      result(behindProxy.close());
+    }
   }
 }

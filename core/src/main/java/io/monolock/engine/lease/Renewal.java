@@ -35,7 +35,7 @@ final class Renewal implements KeyedSet.Element {
   private long refreshedAt;
   private int consecutiveFailures;
   private boolean limitedByMaxHold;
-  private @Nullable LockStoreException lastError;
+  private @Nullable StoreFailure lastError;
   private @Nullable RefreshGroup group;
   private boolean inFlight;
 
@@ -103,7 +103,7 @@ final class Renewal implements KeyedSet.Element {
 
   /** Returns the most informative error since the last successful refresh. */
   @Nullable LockStoreException lastError() {
-    return lastError;
+    return lastError == null ? null : Failures.forCaller("refresh", keys(), lastError);
   }
 
   /** Explains why the hold has reached its deadline. */
@@ -219,7 +219,7 @@ final class Renewal implements KeyedSet.Element {
 
   void onFailure(StoreFailure failure) {
     finish(failure.isInDoubt());
-    retry(Failures.forCaller("refresh", keys(), failure));
+    retry(failure);
   }
 
   private void finish(boolean inDoubt) {
@@ -229,7 +229,7 @@ final class Renewal implements KeyedSet.Element {
     }
   }
 
-  private void retry(@Nullable LockStoreException error) {
+  private void retry(@Nullable StoreFailure error) {
     if (hold.hasEnded()) {
       return;
     }

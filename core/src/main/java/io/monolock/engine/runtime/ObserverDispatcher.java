@@ -8,6 +8,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Queue;
@@ -83,8 +84,9 @@ public final class ObserverDispatcher {
     addOptional(id, o -> o.refreshed(id, keys.asSet()));
   }
 
-  public void refreshFailed(long id, LockKeys keys, Throwable reason) {
-    addOptional(id, o -> o.refreshFailed(id, keys.asSet(), reason));
+  public void refreshFailed(long id, LockKeys keys, StoreFailure failure) {
+    addOptional(
+        id, o -> o.refreshFailed(id, keys.asSet(), Failures.forCaller("refresh", keys, failure)));
   }
 
   public void lost(long id, LockKeys keys, LockLostException.Reason reason) {

@@ -62,6 +62,7 @@ public final class ExtensionBatches {
   private final String[] suffixes;
   private final Batcher<Extension, Boolean> batcher = new Batcher<>(this::sendOne, this::sendAll);
   private volatile long pausedUntil;
+  private volatile boolean wasAccepted;
 
   /**
    * @param suffixes the auxiliary keys that the scripts need
@@ -122,7 +123,7 @@ public final class ExtensionBatches {
     List<Extension> batch = indexes.stream().map(all::get).toList();
     Extension first = batch.get(0);
     Mono<List<Mono<Boolean>>> outcomes =
-        batch.size() >= MIN_COMPLETE_BATCH && canBatch(first.keys())
+        batch.size() >= MIN_COMPLETE_BATCH && !isPaused()
             ? Mono.defer(() -> sendAll(batch))
                 .contextWrite(first.context())
                 .onErrorResume(e -> Mono.just(Collections.nCopies(batch.size(), Mono.error(e))))
@@ -151,8 +152,12 @@ public final class ExtensionBatches {
         && (!names.hasSlots() || HashSlots.hasTag(names.first(extension.keys())));
   }
 
+  private boolean isPaused() {
+    return now() - pausedUntil < 0;
+  }
+
   private boolean canBatch(LockKeys keys) {
-    return now() - pausedUntil >= 0 && sender.beforeNextWrite(keys) != null;
+    return !isPaused() && sender.beforeNextWrite(keys) != null;
   }
 
   private void linger(Runnable flush) {
@@ -190,7 +195,8 @@ public final class ExtensionBatches {
     return sender
         .integers(
             batch.size(), scripts.batch, names.toArray(String[]::new), args.toArray(String[]::new))
-        .doOnError(e -> pause())
+        .doOnNext(replies -> wasAccepted = wasAccepted || isRepresentative(names))
+        .doOnError(this::pauseIfAtFault)
         .onErrorReturn(ExtensionBatches::isRejection, Collections.nCopies(batch.size(), 0L))
         .map(
             replies ->
@@ -220,6 +226,22 @@ public final class ExtensionBatches {
                 pause();
               }
             });
+  }
+
+  /** Outside a cluster, a proxy may accept only keys of one hash slot. */
+  private boolean isRepresentative(List<String> names) {
+    return sender.keyNames().hasSlots() || names.stream().map(HashSlots::of).distinct().count() > 1;
+  }
+
+  /**
+   * A proxy may also refuse a batch by closing the connection. Once one has been accepted, a lost
+   * connection is an outage, after which many refreshes are due and need their batches most.
+   */
+  private void pauseIfAtFault(Throwable error) {
+    boolean wasSent = !(error instanceof StoreFailure failure) || failure.isInDoubt();
+    if (isRejection(error) || (wasSent && !wasAccepted)) {
+      pause();
+    }
   }
 
   private void pause() {
