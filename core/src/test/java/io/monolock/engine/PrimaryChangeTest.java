@@ -191,10 +191,40 @@ class PrimaryChangeTest {
     env.store.always(EXTEND, ScriptedStore.repliesAfter(Duration.ofMillis(10), env.time));
 
     failOver();
-    assertThat(env.store.count(EXTEND)).isEqualTo(1_024);
+    assertThat(env.store.count(EXTEND)).isEqualTo(32);
 
-    env.advanceTime(Duration.ofMillis(30));
+    env.advanceTime(Duration.ofMillis(80));
     assertThat(env.store.count(EXTEND)).isEqualTo(3_000);
     assertThat(locks).filteredOn(lock -> !lock.isValid()).containsExactly(locks.get(2_999));
+  }
+
+  @Test
+  void failingStoreGetsFewChecksHoweverManyLocksAreHeld() {
+    IntStream.range(0, 3_000).forEach(i -> env.get(env.locker.acquire("k" + i, OPTIONS)));
+    env.store.always(
+        EXTEND,
+        new ScriptedStore.CallOutcome() {
+          @Override
+          public <T> Mono<T> of(Mono<T> call) {
+            return ScriptedStore.replyLost()
+                .of(call)
+                .delaySubscription(Duration.ofMillis(1), env.time);
+          }
+        });
+
+    failOverRepeatedly(50, Duration.ofMillis(200));
+
+    assertThat(env.store.count(EXTEND)).isBetween(32L, 500L);
+  }
+
+  @Test
+  void lockThatWasRefreshedSinceChangeNeedsNoCheck() {
+    env.run(env.locker.withLock("a", LockOptions.of(Duration.ofMillis(450)), Mono.never()));
+    env.store.next(EXTEND, ScriptedStore.fails(StoreProblem.Reason.UNAVAILABLE, true));
+
+    failOver();
+    env.advanceTime(Duration.ofMillis(260));
+
+    assertThat(env.store.count(EXTEND)).as("the failed check and one refresh").isEqualTo(2);
   }
 }

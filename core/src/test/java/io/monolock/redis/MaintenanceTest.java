@@ -137,6 +137,17 @@ class MaintenanceTest {
   }
 
   @Test
+  void lostLockIsNoticedWhenAnnouncedTimeEnds(RedisServer server) {
+    announce(1);
+    Lock lock = get(lockers.over(store()).acquire("held", LockOptions.of(Duration.ofHours(1))));
+    notice = "";
+
+    server.command("DEL", "held");
+
+    await().atMost(LIMIT).until(() -> !lock.isValid());
+  }
+
+  @Test
   @Tag("thorough")
   void clusterConnectionsDoNotAskForNotices() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());

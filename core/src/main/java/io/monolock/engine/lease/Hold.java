@@ -45,6 +45,9 @@ public final class Hold implements KeyedSet.Element {
   /** When the latest successful acquisition or extension was requested. */
   private long confirmedAt;
 
+  /** When the extension that set the deadline was requested. */
+  private long deadlineRequestedAt = Nanos.PAST;
+
   /** Null until the hold is delivered to its caller. */
   private @Nullable HoldListener listener;
 
@@ -262,6 +265,7 @@ public final class Hold implements KeyedSet.Element {
     long newDeadline = deadline(requestedAt, ttl);
     if (newDeadline > deadline) {
       deadline = newDeadline;
+      deadlineRequestedAt = requestedAt;
       engine.timers().postpone(deadlineTimer, newDeadline);
     }
     confirmedAt = Math.max(confirmedAt, requestedAt);
@@ -276,6 +280,10 @@ public final class Hold implements KeyedSet.Element {
     if (requestedAt >= confirmedAt) {
       lose(Reason.TAKEN);
     }
+  }
+
+  boolean hasDeadlineConfirmedAfter(long time) {
+    return deadlineRequestedAt > time;
   }
 
   long maxHoldEnd() {

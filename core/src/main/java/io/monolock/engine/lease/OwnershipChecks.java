@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.engine.runtime.EngineContext;
-import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.StoreFailure;
@@ -23,10 +22,12 @@ import org.jspecify.annotations.Nullable;
  * <p>A check is an extension to the hold's current deadline. That also repairs a key whose last
  * extension was not replicated, and does not make the lock last longer.
  *
- * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. The checks in
- * flight are therefore limited, and both retries and repeated checks of all locks back off.
+ * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Checks
+ * therefore start with a small burst, and only a response sends further ones. If they all fail, the
+ * next burst follows after a pause. Sweeps, which make all holds due, are spaced out too.
  */
 final class OwnershipChecks {
+  private static final int BURST = 32;
   private static final int MAX_IN_FLIGHT = 1_024;
   private static final long MIN_PAUSE = MILLISECONDS.toNanos(250);
   private static final long MAX_PAUSE = SECONDS.toNanos(2);
@@ -35,13 +36,12 @@ final class OwnershipChecks {
   private final LeaseRegistry leases;
   private final Set<Hold> due = new LinkedHashSet<>();
   private final Map<Hold, Check> inFlight = new HashMap<>();
-  private final Set<Hold> failed = new LinkedHashSet<>();
-  private TimerWheel.@Nullable Timeout retryTimer;
+
+  private TimerWheel.@Nullable Timeout burstTimer;
   private long changedAt = Nanos.PAST;
 
-  // A sweep checks all holds.
   private boolean isSweepScheduled;
-  private long sweepPause;
+  private long sweepPause = MIN_PAUSE;
   private long nextSweepAt = Nanos.PAST;
 
   OwnershipChecks(EngineContext engine, LeaseRegistry leases) {
@@ -51,9 +51,13 @@ final class OwnershipChecks {
 
   void onPrimaryChanged() {
     changedAt = engine.now();
+    scheduleSweep();
+  }
+
+  private void scheduleSweep() {
     if (!isSweepScheduled) {
       isSweepScheduled = true;
-      engine.timers().at(Math.max(changedAt, nextSweepAt), this::sweep);
+      engine.timers().at(Math.max(engine.now(), nextSweepAt), this::sweep);
     }
   }
 
@@ -61,9 +65,15 @@ final class OwnershipChecks {
     long now = engine.now();
     boolean wasQuiet = nextSweepAt < now - MAX_PAUSE;
     isSweepScheduled = false;
+    engine.timers().cancel(burstTimer);
     sweepPause = wasQuiet ? MIN_PAUSE : Math.min(2 * sweepPause, MAX_PAUSE);
     nextSweepAt = now + sweepPause;
-    engine.lock().afterUnlock(() -> leases.forEachHold(this::check));
+    if (due.size() > MAX_IN_FLIGHT) {
+      scheduleSweep(); // Visiting all holds again would only delay the last sweep.
+      sendDue(BURST);
+    } else {
+      engine.lock().afterUnlock(() -> leases.forEachHold(this::check));
+    }
   }
 
   /** Checks a hold whose latest confirmation may have come from a former primary. */
@@ -78,17 +88,17 @@ final class OwnershipChecks {
     if (earlier != null) {
       earlier.isOutdated = true;
     } else {
-      failed.remove(hold);
       due.add(hold);
-      sendDue();
+      sendDue(BURST - inFlight.size());
     }
   }
 
-  private void sendDue() {
-    while (inFlight.size() < MAX_IN_FLIGHT && !due.isEmpty()) {
+  private void sendDue(int count) {
+    int limit = Math.min(inFlight.size() + count, MAX_IN_FLIGHT);
+    while (inFlight.size() < limit && !due.isEmpty()) {
       Hold hold = due.iterator().next();
       due.remove(hold);
-      if (hold.isValid()) {
+      if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
         Check check = new Check(hold);
         inFlight.put(hold, check);
         check.startTimeout();
@@ -97,21 +107,13 @@ final class OwnershipChecks {
     }
   }
 
-  /** Waits as long as the store has been failing, which doubles the pause with each retry. */
-  private void retryLater(Hold hold) {
-    if (failed.isEmpty()) {
+  /** Waits as long as the store has been failing, which doubles the pause with each burst. */
+  private void scheduleBurst() {
+    if (burstTimer == null || !burstTimer.isDueBy(Nanos.NEVER)) {
       long now = engine.now();
-      long pause = Math.max(MIN_PAUSE, Math.min(now - changedAt, MAX_PAUSE));
-      engine.timers().cancel(retryTimer);
-      retryTimer = engine.timers().at(now + pause, this::retryFailed);
+      long pause = Math.max(sweepPause, Math.min(now - changedAt, MAX_PAUSE));
+      burstTimer = engine.timers().at(now + pause, () -> sendDue(BURST));
     }
-    failed.add(hold);
-  }
-
-  private void retryFailed() {
-    due.addAll(failed);
-    failed.clear();
-    sendDue();
   }
 
   /** Inverts {@code Grant.trustedFor}, rounding down so as not to exceed the original TTL. */
@@ -135,23 +137,19 @@ final class OwnershipChecks {
       if (!owned) {
         hold.onOwnershipDenied(requestedAt());
       }
-      end(false);
+      if (inFlight.remove(hold, this)) {
+        if (isOutdated) {
+          due.add(hold);
+        }
+        sendDue(2);
+      }
     }
 
     @Override
     protected void onFailure(StoreFailure failure) {
-      end(failure.isTransient() || Failures.isUnknownReply(failure));
-    }
-
-    private void end(boolean needsRetry) {
-      if (inFlight.remove(hold, this)) {
-        if (isOutdated) {
-          due.add(hold);
-        } else if (needsRetry) {
-          retryLater(hold);
-        }
-        sendDue();
-      }
+      inFlight.remove(hold);
+      due.add(hold);
+      scheduleBurst();
     }
   }
 }

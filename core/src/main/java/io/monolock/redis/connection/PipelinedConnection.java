@@ -90,7 +90,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     this.replicaAcks = new ReplicaAcks(this);
     this.coalesces = !lettuce.getResources().tracing().isEnabled();
     lettuce.addListener(this);
-    CompletionStage<Void> unused = link.moving.thenRun(this::onMoving);
+    CompletionStage<Void> unused = link.moving.thenRun(this::retireAsLost);
   }
 
   public Link link() {
@@ -230,8 +230,11 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /** Lettuce closes the connection as soon as all commands that it has written are answered. */
-  private void onMoving() {
+  /**
+   * Retires a connection whose endpoint is moving or has moved. It also flushes, because after a
+   * notice Lettuce closes the connection once the commands that it has written are answered.
+   */
+  public void retireAsLost() {
     if (!ended.isDone()) {
       observers.forEach(ConnectionEvents::onLost);
       retire();

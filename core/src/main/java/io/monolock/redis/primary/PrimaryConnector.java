@@ -119,7 +119,8 @@ final class PrimaryConnector {
 
   private PipelinedConnection retireAfterMaintenance(PipelinedConnection connection) {
     Future<?> unused =
-        SharedTimer.schedule(Duration.ofNanos(movingUntil - System.nanoTime()), connection::retire);
+        SharedTimer.schedule(
+            Duration.ofNanos(movingUntil - System.nanoTime()), connection::retireAsLost);
     return connection;
   }
 
