@@ -1190,7 +1190,7 @@ public interface ReactiveLocker {
    * and their subscribers receive the same error, except that bodies with {@link
    * LockOptions#finishOnCancel(boolean)} get until the {@link Builder#closeTimeout} to finish. All
    * locks are then released, except those of blocking code or coroutines that are still running at
-   * the close timeout: these are left to expire. A warning names each cancelled body whose keys
+   * the close timeout: these are left to expire. A warning is logged if a cancelled body's keys
    * stay locked because of {@link LockOptions#holdAtLeast(Duration)}.
    *
    * @return a {@code Mono} that completes after shutdown, within the close timeout plus one second

@@ -76,7 +76,6 @@ final class Shutdown {
 
   /** Starts to wait for running work. */
   Mono<Void> drain() {
-    engine.markShuttingDown();
     return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
   }
 

@@ -4,6 +4,7 @@ package io.monolock.engine;
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.TRANSFER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 
 /** Error replies that the store cannot classify, which may or may not pass. */
 class UnknownReplyTest {
@@ -147,5 +149,29 @@ class UnknownReplyTest {
     env.advanceTime(Duration.ofSeconds(1));
 
     assertThat(lock.isValid()).isFalse();
+  }
+
+  @Test
+  void replyToAttemptThatTransferHasSupersededFailsNoWaiter() {
+    LockOptions permit = OPTIONS.permits(2);
+    Lock holder = env.get(env.locker.acquire("a", permit));
+    env.get(env.otherLocker().acquire("a", permit));
+    Sinks.Empty<Void> late = Sinks.empty();
+    env.store.next(
+        ACQUIRE,
+        new CallOutcome() {
+          @Override
+          public <T> Mono<T> of(Mono<T> call) {
+            return late.asMono().then(UNKNOWN.of(call));
+          }
+        });
+    env.store.next(TRANSFER, ScriptedStore.repliesAfter(Duration.ofMillis(50), env.time));
+    SignalProbe<Lock> waiter = env.run(env.locker.acquire("a", permit.metadata("next")));
+
+    env.run(holder.release());
+    late.tryEmitEmpty();
+    env.advanceTime(Duration.ofSeconds(1));
+
+    assertThat(waiter.values).hasSize(1);
   }
 }

@@ -187,6 +187,9 @@ final class Broadcast<A> {
     StoreFailure first = causes.get(0);
     StoreFailure whole =
         new StoreFailure(reason, isTransient, why + ": " + first.getMessage(), first);
+    if (!isTransient && first.isInDoubt()) {
+      whole = whole.halfDone();
+    }
     causes.stream().skip(1).forEach(whole::addSuppressed);
     return whole;
   }

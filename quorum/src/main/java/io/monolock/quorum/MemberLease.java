@@ -167,14 +167,18 @@ final class MemberLease {
 
   private void released(Debt debt, MemberCall<Boolean> call) {
     StoreFailure failure = call.failure();
+    boolean isUnknownReply =
+        failure != null && failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
     synchronized (this) {
       debt.isDue = !call.isSent();
-      debt.wasInDoubt |= call.isInDoubt();
+      debt.wasInDoubt |= call.isInDoubt() && !isUnknownReply;
       if (debt.wasInDoubt) {
         lateReleaseUntil = Math.max(lateReleaseUntil, debt.onItsWayUntil(member.settings.now()));
       }
       boolean mayPass =
-          failure != null && (failure.isTransient() || failure.reason() == Reason.SERVER_STATE);
+          isUnknownReply
+              ? ++debt.unknownReplies <= ReleaseRetries.UNKNOWN_REPLY_REPEATS
+              : failure != null && failure.isTransient();
       if (call.isSent() && !mayPass) {
         owed.remove(debt.keys, debt);
       }

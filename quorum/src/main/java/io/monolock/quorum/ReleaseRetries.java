@@ -17,6 +17,9 @@ final class ReleaseRetries {
 
   static final int MOST = 10_000;
 
+  /** As the locker does, for an error reply that the member cannot classify. */
+  static final int UNKNOWN_REPLY_REPEATS = 3;
+
   private static final long FIRST_PAUSE = 50;
   private static final long LONGEST_PAUSE = 1_000;
 
@@ -30,6 +33,7 @@ final class ReleaseRetries {
     private final long keepUntil; // when to free them
     boolean isDue = true; // as the next call
     boolean wasInDoubt; // as an answer was lost
+    int unknownReplies;
     @Nullable MemberCall<Boolean> call; // the last one
 
     Debt(LockKeys keys, Duration keepFor, long now) {

@@ -951,4 +951,21 @@ class QuorumMajorityTest {
 
     assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
+
+  @Test
+  void waiterRepeatsUnknownReplyOfMajorityForLimitedTime() {
+    ReactiveLocker locker =
+        ReactiveLocker.builder(store).timer(quorum.time).publishOn(quorum.time).build();
+    LockOptions patient = LockOptions.of(TTL).waitAtMost(Duration.ofHours(1));
+    quorum.members.forEach(member -> member.is(unknownReply()));
+
+    var failed = quorum.run(locker.acquire("a", patient));
+    quorum.advanceTime(SECOND.multipliedBy(5));
+    var served = quorum.run(locker.acquire("b", patient));
+    quorum.members.forEach(TestMember::recover);
+    quorum.advanceTime(SECOND.multipliedBy(2));
+
+    assertThat(failed.error).hasMessageContaining("ERR odd");
+    assertThat(served.value().isValid()).isTrue();
+  }
 }

@@ -386,8 +386,7 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
       repeat(place, attempt, false);
     } else if (Failures.isUnknownReply(failure)
         && attempt.waiter().call().waitsForStore()
-        && place.awaits(attempt)
-        && place.tryRepeatAfterUnknownReply(engine.now())) {
+        && (!place.awaits(attempt) || place.tryRepeatAfterUnknownReply(engine.now()))) {
       state.onFailure(failure);
       advance();
     } else {

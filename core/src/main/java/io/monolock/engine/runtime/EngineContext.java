@@ -103,7 +103,7 @@ public final class EngineContext {
 
   // The remaining methods require the engine lock.
 
-  /** Returns whether a shutdown has been announced, or the locker is draining or closed. */
+  /** Returns whether a shutdown has been announced, or the locker is closed. */
   public boolean isShuttingDown() {
     return shuttingDown || isClosed();
   }

@@ -227,14 +227,10 @@ public final class ErrorMapping {
 
   /** Returns the failure for a call that the server did not run, and that is too old to resend. */
   public static StoreFailure notResent(Throwable reply) {
-    Throwable redacted = RedactedError.of(reply);
-    return new StoreFailure(
-        Reason.SERVER_STATE,
+    return unavailable(
         true,
-        "Redis did not run the call, and it was not sent again because it had timed out ("
-            + redacted.getMessage()
-            + ")",
-        redacted);
+        "Redis did not run the call, and it was not sent again because it had timed out",
+        RedactedError.of(reply));
   }
 
   /** Returns the failure for a read-only call that timed out. */
