@@ -28,7 +28,9 @@ import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -151,7 +153,7 @@ class MaintenanceTest {
   @Tag("thorough")
   void clusterConnectionsDoNotAskForNotices() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
-    StringBuffer sent = new StringBuffer();
+    List<String> sent = new CopyOnWriteArrayList<>();
     ClientResources resources =
         ClientResources.builder()
             .nettyCustomizer(
@@ -168,20 +170,22 @@ class MaintenanceTest {
 
     lockAndInspect(lockers.over(RedisLockStore.create(client)));
 
-    assertThat(sent.toString()).contains("HELLO", "EVALSHA").doesNotContain("MAINT_NOTIFICATIONS");
+    assertThat(String.join("", sent))
+        .contains("HELLO", "EVALSHA")
+        .doesNotContain("MAINT_NOTIFICATIONS");
   }
 
   private static final class Recorder extends ChannelOutboundHandlerAdapter {
-    private final StringBuffer sent;
+    private final List<String> sent;
 
-    Recorder(StringBuffer sent) {
+    Recorder(List<String> sent) {
       this.sent = sent;
     }
 
     @Override
     public void write(ChannelHandlerContext context, Object message, ChannelPromise promise)
         throws Exception {
-      sent.append(((ByteBuf) message).toString(StandardCharsets.UTF_8));
+      sent.add(((ByteBuf) message).toString(StandardCharsets.UTF_8));
       super.write(context, message, promise);
     }
   }

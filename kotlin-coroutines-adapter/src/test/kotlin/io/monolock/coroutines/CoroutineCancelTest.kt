@@ -10,7 +10,6 @@ import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.test.runCurrent
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeout
 import kotlinx.coroutines.withTimeoutOrNull
@@ -313,7 +312,7 @@ class CoroutineCancelTest {
               }
             launch { env.locker.withLock("finishes-$finishes", job) { delay(1.seconds) } }
           }
-        runCurrent()
+        testScheduler.runCurrent()
 
         env.locker.reactive.announceShutdown()
         jobs.forEach { it.cancelAndJoin() }
