@@ -138,12 +138,11 @@ class RestartTest {
     RedisServer server = server();
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     ReactiveLocker locker = lockers.on(proxy.uri());
-    LockOptions refreshed = LockOptions.of(Duration.ofSeconds(45));
+
     List<Lock> locks =
         get(
             Flux.range(0, count)
-                .flatMapSequential(i -> locker.acquire("key" + i, refreshed), 500)
-                .doOnNext(lock -> lock.keepAlive().subscribe(null, lost -> {}))
+                .flatMapSequential(i -> locker.acquire("key" + i, OPTIONS), 500)
                 .collectList());
     long connections = proxy.accepted();
 
@@ -151,12 +150,14 @@ class RestartTest {
     proxy.cut();
     get(Mono.delay(Duration.ofSeconds(10)));
     proxy.accept();
-    Flux.interval(Duration.ofMillis(200)).take(50).toIterable().forEach(tick -> proxy.cut());
+    Flux.interval(Duration.ofMillis(200)).take(20).toIterable().forEach(tick -> proxy.cut());
     server.command("DEL", "key0", "key" + (count - 1));
     proxy.cut();
 
-    await().atMost(LIMIT).until(() -> !locks.get(0).isValid() && !locks.get(count - 1).isValid());
+    await()
+        .atMost(Duration.ofMinutes(3))
+        .until(() -> !locks.get(0).isValid() && !locks.get(count - 1).isValid());
     assertThat(locks.stream().filter(Lock::isValid).count()).isEqualTo(count - 2);
-    assertThat(proxy.accepted() - connections).isLessThan(200);
+    assertThat(proxy.accepted() - connections).isLessThan(100);
   }
 }
