@@ -9,6 +9,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
+import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
@@ -100,7 +101,7 @@ class PartPatienceTest extends InVirtualTime {
     store.next(ACQUIRE, ScriptedStore.succeeds()).always(ACQUIRE, ScriptedStore.neverReplies());
     var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
 
-    advanceTime(ofMillis(1_500));
+    advanceTime(locker.commandTimeout());
     assertThat(isFree("a")).isTrue();
     advanceTime(locker.commandTimeout().multipliedBy(2));
 
@@ -116,6 +117,72 @@ class PartPatienceTest extends InVirtualTime {
     advanceTime(ofSeconds(3));
 
     assertThat(attempt.value().isValid()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1_600, 1_800, 1_999})
+  void singleAttemptWaitsOneCommandTimeoutForNextPart(int replyMillis) {
+    store.next(
+        ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(ofMillis(replyMillis), time));
+
+    var attempt = run(locker.tryAcquire(BOTH, OPTIONS));
+    advanceTime(ofMillis(replyMillis));
+
+    assertThat(attempt.value().isValid()).isTrue();
+    assertThat(store.count(RELEASE)).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2000, 1800", "2000, 2100", "2000, 3900", "500, 700", "500, 1800"})
+  void freeKeysOnSlowStoreAreNotReportedAsBusy(int timeoutMillis, int replyMillis) {
+    for (int waitMillis = 0; waitMillis <= 15_000; waitMillis += 500) {
+      ScriptedStore slow =
+          new ScriptedStore(new FirstLetterPartitionedStore(memory))
+              .next(ACQUIRE, ScriptedStore.succeeds())
+              .always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(replyMillis), time))
+              .always(RELEASE, ScriptedStore.repliesAfter(ofMillis(replyMillis), time));
+      List<String> keys = List.of("a" + waitMillis, "b" + waitMillis);
+
+      var call =
+          run(
+              builder(slow)
+                  .commandTimeout(ofMillis(timeoutMillis))
+                  .build()
+                  .withLock(keys, OPTIONS.waitAtMost(ofMillis(waitMillis)), Mono.just("locked"))
+                  .onErrorReturn(LockStoreException.class, "store error")
+                  .onErrorReturn(LockNotAcquiredException.class, "busy"));
+      advanceTime(ofMinutes(1));
+
+      assertThat(call.value()).as("after %d ms", waitMillis).isIn("locked", "store error");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, ACQUIRE", "0, RELEASE", "8000, ACQUIRE", "8000, RELEASE"})
+  void callRefusedByItsOwnGrantFailsWithStoreTimeout(
+      int waitMillis, ScriptedStore.StoreOperation stuck) {
+    Duration reply = stuck == ACQUIRE ? ofMinutes(1) : ofMillis(2_100);
+    store.next(ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(reply, time));
+    store.next(RELEASE, ScriptedStore.succeeds()).always(RELEASE, ScriptedStore.neverReplies());
+
+    var call = run(locker.acquire(BOTH, OPTIONS.waitAtMost(ofMillis(waitMillis))));
+    advanceTime(ofSeconds(10));
+
+    assertThat(call.error(LockStoreException.class))
+        .hasMessageContaining("did not respond in time");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 8_000})
+  void busyPartIsReportedAsBusyAfterLateReply(int waitMillis) {
+    block("b");
+    store.next(
+        ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(ofMillis(2_100), time));
+
+    var call = run(locker.acquire(BOTH, OPTIONS.waitAtMost(ofMillis(waitMillis))));
+    advanceTime(ofSeconds(10));
+
+    call.error(LockNotAcquiredException.class);
   }
 
   @Test

@@ -47,8 +47,12 @@ public final class PartSequence {
 
     long waitDeadline();
 
-    /** Creates a request that reports to the sequence and has the rank of this caller. */
-    Request newRequest(Acquisition part);
+    /**
+     * Creates a request that reports to the sequence and has the rank of this caller.
+     *
+     * @param followsSilence whether the caller gave its parts back because a reply was late
+     */
+    Request newRequest(Acquisition part, boolean followsSilence);
 
     /** Accepts a hold on all keys. */
     void deliver(Hold whole);
@@ -64,6 +68,9 @@ public final class PartSequence {
 
     /** Returns when the request last came closer to its turn, or its queue was created. */
     long queueMovedAt();
+
+    /** Returns whether the request waits for the store rather than for other callers. */
+    boolean isUnanswered();
 
     void enqueue();
 
@@ -99,6 +106,9 @@ public final class PartSequence {
 
   private long exhaustedAt;
 
+  /** Whether the parts were last given back for lack of a reply, and not for a busy part. */
+  private boolean followsSilence;
+
   /** How long the store took to grant the lead. */
   private long roundTrip;
 
@@ -126,7 +136,7 @@ public final class PartSequence {
 
   private Request newRequest(int index, LockOptions options) {
     waiting = false;
-    request = caller.newRequest(acquisition.part(index, options));
+    request = caller.newRequest(acquisition.part(index, options), followsSilence);
     return request;
   }
 
@@ -180,7 +190,8 @@ public final class PartSequence {
     } else if (complete) {
       merge();
     } else {
-      patience().start(engine.now(), roundTrip, engine.random());
+      long forReply = caller.isSingleAttempt() ? Nanos.of(engine.commandTimeout()) : 0;
+      patience().start(engine.now(), roundTrip, forReply, engine.random());
       checkPatienceAt(patience().endWithoutReply());
       String token = holds.get(0).lease().token();
       newRequest(nextIndex(), acquisition.options().token(token)).enqueue();
@@ -215,7 +226,8 @@ public final class PartSequence {
     exhaustedAt = engine.now();
     lead = nextIndex();
     heldWhileWaiting = false;
-    if (caller.isSingleAttempt()) {
+    followsSilence = replaced.isUnanswered();
+    if (followsSilence) {
       giveBack(); // The new request must know that these keys are being released.
       newRequest(lead, acquisition.options()).enqueue();
     } else {

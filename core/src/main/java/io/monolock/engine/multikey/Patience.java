@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.DAYS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.monolock.engine.runtime.Nanos;
 import java.util.random.RandomGenerator;
 
 /**
@@ -35,6 +36,7 @@ final class Patience {
   private boolean waitsAtAll;
   private long jitteredLimit;
   private long waitingSince;
+  private long endWithoutReply;
 
   private Patience(long limit, boolean waitsAtAll) {
     this.limit = limit;
@@ -55,15 +57,20 @@ final class Patience {
     return new Patience(MILLISECONDS.toNanos(200), false);
   }
 
-  /** Starts a wait. Jitter keeps two callers from giving way to each other. */
-  void start(long now, long roundTrip, RandomGenerator random) {
+  /**
+   * Starts a wait. Jitter keeps two callers from giving way to each other.
+   *
+   * @param forReply the least time to wait for the store's first reply
+   */
+  void start(long now, long roundTrip, long forReply, RandomGenerator random) {
     waitingSince = now;
     jitteredLimit = roundTrip + random.nextLong(limit / 2, limit);
+    endWithoutReply = Nanos.sum(now, Math.max(forReply, FOR_FIRST_REPLY + jitteredLimit));
   }
 
   /** Returns when the wait ends if the store does not respond. */
   long endWithoutReply() {
-    return waitingSince + FOR_FIRST_REPLY + jitteredLimit;
+    return endWithoutReply;
   }
 
   /** Returns when the wait for a busy part ends unless its queue moves again. */

@@ -46,6 +46,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   private final Listener listener;
   private final Acquisition acquisition;
   private final long requestedAt;
+  private final boolean followsSilence;
 
   /** How long the caller took for earlier parts, if it had to wait for any of them. */
   private final long earlierWait;
@@ -57,25 +58,39 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   /** Whether the request counts toward the {@link WaitLimits}. */
   private boolean admitted;
 
-  /** For a single attempt, the mark of this locker's releases that were pending at its start. */
+  /** The mark of this locker's releases that were pending at the start and can cause a refusal. */
   private long earlierReleases = PendingReleases.NONE;
+
+  /** Whether any refusal so far may be due to a grant that this call has given back. */
+  private boolean refusedByOwnGrant;
 
   private @Nullable WaitQueue queue;
   private @Nullable RetryDriver retryDriver;
   private TimerWheel.@Nullable Timeout timeout;
 
-  /** Creates a request that has the rank of its caller. It starts with {@link #enqueue}. */
-  AcquireRequest(WaitQueues queues, Call call, Acquisition acquisition, Listener listener) {
+  /**
+   * Creates a request that has the rank of its caller. It starts with {@link #enqueue}.
+   *
+   * @param followsSilence see {@link PartSequence.Caller#newRequest}
+   */
+  AcquireRequest(
+      WaitQueues queues,
+      Call call,
+      Acquisition acquisition,
+      boolean followsSilence,
+      Listener listener) {
     this.engine = queues.context().engine();
     this.queues = queues;
     this.call = call;
     this.listener = listener;
     this.acquisition = acquisition;
-    this.earlierWait = call.hasWaited() ? call.waited().toNanos() : Nanos.PAST;
+    this.earlierWait = call.hasWaited() && !followsSilence ? call.waited().toNanos() : Nanos.PAST;
     this.requestedAt = engine.now();
-    if (call.isSingleAttempt()) {
+    this.followsSilence = followsSilence;
+    if (call.isSingleAttempt() || followsSilence) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
+    refusedByOwnGrant = followsSilence && earlierReleases != PendingReleases.NONE;
   }
 
   @Override
@@ -101,6 +116,11 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   @Override
   public long queueMovedAt() {
     return queue == null ? requestedAt : queue.state().movedAt();
+  }
+
+  @Override
+  public boolean isUnanswered() {
+    return !admitted || requireNonNull(queue).state().lastResponse().failure() != null;
   }
 
   @Override
@@ -171,21 +191,26 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onRefused(@Nullable Duration retryAfter) {
-    if (earlierReleases == PendingReleases.NONE) {
-      retryOrFail(() -> notAcquired(retryAfter));
-    } else {
+    boolean followsReleases = earlierReleases != PendingReleases.NONE;
+    refusedByOwnGrant = followsReleases && followsSilence;
+    if (followsReleases && call.isSingleAttempt()) {
       repeatAfterEarlierReleases(retryAfter);
+      return;
     }
+    if (followsReleases && !queues.leases().pendingReleases().isPending(keys(), earlierReleases)) {
+      earlierReleases = PendingReleases.NONE;
+    }
+    retryOrFail(() -> refusal(retryAfter));
   }
 
-  /** The refusal stands only if these releases outlast the time limit of a single attempt. */
+  /** Gives up only if these releases outlast the time limit of a single attempt. */
   private void repeatAfterEarlierReleases(@Nullable Duration retryAfter) {
     long mark = earlierReleases;
     earlierReleases = PendingReleases.NONE;
     long since = admitted ? engine.now() : requestedAt; // The wait for the store does not count.
     leaveQueue();
     long limit = Nanos.after(since, engine.commandTimeout().multipliedBy(2));
-    timeout = engine.timers().at(limit, () -> giveUp(notAcquired(retryAfter)));
+    timeout = engine.timers().at(limit, () -> giveUp(refusal(retryAfter)));
     queues
         .leases()
         .pendingReleases()
@@ -317,7 +342,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     WaitQueue current = requireNonNull(queue);
     LastResponse response = current.state().lastResponse();
     if (response.isBusy()) {
-      return notAcquired(response.retryAfter(engine.now()));
+      return refusal(response.retryAfter(engine.now()));
     }
     StoreFailure failure = response.failure();
     if (failure != null) {
@@ -328,9 +353,15 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     boolean earlierWaitersWereServed = response.receivedAt() >= requestedAt;
-    return neverAttempted || earlierWaitersWereServed
-        ? notAcquired(null)
-        : storeError(Failures.timeout(engine.commandTimeout()));
+    return neverAttempted || earlierWaitersWereServed ? notAcquired(null) : storeTimeout();
+  }
+
+  private LockException refusal(@Nullable Duration retryAfter) {
+    return refusedByOwnGrant ? storeTimeout() : notAcquired(retryAfter);
+  }
+
+  private LockException storeTimeout() {
+    return storeError(Failures.timeout(engine.commandTimeout()));
   }
 
   private LockException notAcquired(@Nullable Duration retryAfter) {
