@@ -1297,8 +1297,8 @@ public interface ReactiveLocker {
     /**
      * Sets whether this locker gives up FIFO order across processes for the throughput of busy
      * semaphores. Of its waiters for the same keys, only the oldest is then queued in the store,
-     * instead of two. Its callers are still served in order and none starves, but later callers in
-     * other processes overtake them more often.
+     * instead of two or more. Its callers are still served in order and none starves, but later
+     * callers in other processes overtake them more often.
      *
      * @param on whether the order is approximate; the default is {@code false}
      * @return this builder

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.DoubleSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -145,5 +146,55 @@ class PermitWindowTest extends InVirtualTime {
     advanceTime(ofSeconds(10));
 
     assertThat(served).allMatch(count -> count.get() > 40);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"60, 200, 10", "200, 2000, 50", "16, 20, 1"})
+  void callersOfBusyLockerWaitNoLongerThanOthers(int permits, int holdMillis, int latencyMillis) {
+    Random random = new Random(1);
+    Mono<Long> work =
+        Mono.defer(() -> Mono.delay(ofMillis(holdMillis / 2 + random.nextInt(holdMillis)), time));
+    List<DoubleSupplier> callsPerCaller = new ArrayList<>();
+    for (int callers : new int[] {4 * permits, permits / 4, permits / 4}) {
+      ReactiveLocker locker =
+          builder(new LatencyStore(memory, ofMillis(latencyMillis), time)).build();
+      AtomicInteger served = new AtomicInteger();
+      Mono<Long> call = locker.withLock("a", OPTIONS.permits(permits), work);
+      for (int i = 0; i < callers; i++) {
+        run(call.doOnNext(any -> served.incrementAndGet()).repeat().then());
+      }
+      callsPerCaller.add(() -> (double) served.get() / callers);
+    }
+
+    advanceTime(ofMillis(60L * holdMillis));
+
+    double inBusyLocker = callsPerCaller.get(0).getAsDouble();
+    assertThat(callsPerCaller.stream().map(DoubleSupplier::getAsDouble))
+        .allMatch(calls -> calls < 1.25 * inBusyLocker);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 3, 32, 2", "true, 1, 2, 1"})
+  void queueEntriesFollowRecentGrantsOnlyInFifoOrder(
+      boolean approximate, int leastWhileGranted, int mostWhileGranted, int afterwards) {
+    LockOptions permit = OPTIONS.permits(100);
+    List<Lock> held =
+        IntStream.range(0, 100)
+            .mapToObj(i -> run(otherLocker().acquire("a", permit)).value())
+            .toList();
+    ReactiveLocker locker = builderWithLatency().approximatePermitOrder(approximate).build();
+    IntStream.range(0, 200).forEach(i -> run(locker.acquire("a", permit)));
+    advanceTime(ofSeconds(1));
+
+    int most = 0;
+    for (Lock lock : held) {
+      run(lock.release());
+      advanceTime(ofMillis(approximate ? 25 : 5));
+      most = Math.max(most, (int) run(memory.list("a")).value().queued().orElseThrow());
+    }
+    advanceTime(ofSeconds(2));
+
+    assertThat(most).isBetween(leastWhileGranted, mostWhileGranted);
+    assertThat(run(memory.list("a")).value().queued()).hasValue(afterwards);
   }
 }

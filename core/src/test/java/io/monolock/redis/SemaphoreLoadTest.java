@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -120,6 +121,32 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     result(all.release());
 
     assertThat(served).succeedsWithin(TIMEOUT).isEqualTo(100L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void scriptsPerGrantDoNotGrowWithBacklog(boolean suppliesTokens) {
+    int lockers = 4;
+    int callers = 1_000;
+    List<ReactiveLocker> fleet =
+        Stream.generate(
+                () -> ReactiveLocker.builder(storeOn(server)).commandTimeout(TIMEOUT).build())
+            .limit(lockers)
+            .toList();
+    LockOptions permit = OPTIONS.permits(32);
+    IntFunction<Mono<Long>> call =
+        i ->
+            fleet
+                .get(i % lockers)
+                .withLock(
+                    "lock:a",
+                    suppliesTokens ? permit.token(token(i)) : permit,
+                    Mono.delay(Duration.ofMillis(25 + i % 50)));
+    long before = calls(server, "evalsha");
+
+    Flux.range(0, callers).flatMap(call::apply, callers).blockLast(LONG);
+
+    assertThat(calls(server, "evalsha") - before).isLessThan(15L * callers);
   }
 
   @Test

@@ -19,11 +19,7 @@ final class PermitStrategy extends FifoStrategy {
 
   PermitStrategy(QueueState state) {
     super(state);
-    this.window =
-        new PermitWindow(
-            state.context().isPermitOrderApproximate()
-                ? PermitWindow.FOR_APPROXIMATE_ORDER
-                : PermitWindow.FOR_FIFO_ORDER);
+    this.window = new PermitWindow(!state.context().isPermitOrderApproximate());
   }
 
   @Override
@@ -31,7 +27,7 @@ final class PermitStrategy extends FifoStrategy {
     if (state().keys().size() > 1 && !state().hasSeenRoom()) {
       return 1; // Further entries would reserve keys that are free.
     }
-    return state().isContended() ? window.size() : MAX_PLACES;
+    return state().isContended() ? window.size(state().now()) : MAX_PLACES;
   }
 
   @Override
@@ -49,14 +45,15 @@ final class PermitStrategy extends FifoStrategy {
 
   @Override
   public void onGranted(Queueing queueing, boolean afterRefusal) {
-    if (!afterRefusal) {
-      window.onGrantedAtOnce();
-    }
+    window.onGranted(state().now(), afterRefusal);
   }
 
   @Override
   public long onUnsuccessful(Queueing queueing, long requestedAt, Grant.@Nullable Busy refusal) {
     window.onUnsuccessful();
+    if (refusal != null) {
+      window.onRoundTrip(state().now() - requestedAt);
+    }
     return Nanos.NEVER;
   }
 }

@@ -1,36 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 /**
- * Decides how many waiters for a contended semaphore talk to the store.
+ * Decides how many waiters for a contended semaphore talk to the store. Times are in nanoseconds.
  *
  * <p>Once a waiter is refused, so are all behind it, whatever their weights. Their entries would
- * only cost commands. The window therefore has a fixed minimum, grows by one with each waiter that
- * is granted without a refusal, and loses half of that growth with each refusal.
+ * only cost commands. The window therefore has a small minimum, and only grants widen it:
+ *
+ * <ul>
+ *   <li>While there is room, it grows by one with each waiter that is granted without a refusal. It
+ *       loses half of that growth with each refusal.
+ *   <li>In FIFO order, it has an entry for each of the locker's recent grants. Otherwise a busy
+ *       locker would use up its entries faster than it can replace them, and be overtaken.
+ * </ul>
  */
 final class PermitWindow {
 
   /** The second entry keeps other processes from overtaking while the first is being replaced. */
-  static final int FOR_FIFO_ORDER = 2;
+  private static final int MIN_IN_FIFO_ORDER = 2;
 
-  static final int FOR_APPROXIMATE_ORDER = 1;
+  /** An entry is replaced two round trips and this delay after its turn has come. */
+  private static final long ENTRY_DELAY = MILLISECONDS.toNanos(10);
 
-  private final int minimum;
+  /** A grant is recent for this many round trips and delays, so that a narrow window can grow. */
+  private static final int RECENT_ROUND_TRIPS = 3;
+
+  private final boolean isFifo;
   private int growth;
+  private long roundTrip;
+  private double recentGrants;
+  private long grantedAt;
 
-  PermitWindow(int minimum) {
-    this.minimum = minimum;
+  PermitWindow(boolean isFifo) {
+    this.isFifo = isFifo;
   }
 
-  int size() {
-    return minimum + growth;
+  int size(long now) {
+
+    int forOrder = isFifo && recency(now) > 0 ? (int) Math.round(recentGrants) : 0;
+    return Math.min(Math.max(minimum() + growth, forOrder), WaitStrategy.MAX_PLACES);
   }
 
-  void onGrantedAtOnce() {
-    growth = Math.min(growth + 1, WaitStrategy.MAX_PLACES - minimum);
+  private int minimum() {
+    return isFifo ? MIN_IN_FIFO_ORDER : 1;
+  }
+
+  void onGranted(long now, boolean afterRefusal) {
+    recentGrants = recentGrants * recency(now) + 1;
+    grantedAt = now;
+    if (!afterRefusal) {
+      growth = Math.min(growth + 1, WaitStrategy.MAX_PLACES - minimum());
+    }
   }
 
   void onUnsuccessful() {
     growth /= 2;
+  }
+
+  void onRoundTrip(long measured) {
+    roundTrip = roundTrip == 0 ? measured : roundTrip + (measured - roundTrip) / 4;
+  }
+
+  /** Falls from 1 at the last grant to 0 when that is no longer recent. */
+  private double recency(long now) {
+    double age = now - grantedAt;
+    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * (roundTrip + ENTRY_DELAY)));
   }
 }

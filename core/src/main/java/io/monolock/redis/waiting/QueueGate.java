@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,8 +29,9 @@ import org.jspecify.annotations.Nullable;
  * the position that its waiting time has earned. All waiters of one gate must be of a kind that
  * waits for each other.
  *
- * <p>A semaphore admits many waiters while it has room. Once two stand refused at a key, all later
- * ones would be refused too, so they wait here, even if they were admitted before.
+ * <p>A semaphore admits many waiters while it has room. Once one is refused at a key, all later
+ * ones would be refused too. Only two keep their entries, or one for each of the key's {@link
+ * RecentGrants}. The others wait here, even if they were admitted before.
  */
 public final class QueueGate {
 
@@ -41,8 +41,8 @@ public final class QueueGate {
   /** How many permit waiters are admitted: as many as a locker queues for one key set. */
   private static final int MAX_PERMIT_WAITERS = 32;
 
-  /** How many permit waiters are admitted to a full semaphore. */
-  private static final int MAX_REFUSED = 2;
+  /** How many permit waiters are admitted to a full semaphore that has no recent grants. */
+  private static final int MIN_WINDOW = 2;
 
   /** As in Redis, a waiter that makes no attempt for this long is forgotten. */
   private static final Duration ENTRY_TTL = Duration.ofSeconds(3);
@@ -98,6 +98,7 @@ public final class QueueGate {
   private final Map<String, Long> grantedAt = new LinkedHashMap<>();
   private final Map<String, NavigableSet<Entry>> byKey = new HashMap<>();
   private final Map<String, NavigableSet<Entry>> byRefusingKey = new HashMap<>();
+  private final RecentGrants recentGrants = new RecentGrants();
   private long sequence;
 
   private QueueGate(LongSupplier nanoTime, int capacity) {
@@ -166,6 +167,7 @@ public final class QueueGate {
       if (entry == null || entry.wake != null || key.equals(entry.refusedAt)) {
         return;
       }
+      recentGrants.onRoundTrip(nanoTime.getAsLong() - entry.seenAt);
       String earlier = entry.refusedAt;
       setRefusedAt(entry, key);
       next = earlier == null ? List.of() : admitNext(List.of(earlier));
@@ -175,9 +177,11 @@ public final class QueueGate {
 
   public void granted(LockKeys keys, String token) {
     synchronized (this) {
-      if (entries.size() > MAX_REFUSED) {
+      if (entries.size() > MIN_WINDOW) {
+        long now = nanoTime.getAsLong();
         grantedAt.remove(token);
-        grantedAt.put(token, nanoTime.getAsLong());
+        grantedAt.put(token, now);
+        keys.asList().forEach(key -> recentGrants.onGranted(key, now));
       }
     }
     leave(keys, token);
@@ -197,13 +201,15 @@ public final class QueueGate {
 
   /**
    * Admits waiters for keys that another has stopped waiting for, and returns their wake-ups. Two
-   * follow unless a waiter stands refused, so that their number doubles while there is room.
+   * follow if the window has room for them, so that their number can double.
    */
   private List<Runnable> admitNext(List<String> keys) {
     List<Runnable> admitted = new ArrayList<>();
     Set<Entry> examined = new HashSet<>();
     for (String key : keys) {
-      int limit = admitted.size() + (byRefusingKey.containsKey(key) ? 1 : 2);
+      int room =
+          window(key) - byRefusingKey.getOrDefault(key, Collections.emptyNavigableSet()).size();
+      int limit = admitted.size() + (room < 2 ? 1 : 2);
       Iterator<Entry> queue = byKey.getOrDefault(key, Collections.emptyNavigableSet()).iterator();
       for (int i = 0; i < capacity && admitted.size() < limit && queue.hasNext(); i++) {
         Entry entry = queue.next();
@@ -220,15 +226,23 @@ public final class QueueGate {
   /** A waiter with a higher limit may fit where those before it do not. */
   private boolean isBehindRefusals(Entry entry) {
     return !byRefusingKey.isEmpty()
-        && entry.id.keys.asList().stream()
-            .flatMap(key -> Stream.ofNullable(byRefusingKey.get(key)))
-            .anyMatch(
-                refused ->
-                    refused.headSet(entry, false).stream()
-                            .filter(earlier -> earlier.permits >= entry.permits)
-                            .limit(MAX_REFUSED)
-                            .count()
-                        == MAX_REFUSED);
+        && entry.id.keys.asList().stream().anyMatch(key -> isBehindRefusals(entry, key));
+  }
+
+  private boolean isBehindRefusals(Entry entry, String key) {
+    NavigableSet<Entry> refused = byRefusingKey.get(key);
+    int window = window(key);
+    return refused != null
+        && refused.headSet(entry, false).stream()
+                .filter(earlier -> earlier.permits >= entry.permits)
+                .limit(window)
+                .count()
+            == window;
+  }
+
+  /** Returns how many refused waiters may keep their entries for a key. */
+  private int window(String key) {
+    return Math.max(MIN_WINDOW, recentGrants.count(key, nanoTime.getAsLong()));
   }
 
   private boolean isNearHead(Entry entry) {

@@ -11,15 +11,20 @@ import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The gate for permits, after two waiters have been refused. */
 class PermitGateTest {
 
   private static final LockKeys KEYS = LockKeys.of(List.of("a", "b"));
 
-  private final QueueGate gate = QueueGate.forPermits(() -> 0);
+  private final AtomicLong now = new AtomicLong();
+  private final QueueGate gate = QueueGate.forPermits(now::get);
   private final List<Integer> woken = new ArrayList<>();
 
   private QueueGate.Admission attempt(int waiter, int permits) {
@@ -61,5 +66,39 @@ class PermitGateTest {
 
     assertThat(woken).containsExactly(3);
     assertThat(attempt(3, 8)).isEqualTo(SEND);
+  }
+
+  private void grantToOthers(String key, int grants) {
+    IntStream.range(0, grants).forEach(i -> gate.granted(LockKeys.of(key), "other" + i));
+  }
+
+  /** Lets Redis refuse every admitted waiter of 100, and returns how many there are. */
+  private long countAdmitted() {
+    int admitted = 0;
+    for (int waiter = 0; waiter < 100; waiter++) {
+      if (attempt(waiter, 8) == SEND) {
+        gate.refused(KEYS, "token" + waiter, "a");
+        admitted++;
+      }
+    }
+    return admitted;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"a, 1, 2", "a, 10, 10", "a, 100, 32", "c, 10, 2"})
+  void windowOfKeyFollowsItsRecentGrants(String key, int grants, int window) {
+    grantToOthers(key, grants);
+
+    assertThat(countAdmitted()).isEqualTo(window);
+  }
+
+  @Test
+  void windowFallsBackToTwoWhenGrantsStop() {
+    grantToOthers("a", 10);
+    assertThat(countAdmitted()).isEqualTo(10);
+
+    now.addAndGet(Duration.ofMillis(100).toNanos());
+
+    assertThat(countAdmitted()).isEqualTo(2);
   }
 }

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.waiting;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * Counts the permits that a {@link QueueGate} has recently been granted for each key, as the
+ * engine's {@code PermitWindow} does for each wait queue. Times are in nanoseconds. Not
+ * thread-safe.
+ */
+final class RecentGrants {
+
+  private static final long ENTRY_DELAY = MILLISECONDS.toNanos(10);
+  private static final int RECENT_ROUND_TRIPS = 3;
+
+  private record Count(double grants, long grantedAt) {}
+
+  /** In the order of the last grant. */
+  private final Map<String, Count> byKey = new LinkedHashMap<>();
+
+  private long roundTrip;
+
+  int count(String key, long now) {
+    Count count = byKey.get(key);
+    return count != null && recency(count, now) > 0 ? (int) Math.round(count.grants) : 0;
+  }
+
+  void onGranted(String key, long now) {
+    Count earlier = byKey.remove(key);
+    double remaining = earlier == null ? 0 : earlier.grants * recency(earlier, now);
+    byKey.put(key, new Count(remaining + 1, now));
+    for (var oldest = byKey.values().iterator(); recency(oldest.next(), now) == 0; ) {
+      oldest.remove();
+    }
+  }
+
+  void onRoundTrip(long measured) {
+    roundTrip = roundTrip == 0 ? measured : roundTrip + (measured - roundTrip) / 4;
+  }
+
+  /** Falls from 1 at the last grant to 0 when that is no longer recent. */
+  private double recency(Count count, long now) {
+    double age = now - count.grantedAt;
+    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * (roundTrip + ENTRY_DELAY)));
+  }
+}
