@@ -62,7 +62,9 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   private boolean ignoresQueue() {
-    return bug == InjectedBug.QUEUE_IS_IGNORED || bug == InjectedBug.NEAREST_WINS;
+    return bug == InjectedBug.QUEUE_IS_IGNORED
+        || bug == InjectedBug.NEAREST_WINS
+        || bug == InjectedBug.PROCESSES_SHARE_EQUALLY;
   }
 
   @Override

@@ -88,6 +88,9 @@ enum InjectedBug {
   /** Waiters ignore the queue, so that the nearest process keeps winning. */
   NEAREST_WINS("InstanceStarvation: a process is overtaken for a fair lock"),
 
+  /** Waiters ignore the queue, so that every process gets the same share of a semaphore. */
+  PROCESSES_SHARE_EQUALLY("EvenWaits: "),
+
   /** The store keeps waking its waiters, although nothing changes. */
   WAKE_UPS_NEVER_STOP("SemaphoreLoad: too many commands"),
   /** One of the slots is never granted. */

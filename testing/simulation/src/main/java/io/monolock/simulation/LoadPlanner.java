@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import reactor.util.retry.Retry;
 
 /** Draws the processes and the calls of a {@link Workload}. Times are in nanoseconds. */
@@ -19,6 +20,9 @@ final class LoadPlanner {
   private static final long MILLI = 1_000_000;
   private static final long SECOND = 1_000 * MILLI;
   private static final int MAX_CALLS = 1_600;
+
+  /** The length of an uneven load, in holds. */
+  private static final int UNEVEN_HOLDS = 16;
 
   /**
    * A call whose body takes a fixed time.
@@ -67,6 +71,8 @@ final class LoadPlanner {
   private List<Long> latencies;
   private int keys = 1;
   private boolean nests;
+  private boolean awaitsCalls;
+  private boolean isSteady;
   private Mode mode = Mode.EXCLUSIVE;
   private int maxWeight = 1;
   private boolean suppliesTokens;
@@ -178,6 +184,34 @@ final class LoadPlanner {
     return this;
   }
 
+  /**
+   * Adds looping callers: three for each permit in the first process, and a few in each other one.
+   * Bodies vary in length, and end 5 to 14 times in the time that it takes to replace a queue
+   * entry.
+   */
+  LoadPlanner unevenLoops() {
+    long nearest = Collections.min(latencies);
+    latencies =
+        LongStream.range(0, random.between(2, 5))
+            .mapToObj(i -> random.duration(nearest, 2 * nearest))
+            .toList();
+    hold = mode.permits() * (Load.switchTime(latencies) + 5 * MILLI) / random.between(5, 14);
+    duration = UNEVEN_HOLDS * hold;
+    awaitsCalls = true;
+    isSteady = true;
+    for (int process = 0; process < latencies.size(); process++) {
+      for (int i = process == 0 ? 3 * mode.permits() : mode.permits() / 6; i > 0; i--) {
+        add(
+            process,
+            random.duration(1, hold),
+            Stream.generate(() -> step(mode, hold / 2 + hold * random.below(100) / 100))
+                .limit(UNEVEN_HOLDS)
+                .toList());
+      }
+    }
+    return this;
+  }
+
   /** Adds groups of callers in some of the modes, each group in one process. */
   LoadPlanner mixed(List<Mode> all) {
     List<Mode> modes = random.subset(all, 60);
@@ -214,6 +248,7 @@ final class LoadPlanner {
    */
   LoadPlanner acrossSlots() {
     keys = random.between(2, 3);
+    awaitsCalls = true;
     hold = random.time(30, 1_000);
     long nearest = Collections.min(latencies);
     latencies =
@@ -258,7 +293,7 @@ final class LoadPlanner {
             waitAtMost,
             firstPause,
             Duration.ofNanos(time),
-            keys > 1),
+            awaitsCalls),
         random.seed(),
         0);
   }
@@ -287,7 +322,8 @@ final class LoadPlanner {
             duration,
             clearsBy,
             keys,
-            nests);
+            nests,
+            isSteady);
     return new Plan(seed, swarm, List.copyOf(work), List.copyOf(faults), load);
   }
 }

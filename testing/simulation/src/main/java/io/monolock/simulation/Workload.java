@@ -61,7 +61,15 @@ enum Workload {
               .build()),
 
   /** Locks across slots compete with nested locks, and with locks on their single keys. */
-  ACROSS_SLOTS(plan -> plan.mode(plan.anyLimited()).acrossSlots().build());
+  ACROSS_SLOTS(plan -> plan.mode(plan.anyLimited()).acrossSlots().build()),
+
+  /** One process has most of the callers of a semaphore that turns over quickly. */
+  UNEVEN(
+      plan ->
+          plan.mode(new Mode(plan.between(30, 60), false))
+              .sometimesWithTokens()
+              .unevenLoops()
+              .build());
 
   @SuppressWarnings("ImmutableEnumChecker") // a lambda without state
   private final Function<LoadPlanner, Plan> recipe;

@@ -127,6 +127,7 @@ public final class Checker implements StoreListener {
             new Throughput(checker, load),
             new BacklogClears(checker, load),
             new InstanceStarvation(checker, load),
+            new EvenWaits(checker, load),
             new SemaphoreLoad(checker, load));
   }
 

@@ -130,7 +130,7 @@ final class CrossProcessFifoOrder extends Invariant {
   }
 
   /**
-   * A locker queues only two waiters for a full semaphore, whatever their other keys. The third
+   * A locker may queue only two waiters for a full semaphore, whatever their other keys. The third
    * needs an entry only from now on.
    */
   private void moveUpBehind(Call departed) {

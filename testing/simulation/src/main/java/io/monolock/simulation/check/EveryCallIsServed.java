@@ -4,8 +4,9 @@ package io.monolock.simulation.check;
 import java.util.List;
 
 /**
- * Under steady contention on several keys, no call waits for long: a lock across slots neither
- * deadlocks with nested locks nor starves.
+ * Under steady contention on several keys, no call waits for long. Beside a caller that nests locks
+ * against the order of the slots, single calls can starve, but locks across slots keep being
+ * granted.
  */
 final class EveryCallIsServed extends ProgressInvariant {
 
@@ -15,8 +16,17 @@ final class EveryCallIsServed extends ProgressInvariant {
   /** For each process, the time in which it can deadlock with nested locks, over a few tries. */
   private static final long DEADLOCK_TIME = 8_000_000_000L;
 
+  private long grantedAcrossSlotsAt;
+
   EveryCallIsServed(Checker checker, Load load) {
     super(checker, load);
+  }
+
+  @Override
+  void delivered(Handle handle) {
+    if (load.nests() && handle.keys.size() > 1) {
+      grantedAcrossSlotsAt = checker.world.now();
+    }
   }
 
   @Override
@@ -26,7 +36,7 @@ final class EveryCallIsServed extends ProgressInvariant {
       return;
     }
     Call oldest = waiting.get(0);
-    long waited = checker.world.now() - oldest.requestedAt;
+    long waited = checker.world.now() - Math.max(oldest.requestedAt, grantedAcrossSlotsAt);
     long deadlocks = load.nests() ? DEADLOCK_TIME * load.latencies().size() : 0;
     if (waited > load.idleBound() + MAX_ROUNDS * load.roundTime() + deadlocks) {
       violated(

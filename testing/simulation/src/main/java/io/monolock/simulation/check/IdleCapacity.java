@@ -29,6 +29,9 @@ final class IdleCapacity extends ProgressInvariant {
   private static final int MANY_REFUSALS = 60;
   private static final long RECENT = 1_000_000_000;
 
+  /** A waiter with a supplied token can meet this gap twice: in its store's gate, then in Redis. */
+  private static final long WAKE_UP_GAP = 100_000_000;
+
   private final Map<SimulatedProcess, Integer> refusals = new HashMap<>();
   private final Map<Instance, Long> permitGrantedAt = new HashMap<>();
   private Map<Call, Long> eligibleSince = Map.of();
@@ -115,7 +118,8 @@ final class IdleCapacity extends ProgressInvariant {
 
   private void check(Call call, long since, boolean isBehindPermit) {
     long idle = checker.world.now() - since;
-    if (idle > load.idleBound() && hasRecoveredBy(since)) {
+    long bound = load.idleBound() + (call.options.token().isPresent() ? WAKE_UP_GAP : 0);
+    if (idle > bound && hasRecoveredBy(since)) {
       violated(
           modeOf(call) + circumstance(call, since, isBehindPermit),
           keyOf(call),

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param clearsBy when the backlog of an interruption must be gone
  * @param keys the number of keys, each in a different slot
  * @param nests whether a caller nests locks against the order of the slots
+ * @param isSteady whether callers loop on a semaphore that keeps granting permits at an even rate
  */
 public record Load(
     List<Long> latencies,
@@ -25,7 +26,8 @@ public record Load(
     long duration,
     long clearsBy,
     int keys,
-    boolean nests) {
+    boolean nests,
+    boolean isSteady) {
 
   /** Returns how long a key takes to change processes: two round trips, and the wake-up gap. */
   public static long switchTime(List<Long> latencies) {

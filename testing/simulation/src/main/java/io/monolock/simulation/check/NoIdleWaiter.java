@@ -185,7 +185,7 @@ final class NoIdleWaiter extends Invariant {
             held == null
                 || (permits > 1 && held.isOpenTo(permits, call.options.weight()))
                 || isAttempt(held, server);
-        allKeysFree &= !server.data().isAwaited(key, waited);
+        allKeysFree &= !server.data().isAwaited(key, waited, call.options.token().orElse(null));
       }
       free += allKeysFree && checker.isHealthy(server, call.instance, checker.world.now()) ? 1 : 0;
     }

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -94,10 +95,16 @@ public final class LockState {
 
   /**
    * Returns whether another waiter may be ahead of a caller that has waited this many nanoseconds.
+   *
+   * @param token null if it is generated; one of the entries then counts as the caller's own
    */
-  public boolean isAwaited(String key, long waited) {
+  public boolean isAwaited(String key, long waited, @Nullable String token) {
     long arrival = keyspace.micros() - waited / 1_000 + waited / 50_000 + 1_000;
-    return queue(key).stream().filter(waiter -> waiter.arrival <= arrival).count() > 1;
+    Stream<Waiter> earlier = queue(key).stream().filter(waiter -> waiter.arrival <= arrival);
+    // Another caller with the same token may have removed the entry that they share.
+    return token == null
+        ? earlier.count() > 1
+        : earlier.anyMatch(other -> !other.token.equals(token));
   }
 
   private List<Waiter> queue(String key) {
