@@ -10,11 +10,14 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A script that runs atomically on the server.
@@ -34,18 +37,42 @@ public final class LuaScript {
   private static final Pattern DECLARATION = Pattern.compile("(?m)^-- arg (\\w+)");
   private static final Pattern ARGUMENT = Pattern.compile("\\bARG\\.(\\w+)");
 
-  private final String name;
-  private final List<String> parameters;
-  private final byte[] text;
-  private final String hash;
+  /** The files by name. Most modules are included by many scripts. */
+  private static final Map<String, String> FILES = new ConcurrentHashMap<>();
 
+  static {
+    // The first digest reads the JDK's security settings, which an event loop must not.
+    String unused = sha1("");
+  }
+
+  /** What is sent to the server. */
+  private record Executable(byte[] text, String hash) {}
+
+  private final String name;
+  private final String source;
+  private final List<String> parameters;
+
+  /**
+   * Null until first use, as an application runs few of the scripts. Threads may race to set it.
+   */
+  private volatile @Nullable Executable executable;
+
+  /** Reads the files at once, because the first use can be on a thread that must not block. */
   private LuaScript(String name, String source) {
     this.name = name;
-    String whole = withIncludes(source);
-    this.parameters = DECLARATION.matcher(whole).results().map(line -> line.group(1)).toList();
-    String text = withPositions(ScriptLinker.link(whole));
-    this.text = text.getBytes(UTF_8);
-    this.hash = sha1(text);
+    this.source = withIncludes(source);
+    this.parameters =
+        DECLARATION.matcher(this.source).results().map(line -> line.group(1)).toList();
+  }
+
+  private Executable executable() {
+    Executable result = executable;
+    if (result == null) {
+      String text = withPositions(ScriptLinker.link(source));
+      result = new Executable(text.getBytes(UTF_8), sha1(text));
+      executable = result;
+    }
+    return result;
   }
 
   /** Loads a script from the resources in {@code io/monolock/redis}. */
@@ -69,14 +96,13 @@ public final class LuaScript {
 
   /** Replaces each {@code -- include} line with the files that it names. */
   private static String withIncludes(String source) {
-    return INCLUDE
-        .matcher(source)
-        .replaceAll(
-            line ->
-                Stream.of(line.group(1).split(" "))
-                    .map(LuaScript::resource)
-                    .map(Matcher::quoteReplacement)
-                    .collect(Collectors.joining()));
+    StringBuilder whole = new StringBuilder();
+    Matcher line = INCLUDE.matcher(source);
+    while (line.find()) {
+      line.appendReplacement(whole, "");
+      Stream.of(line.group(1).split(" ")).map(LuaScript::resource).forEach(whole::append);
+    }
+    return line.appendTail(whole).toString();
   }
 
   private String withPositions(String source) {
@@ -86,6 +112,10 @@ public final class LuaScript {
   }
 
   private static String resource(String name) {
+    return FILES.computeIfAbsent(name, LuaScript::readFile);
+  }
+
+  private static String readFile(String name) {
     try (InputStream resource =
         LuaScript.class.getResourceAsStream("/io/monolock/redis/" + name + ".lua")) {
       if (resource == null) {
@@ -133,10 +163,10 @@ public final class LuaScript {
 
   /** Returns the source in UTF-8. The array must not be changed. */
   public byte[] text() {
-    return text;
+    return executable().text;
   }
 
   public String hash() {
-    return hash;
+    return executable().hash;
   }
 }
