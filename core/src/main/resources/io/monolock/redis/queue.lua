@@ -20,7 +20,7 @@
 local Queue = {
   EXCLUSIVE = 'x', PERMIT = 'p', SHARED = 's',
   FORMAT = '^(%d+) (%d+) ([xps])$', MARKER = 'overflow:', LIMIT = 'limit:', WEIGHT = 'weight:', HEAVIEST = 'heaviest:',
-  LAST = '9999999999999999',
+  LAST = '9999999999999999', ARRIVAL_DIGITS = 16,
   ENTRY_TTL = 3000, KEY_TTL = 6000,
   -- An entry that expires later than this many ms from now predates a change of the server's clock.
   MAX_ENTRY_TTL = 10000,
@@ -136,17 +136,18 @@ function Queue.open(key, overflow, now)
     key = key, overflow = overflow, now = now,
     entries = {}, boundaries = {}, limits = {}, weights = {}, overflowWeights = {},
   }
-  local fields, expired = redis.call('HGETALL', KEYS[key]), {}
+  local fields, expired, parse = redis.call('HGETALL', KEYS[key]), {}, string.match
   for i = 1, #fields, 2 do
-    local token, arrival, time, kind = fields[i], string.match(fields[i + 1], Queue.FORMAT)
+    local token, arrival, time, kind = fields[i], parse(fields[i + 1], Queue.FORMAT)
     if not kind then
       return nil, redis.error_reply('WRONGTYPE an auxiliary key contains application data: ' .. KEYS[key])
     end
-    time = tonumber(time)
+    -- This loop dominates the cost of a contended lock, and an addition converts at half that of tonumber.
+    time = time + 0
     if arrival == Queue.LAST then
       queue.boundaries[kind] = time
     elseif Queue.isLive(time, now) then
-      queue.entries[token] = {token = token, kind = kind, arrival = tonumber(arrival), expiry = time}
+      queue.entries[token] = {token = token, kind = kind, arrival = arrival + 0, expiry = time}
     elseif time == 0 and string.sub(token, 1, #Queue.LIMIT) == Queue.LIMIT then
       queue.limits[string.sub(token, #Queue.LIMIT + 1)] = tonumber(arrival)
     elseif time == 0 and string.sub(token, 1, #Queue.WEIGHT) == Queue.WEIGHT then
@@ -203,16 +204,18 @@ function Queue.hasOthers(queue, token)
   return first ~= nil and (first ~= token or next(queue.entries, first) ~= nil)
 end
 
--- Returns the entries of a kind that are in the hash, oldest first.
-function Queue.inOrder(queue, kind)
-  local entries = {}
-  for _, entry in pairs(queue.entries) do
-    if entry.kind == kind then
-      table.insert(entries, entry)
+-- Returns the tokens of the permit waiters in the hash, oldest first, each behind its arrival time.
+-- Skips the upkeep of Queue.open, so that the result is only a hint.
+function Queue.peekPermitWaiters(key, now)
+  local fields, waiters = redis.call('HGETALL', KEYS[key]), {}
+  for i = 1, #fields, 2 do
+    local arrival, expiry, kind = string.match(fields[i + 1], Queue.FORMAT)
+    if kind == Queue.PERMIT and Queue.isLive(expiry + 0, now) then
+      waiters[#waiters + 1] = arrival .. fields[i]
     end
   end
-  table.sort(entries, function(entry, other) return Queue.isBefore(entry, other) end)
-  return entries
+  table.sort(waiters)
+  return waiters
 end
 
 -- Returns what is ahead of a waiter:
@@ -236,19 +239,28 @@ function Queue.position(queue, waiter)
     end
   end
 
+  local lastExpiry = queue.now
   for token, entry in pairs(queue.entries) do
-    if token ~= waiter.token and Queue.waitsFor(waiter.kind, entry.kind) and Queue.isBefore(entry, waiter) then
-      position.ahead, position.wait = position.ahead + 1, math.max(position.wait, entry.expiry - queue.now)
+    if Queue.isBefore(entry, waiter) and token ~= waiter.token and Queue.waitsFor(waiter.kind, entry.kind) then
+      position.ahead = position.ahead + 1
+      if entry.expiry > lastExpiry then
+        lastExpiry = entry.expiry
+      end
       if waiter.kind == Queue.PERMIT and entry.kind == Queue.PERMIT then
-        table.insert(earlier, entry)
+        earlier[#earlier + 1] = entry
         position.reserved = position.reserved + (queue.weights[token] or 1)
-        position.expiry = math.min(position.expiry, entry.expiry)
-        position.permits = math.min(position.permits, queue.limits[token] or math.huge)
+        if entry.expiry < position.expiry then
+          position.expiry = entry.expiry
+        end
+        if queue.limits[token] then
+          position.permits = math.min(position.permits, queue.limits[token])
+        end
       else
         blockBy(entry)
       end
     end
   end
+  position.wait = lastExpiry - queue.now
 
   local overflowed = 0
   for kind, boundary in pairs(queue.boundaries) do

@@ -2,7 +2,6 @@
 package io.monolock.redis.waiting;
 
 import static io.monolock.redis.command.KeyNames.HOLDERS;
-import static io.monolock.redis.command.KeyNames.OVERFLOW;
 import static io.monolock.redis.command.KeyNames.QUEUE;
 import static io.monolock.redis.command.KeyNames.SIGNAL;
 
@@ -59,8 +58,7 @@ final class ParkedAttempts {
   private static final List<String> PERMIT_LISTS =
       IntStream.range(0, 16).mapToObj(number -> SIGNAL + ":" + number).toList();
   private static final String[] PUSH_PERMITS_KEYS =
-      Stream.concat(Stream.of(HOLDERS, QUEUE, OVERFLOW), PERMIT_LISTS.stream())
-          .toArray(String[]::new);
+      Stream.concat(Stream.of(HOLDERS, QUEUE), PERMIT_LISTS.stream()).toArray(String[]::new);
 
   /** Redis may notice the timeout up to 100 ms late. */
   private static final Duration TIMEOUT = Duration.ofMillis(100);
