@@ -12,13 +12,21 @@ import java.util.concurrent.TimeUnit;
 final class KeptLocks extends IdleWorkload {
 
   private static final int AT_A_TIME = 256;
-  private static final int FIRST = 1_000;
+
   private static final long TIMEOUT_SECONDS = 120;
 
   private final Contender contender;
   private final int locks;
   private final String prefix;
   private final int keys;
+
+  /**
+   * The locks that create what all locks share, and so do not count toward the heap. They stay
+   * held: if Redisson releases its last lock and takes another within a period, it refreshes twice
+   * as often.
+   */
+  private final int first;
+
   private long heapBefore;
 
   KeptLocks(Contender contender, int locks, String prefix, int keys) {
@@ -26,26 +34,23 @@ final class KeptLocks extends IdleWorkload {
     this.locks = locks;
     this.prefix = prefix;
     this.keys = keys;
+    this.first = locks / 100;
   }
 
   @Override
   public void start() {
-    if (locks > FIRST) {
-      // the first locks create what all locks share, which does not count
-      IdleSubscriptions first = new IdleSubscriptions();
-      fill(first, FIRST, "first:" + prefix);
-      first.cancel();
-    }
+    fill(0, first);
     heapBefore = ProcessMeter.heapInUse();
-    fill(subscriptions, locks, prefix);
+    fill(first, locks);
   }
 
-  private void fill(IdleSubscriptions all, int count, String begin) {
+  private void fill(int from, int to) {
     Semaphore room = new Semaphore(AT_A_TIME);
     Runnable granted = room::release;
-    for (int number = 1; number <= count; number++) {
+    for (int number = from + 1; number <= to; number++) {
       await(room, 1);
-      all.add(contender.caller(List.of(begin + (1 + (number - 1) % keys)), number).hold(granted));
+      subscriptions.add(
+          contender.caller(List.of(prefix + (1 + (number - 1) % keys)), number).hold(granted));
     }
     await(room, AT_A_TIME);
   }
@@ -63,6 +68,6 @@ final class KeptLocks extends IdleWorkload {
   @Override
   public Sample sample() {
     double heap = ProcessMeter.heapInUse() - heapBefore;
-    return subscriptions.sample().with(Metric.HEAP, heap / locks);
+    return subscriptions.sample().with(Metric.HEAP, heap / (locks - first));
   }
 }
