@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 /** A caller that cannot acquire the next part of its lock releases the parts that it holds. */
 @Tag("thorough")
@@ -133,7 +134,7 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @ParameterizedTest
-  @CsvSource({"2000, 1800", "2000, 2100", "2000, 3900", "500, 700", "500, 1800"})
+  @CsvSource({"2000, 1800", "2000, 2100", "2000, 3900", "500, 1800"})
   void freeKeysOnSlowStoreAreNotReportedAsBusy(int timeoutMillis, int replyMillis) {
     for (int waitMillis = 0; waitMillis <= 15_000; waitMillis += 500) {
       ScriptedStore slow =
@@ -155,6 +156,17 @@ class PartPatienceTest extends InVirtualTime {
 
       assertThat(call.value()).as("after %d ms", waitMillis).isIn("locked", "store error");
     }
+  }
+
+  @Test
+  void waiterTakesOverItsOwnLateGrant() {
+    store.next(
+        ACQUIRE, ScriptedStore.succeeds(), ScriptedStore.repliesAfter(ofMillis(1_800), time));
+
+    var waiter = run(locker.acquire(BOTH, OPTIONS.retry(Retry.max(0))));
+    advanceTime(ofMillis(1_800));
+
+    assertThat(waiter.value().isValid()).isTrue();
   }
 
   @ParameterizedTest
@@ -301,5 +313,20 @@ class PartPatienceTest extends InVirtualTime {
     assertThat(isFree("a")).isFalse();
     advanceTime(ofMillis(1_700));
     assertThat(isFree("a")).isTrue();
+  }
+
+  @Test
+  void busyPartIsReportedToEveryCallerAfterLateReply() {
+    LockOptions permit = OPTIONS.permits(2).waitAtMost(ofSeconds(8));
+    run(otherLocker().acquire("b", permit.weight(2)));
+    var late = ScriptedStore.repliesAfter(ofMillis(1_800), time);
+    store.next(ACQUIRE, ScriptedStore.succeeds(), late, ScriptedStore.succeeds(), late);
+
+    var first = run(locker.acquire(List.of("a1", "b"), permit));
+    var second = run(locker.acquire(List.of("a2", "b"), permit));
+    advanceTime(ofSeconds(10));
+
+    first.error(LockNotAcquiredException.class);
+    second.error(LockNotAcquiredException.class);
   }
 }

@@ -44,12 +44,7 @@ public final class PendingReleases {
 
   /** Returns a mark that covers what is now pending on any of the keys, or {@link #NONE}. */
   public long mark(LockKeys keys) {
-    return isPending(keys, lastNumber) ? lastNumber : NONE;
-  }
-
-  /** Returns whether something that the mark covers is still pending. */
-  public boolean isPending(LockKeys keys, long mark) {
-    return find(keys, mark) != null;
+    return find(keys, lastNumber) == null ? NONE : lastNumber;
   }
 
   /** Runs a task, under the engine lock, once nothing that the mark covers is pending. */

@@ -47,12 +47,8 @@ public final class PartSequence {
 
     long waitDeadline();
 
-    /**
-     * Creates a request that reports to the sequence and has the rank of this caller.
-     *
-     * @param followsSilence whether the caller gave its parts back because a reply was late
-     */
-    Request newRequest(Acquisition part, boolean followsSilence);
+    /** Creates a request that reports to the sequence and has the rank of this caller. */
+    Request newRequest(Acquisition part);
 
     /** Accepts a hold on all keys. */
     void deliver(Hold whole);
@@ -68,9 +64,6 @@ public final class PartSequence {
 
     /** Returns when the request last came closer to its turn, or its queue was created. */
     long queueMovedAt();
-
-    /** Returns whether the request waits for the store rather than for other callers. */
-    boolean isUnanswered();
 
     void enqueue();
 
@@ -106,9 +99,6 @@ public final class PartSequence {
 
   private long exhaustedAt;
 
-  /** Whether the parts were last given back for lack of a reply, and not for a busy part. */
-  private boolean followsSilence;
-
   /** How long the store took to grant the lead. */
   private long roundTrip;
 
@@ -136,7 +126,7 @@ public final class PartSequence {
 
   private Request newRequest(int index, LockOptions options) {
     waiting = false;
-    request = caller.newRequest(acquisition.part(index, options), followsSilence);
+    request = caller.newRequest(acquisition.part(index, options));
     return request;
   }
 
@@ -226,8 +216,7 @@ public final class PartSequence {
     exhaustedAt = engine.now();
     lead = nextIndex();
     heldWhileWaiting = false;
-    followsSilence = replaced.isUnanswered();
-    if (followsSilence) {
+    if (caller.isSingleAttempt()) {
       giveBack(); // The new request must know that these keys are being released.
       newRequest(lead, acquisition.options()).enqueue();
     } else {

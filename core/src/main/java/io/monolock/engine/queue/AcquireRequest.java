@@ -46,7 +46,6 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   private final Listener listener;
   private final Acquisition acquisition;
   private final long requestedAt;
-  private final boolean followsSilence;
 
   /** How long the caller took for earlier parts, if it had to wait for any of them. */
   private final long earlierWait;
@@ -58,39 +57,25 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   /** Whether the request counts toward the {@link WaitLimits}. */
   private boolean admitted;
 
-  /** The mark of this locker's releases that were pending at the start and can cause a refusal. */
+  /** For a single attempt, the mark of this locker's releases that were pending at its start. */
   private long earlierReleases = PendingReleases.NONE;
-
-  /** Whether any refusal so far may be due to a grant that this call has given back. */
-  private boolean refusedByOwnGrant;
 
   private @Nullable WaitQueue queue;
   private @Nullable RetryDriver retryDriver;
   private TimerWheel.@Nullable Timeout timeout;
 
-  /**
-   * Creates a request that has the rank of its caller. It starts with {@link #enqueue}.
-   *
-   * @param followsSilence see {@link PartSequence.Caller#newRequest}
-   */
-  AcquireRequest(
-      WaitQueues queues,
-      Call call,
-      Acquisition acquisition,
-      boolean followsSilence,
-      Listener listener) {
+  /** Creates a request that has the rank of its caller. It starts with {@link #enqueue}. */
+  AcquireRequest(WaitQueues queues, Call call, Acquisition acquisition, Listener listener) {
     this.engine = queues.context().engine();
     this.queues = queues;
     this.call = call;
     this.listener = listener;
     this.acquisition = acquisition;
-    this.earlierWait = call.hasWaited() && !followsSilence ? call.waited().toNanos() : Nanos.PAST;
+    this.earlierWait = call.hasWaited() ? call.waited().toNanos() : Nanos.PAST;
     this.requestedAt = engine.now();
-    this.followsSilence = followsSilence;
-    if (call.isSingleAttempt() || followsSilence) {
+    if (call.isSingleAttempt()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
-    refusedByOwnGrant = followsSilence && earlierReleases != PendingReleases.NONE;
   }
 
   @Override
@@ -116,11 +101,6 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   @Override
   public long queueMovedAt() {
     return queue == null ? requestedAt : queue.state().movedAt();
-  }
-
-  @Override
-  public boolean isUnanswered() {
-    return !admitted || requireNonNull(queue).state().lastResponse().failure() != null;
   }
 
   @Override
@@ -191,26 +171,29 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onRefused(@Nullable Duration retryAfter) {
-    boolean followsReleases = earlierReleases != PendingReleases.NONE;
-    refusedByOwnGrant = followsReleases && followsSilence;
-    if (followsReleases && call.isSingleAttempt()) {
+    if (earlierReleases == PendingReleases.NONE) {
+      retryOrFail(() -> notAcquired(retryAfter));
+    } else {
       repeatAfterEarlierReleases(retryAfter);
-      return;
     }
-    if (followsReleases && !queues.leases().pendingReleases().isPending(keys(), earlierReleases)) {
-      earlierReleases = PendingReleases.NONE;
-    }
-    retryOrFail(() -> refusal(retryAfter));
   }
 
-  /** Gives up only if these releases outlast the time limit of a single attempt. */
+  /**
+   * The refusal stands only if these releases outlast the time limit of a single attempt, and the
+   * call has given back no grant of its own.
+   */
   private void repeatAfterEarlierReleases(@Nullable Duration retryAfter) {
     long mark = earlierReleases;
     earlierReleases = PendingReleases.NONE;
     long since = admitted ? engine.now() : requestedAt; // The wait for the store does not count.
     leaveQueue();
     long limit = Nanos.after(since, engine.commandTimeout().multipliedBy(2));
-    timeout = engine.timers().at(limit, () -> giveUp(refusal(retryAfter)));
+    timeout =
+        engine
+            .timers()
+            .at(
+                limit,
+                () -> giveUp(call.hasMissedReply() ? storeTimeout() : notAcquired(retryAfter)));
     queues
         .leases()
         .pendingReleases()
@@ -295,6 +278,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onGranted(Hold granted) {
+
     stopWaiting();
     queued = false;
     listener.onGranted(granted);
@@ -310,6 +294,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   /** Stops waiting because the caller has failed or cancelled. */
   @Override
   public void withdraw() {
+    call.setMissedReply(call.isSingleAttempt()); // It goes on only if it has not been refused.
     queued = false;
     leaveQueue();
   }
@@ -318,6 +303,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   public void replaceWith(PartSequence.Request next) {
     queued = false;
     WaitQueue left = queue;
+    call.setMissedReply(!admitted || requireNonNull(left).state().lastResponse().failure() != null);
     stopWaiting();
     next.enqueue();
     if (left != null) {
@@ -341,12 +327,15 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   private LockException currentError() {
     WaitQueue current = requireNonNull(queue);
     LastResponse response = current.state().lastResponse();
-    if (response.isBusy()) {
-      return refusal(response.retryAfter(engine.now()));
-    }
     StoreFailure failure = response.failure();
     if (failure != null) {
       return storeError(failure);
+    }
+    if (call.hasMissedReply() && !current.state().isBusyForCertain()) {
+      return storeTimeout(); // The call may have waited only for a grant that it gave back.
+    }
+    if (response.isBusy()) {
+      return notAcquired(response.retryAfter(engine.now()));
     }
     if (earlierWait > engine.now() - requestedAt) {
       return notAcquired(Duration.ZERO); // Most of the time went to busy keys.
@@ -354,10 +343,6 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     boolean earlierWaitersWereServed = response.receivedAt() >= requestedAt;
     return neverAttempted || earlierWaitersWereServed ? notAcquired(null) : storeTimeout();
-  }
-
-  private LockException refusal(@Nullable Duration retryAfter) {
-    return refusedByOwnGrant ? storeTimeout() : notAcquired(retryAfter);
   }
 
   private LockException storeTimeout() {

@@ -129,7 +129,7 @@ final class AcquireSubscription
     if (acquisition.hasSeveralParts()) {
       parts = new PartSequence(engine, queues.context().arbiter(), this, acquisition);
     } else {
-      request = newRequest(acquisition, false);
+      request = newRequest(acquisition);
     }
     pending.add(this);
     engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
@@ -145,8 +145,8 @@ final class AcquireSubscription
   }
 
   @Override
-  public AcquireRequest newRequest(Acquisition part, boolean followsSilence) {
-    return new AcquireRequest(queues, call, part, followsSilence, this);
+  public AcquireRequest newRequest(Acquisition part) {
+    return new AcquireRequest(queues, call, part, this);
   }
 
   @Override

@@ -24,6 +24,7 @@ final class Call {
   private long arrival;
   private int attempts;
   private boolean hasWaited;
+  private boolean missedReply;
   private boolean delivered;
 
   /** Must be called without the engine lock. */
@@ -112,6 +113,15 @@ final class Call {
       hasWaited = true;
       engine.observer().waiting(acquisition.id(), keys());
     }
+  }
+
+  /** Returns whether the call last gave its parts back because a reply was late. */
+  boolean hasMissedReply() {
+    return missedReply;
+  }
+
+  void setMissedReply(boolean missed) {
+    missedReply = missed;
   }
 
   boolean isDelivered() {

@@ -3,6 +3,7 @@ package io.monolock.engine.queue;
 
 import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Lease;
+import io.monolock.engine.lease.PendingReleases;
 import io.monolock.engine.multikey.OverlappingQueue;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -26,6 +27,7 @@ final class QueueState {
 
   private boolean notified;
   private boolean seenRoom;
+  private int refusalsSinceRelease;
   private @Nullable Lease localHolder;
   private LastResponse lastResponse = LastResponse.NONE;
   private long movedAt;
@@ -171,6 +173,16 @@ final class QueueState {
 
   void onBusy(@Nullable Duration holderTtl) {
     lastResponse = LastResponse.busy(now(), holderTtl);
+    boolean isReleasing = context.leases().pendingReleases().mark(keys) != PendingReleases.NONE;
+    refusalsSinceRelease = isReleasing ? 0 : Math.min(refusalsSinceRelease + 1, 2);
+  }
+
+  /**
+   * Returns whether the keys were found busy although this locker had given them up. The first
+   * refusal after a release does not show that, because its attempt may have come before.
+   */
+  boolean isBusyForCertain() {
+    return lastResponse.isBusy() && refusalsSinceRelease == 2;
   }
 
   void onFailure(StoreFailure failure) {
