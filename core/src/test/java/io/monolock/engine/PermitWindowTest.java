@@ -149,8 +149,10 @@ class PermitWindowTest extends InVirtualTime {
   }
 
   @ParameterizedTest
-  @CsvSource({"60, 200, 10", "200, 2000, 50", "16, 20, 1"})
-  void callersOfBusyLockerWaitNoLongerThanOthers(int permits, int holdMillis, int latencyMillis) {
+  @CsvSource({"60, 200, 10, 1", "200, 2000, 50, 1", "16, 20, 1, 1", "60, 200, 10, 2"})
+  void callersOfBusyLockerWaitNoLongerThanOthers(
+      int permits, int holdMillis, int latencyMillis, int keyCount) {
+    List<String> keys = List.of("a", "b").subList(0, keyCount);
     Random random = new Random(1);
     Mono<Long> work =
         Mono.defer(() -> Mono.delay(ofMillis(holdMillis / 2 + random.nextInt(holdMillis)), time));
@@ -159,7 +161,7 @@ class PermitWindowTest extends InVirtualTime {
       ReactiveLocker locker =
           builder(new LatencyStore(memory, ofMillis(latencyMillis), time)).build();
       AtomicInteger served = new AtomicInteger();
-      Mono<Long> call = locker.withLock("a", OPTIONS.permits(permits), work);
+      Mono<Long> call = locker.withLock(keys, OPTIONS.permits(permits), work);
       for (int i = 0; i < callers; i++) {
         run(call.doOnNext(any -> served.incrementAndGet()).repeat().then());
       }

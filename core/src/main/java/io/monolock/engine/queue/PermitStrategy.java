@@ -25,7 +25,8 @@ final class PermitStrategy extends FifoStrategy {
   @Override
   public int maxPlaces() {
     if (state().keys().size() > 1 && !state().hasSeenRoom()) {
-      return 1; // Further entries would reserve keys that are free.
+      // Further entries would reserve keys that are free, unless grants show that all turn over.
+      return Math.max(1, window.sizeForOrder(state().now()));
     }
     return state().isContended() ? window.size(state().now()) : MAX_PLACES;
   }

@@ -21,11 +21,10 @@ final class PermitWindow {
   /** The second entry keeps other processes from overtaking while the first is being replaced. */
   private static final int MIN_IN_FIFO_ORDER = 2;
 
-  /** An entry is replaced two round trips and this delay after its turn has come. */
-  private static final long ENTRY_DELAY = MILLISECONDS.toNanos(10);
-
-  /** A grant is recent for this many round trips and delays, so that a narrow window can grow. */
+  // A grant is recent for a little longer than it takes to replace an entry: two round trips and a
+  // wake-up gap. Much longer, and the entries of evenly loaded lockers would double the scripts.
   private static final int RECENT_ROUND_TRIPS = 3;
+  private static final long WAKE_UP_GAP = MILLISECONDS.toNanos(5);
 
   private final boolean isFifo;
   private int growth;
@@ -39,8 +38,12 @@ final class PermitWindow {
 
   int size(long now) {
 
-    int forOrder = isFifo && recency(now) > 0 ? (int) Math.round(recentGrants) : 0;
-    return Math.min(Math.max(minimum() + growth, forOrder), WaitStrategy.MAX_PLACES);
+    return Math.max(minimum() + growth, sizeForOrder(now));
+  }
+
+  /** Returns the number of entries that recent grants call for, which can be 0. */
+  int sizeForOrder(long now) {
+    return isFifo && recency(now) > 0 ? Math.min((int) recentGrants, WaitStrategy.MAX_PLACES) : 0;
   }
 
   private int minimum() {
@@ -66,6 +69,6 @@ final class PermitWindow {
   /** Falls from 1 at the last grant to 0 when that is no longer recent. */
   private double recency(long now) {
     double age = now - grantedAt;
-    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * (roundTrip + ENTRY_DELAY)));
+    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * roundTrip + WAKE_UP_GAP));
   }
 }

@@ -13,8 +13,10 @@ import java.util.Map;
  */
 final class RecentGrants {
 
-  private static final long ENTRY_DELAY = MILLISECONDS.toNanos(10);
-  private static final int RECENT_ROUND_TRIPS = 3;
+  /** One more than for a wait queue, so that the gate does not narrow a queue's window. */
+  private static final int RECENT_ROUND_TRIPS = 4;
+
+  private static final long WAKE_UP_GAP = MILLISECONDS.toNanos(5);
 
   private record Count(double grants, long grantedAt) {}
 
@@ -25,7 +27,7 @@ final class RecentGrants {
 
   int count(String key, long now) {
     Count count = byKey.get(key);
-    return count != null && recency(count, now) > 0 ? (int) Math.round(count.grants) : 0;
+    return count != null && recency(count, now) > 0 ? (int) count.grants : 0;
   }
 
   void onGranted(String key, long now) {
@@ -44,6 +46,6 @@ final class RecentGrants {
   /** Falls from 1 at the last grant to 0 when that is no longer recent. */
   private double recency(Count count, long now) {
     double age = now - count.grantedAt;
-    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * (roundTrip + ENTRY_DELAY)));
+    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * roundTrip + WAKE_UP_GAP));
   }
 }
