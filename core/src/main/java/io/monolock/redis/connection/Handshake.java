@@ -28,8 +28,10 @@ public final class Handshake {
 
   private Handshake() {}
 
-  /** Loads the script on the calling thread, because an event loop must not read a file. */
-  public static void load() {}
+  /** Prepares the script on the calling thread. That reads files, which an event loop must not. */
+  public static void load() {
+    String unused = SCRIPT.hash();
+  }
 
   /** Returns the server's {@code run_id}, if it reveals it. Fails if the server is unsupported. */
   public static CompletableFuture<Optional<String>> run(PipelinedConnection connection) {

@@ -40,11 +40,6 @@ public final class LuaScript {
   /** The files by name. Most modules are included by many scripts. */
   private static final Map<String, String> FILES = new ConcurrentHashMap<>();
 
-  static {
-    // The first digest reads the JDK's security settings, which an event loop must not.
-    String unused = sha1("");
-  }
-
   /** What is sent to the server. */
   private record Executable(byte[] text, String hash) {}
 
