@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
-import java.util.List;
-
 /**
  * Under steady contention on several keys, no call waits for long. Beside a caller that nests locks
- * against the order of the slots, single calls can starve, but locks across slots keep being
+ * against the order of the slots, a call across slots can starve, but such locks keep being
  * granted.
  */
 final class EveryCallIsServed extends ProgressInvariant {
@@ -31,18 +29,19 @@ final class EveryCallIsServed extends ProgressInvariant {
 
   @Override
   void tick() {
-    List<Call> waiting = waiting();
-    if (waiting.isEmpty()) {
-      return;
-    }
-    Call oldest = waiting.get(0);
-    long waited = checker.world.now() - Math.max(oldest.requestedAt, grantedAcrossSlotsAt);
+    waiting().forEach(this::check);
+  }
+
+  private void check(Call call) {
+    long since =
+        call.keys.size() > 1 ? Math.max(call.requestedAt, grantedAcrossSlotsAt) : call.requestedAt;
+    long waited = checker.world.now() - since;
     long deadlocks = load.nests() ? DEADLOCK_TIME * load.latencies().size() : 0;
     if (waited > load.idleBound() + MAX_ROUNDS * load.roundTime() + deadlocks) {
       violated(
-          oldest.keys.size() > 1 ? "a lock across slots waits" : "a lock on one key waits",
+          call.keys.size() > 1 ? "a lock across slots waits" : "a lock on one key waits",
           "",
-          oldest + " for " + waited / 1_000_000 + " ms");
+          call + " for " + waited / 1_000_000 + " ms");
     }
   }
 }
