@@ -139,7 +139,7 @@ final class Starvation extends Invariant {
 
   private boolean isTakenAt(Server server, String key, Call waiter, Handle handle) {
     Entry entry = server.data().get(key);
-    return server.data().isAwaited(key, checker.world.now() - waiter.requestedAt)
+    return server.data().isAwaited(key, checker.world.now() - waiter.requestedAt, null)
         || (entry != null
             && (!handle.keys.asSet().contains(key)
                 || entry.shares().stream()

@@ -96,7 +96,7 @@ public final class LockState {
   /**
    * Returns whether another waiter may be ahead of a caller that has waited this many nanoseconds.
    *
-   * @param token null if it is generated; one of the entries then counts as the caller's own
+   * @param token null if it is unknown; one of the entries then counts as the caller's own
    */
   public boolean isAwaited(String key, long waited, @Nullable String token) {
     long arrival = keyspace.micros() - waited / 1_000 + waited / 50_000 + 1_000;
