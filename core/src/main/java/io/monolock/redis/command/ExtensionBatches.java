@@ -5,6 +5,7 @@ import static io.monolock.redis.command.ScriptReplies.millis;
 
 import io.monolock.redis.support.HashSlots;
 import io.monolock.redis.support.LuaScript;
+import io.monolock.redis.support.ScriptArgs;
 import io.monolock.store.Extension;
 import io.monolock.store.Extension.Result;
 import io.monolock.store.LockKeys;
@@ -130,18 +131,18 @@ public final class ExtensionBatches {
             : Mono.just(batch.stream().map(one -> Mono.defer(() -> extend(one, 1))).toList());
     return outcomes.flatMapMany(
         each ->
-            Flux.range(0, batch.size())
-                .flatMap(i -> result(indexes.get(i), batch.get(i), each.get(i)), batch.size()));
+            each.stream()
+                    .allMatch(EXTENDED::equals) // The usual outcome needs no operators per lock.
+                ? Flux.fromIterable(indexes).map(index -> new Result(index, true, null))
+                : Flux.range(0, batch.size())
+                    .flatMap(i -> result(indexes.get(i), batch.get(i), each.get(i)), batch.size()));
   }
 
-  @SuppressWarnings("ReferenceEquality") // the usual outcome needs no operators
   private static Mono<Result> result(int index, Extension extension, Mono<Boolean> outcome) {
-    return outcome == EXTENDED
-        ? Mono.just(new Result(index, true, null))
-        : outcome
-            .map(extended -> new Result(index, extended, null))
-            .onErrorResume(error -> Mono.just(new Result(index, false, error)))
-            .contextWrite(extension.context());
+    return outcome
+        .map(extended -> new Result(index, extended, null))
+        .onErrorResume(error -> Mono.just(new Result(index, false, error)))
+        .contextWrite(extension.context());
   }
 
   /** On a cluster, keys without a hash tag are too unlikely to share a slot. */
@@ -172,25 +173,24 @@ public final class ExtensionBatches {
     return sender.keyNames().of(extension.keys(), suffixes);
   }
 
-  private String[] args(Extension extension) {
-    return scripts
-        .one
-        .args()
-        .with("token", extension.token())
-        .with("ttl", millis(extension.ttl()))
-        .toArray();
-  }
-
   private Mono<Boolean> sendOne(Extension extension) {
-    return sender.isDone(scripts.one, names(extension), args(extension));
+    ScriptArgs args =
+        scripts.one.args().with("token", extension.token()).with("ttl", millis(extension.ttl()));
+    return sender.isDone(scripts.one, names(extension), args.toArray());
   }
 
   private Mono<List<Mono<Boolean>>> sendAll(List<Extension> batch) {
-    List<String> names = new ArrayList<>();
-    List<String> args = new ArrayList<>();
+    List<String> names = new ArrayList<>(batch.size());
+    List<String> args = new ArrayList<>(2 * batch.size());
+    ScriptArgs call = scripts.one.args();
+    Duration ttl = null;
     for (Extension extension : batch) {
       Collections.addAll(names, names(extension));
-      Collections.addAll(args, args(extension));
+      if (!extension.ttl().equals(ttl)) {
+        ttl = extension.ttl();
+        call = call.with("ttl", millis(ttl));
+      }
+      Collections.addAll(args, call.with("token", extension.token()).toArray());
     }
     return sender
         .integers(
