@@ -230,7 +230,8 @@ public final class ExtensionBatches {
 
   /** Outside a cluster, a proxy may accept only keys of one hash slot. */
   private boolean isRepresentative(List<String> names) {
-    return sender.keyNames().hasSlots() || names.stream().map(HashSlots::of).distinct().count() > 1;
+    return sender.keyNames().hasSlots()
+        || names.stream().map(HashSlots::hashedPart).distinct().count() > 1;
   }
 
   /**

@@ -67,6 +67,12 @@ public final class HashSlots {
     }
   }
 
+  /** Returns the text that decides the slot of a key. Unlike {@link #of}, this needs no Lettuce. */
+  public static String hashedPart(String key) {
+    int start = key.indexOf('{') + 1;
+    return hasTag(key) ? key.substring(start, key.indexOf('}', start)) : key;
+  }
+
   public static boolean hasTag(String key) {
     int open = key.indexOf('{');
     return open >= 0 && key.indexOf('}', open) > open + 1;
