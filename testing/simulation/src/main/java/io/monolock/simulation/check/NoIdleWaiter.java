@@ -80,7 +80,7 @@ final class NoIdleWaiter extends Invariant {
     if (result instanceof Grant.Busy busy && busy.ahead() > 0 && !hasQueueEntry(server, command)) {
       waiting.stream()
           .filter(call -> call.instance.process().equals(command.process()))
-          .filter(call -> call.keys.equals(command.keys()) && isDefault(call))
+          .filter(call -> asksFor(call, command.keys()) && isDefault(call))
           .forEach(call -> deferredAt.put(call, checker.world.now()));
     }
     if (command.kind() == Command.Kind.WAIT && Boolean.FALSE.equals(result)) {
@@ -107,6 +107,13 @@ final class NoIdleWaiter extends Invariant {
       }
       freed.put(command.keys(), new Freed(command, checker.world.now(), attached));
     }
+  }
+
+  /** A call across slots asks for one part at a time. */
+  private boolean asksFor(Call call, LockKeys keys) {
+    return checker.settings.capabilities().partitions()
+        ? call.keys.asSet().containsAll(keys.asSet())
+        : call.keys.equals(keys);
   }
 
   private static boolean hasQueueEntry(Server server, Command command) {
