@@ -32,6 +32,11 @@ final class PermitStrategy extends FifoStrategy {
   }
 
   @Override
+  public boolean needsEntriesAtOnce() {
+    return window.sizeForOrder(state().now()) > PermitWindow.MIN_IN_FIFO_ORDER;
+  }
+
+  @Override
   boolean isFarBack(Waiter waiter) {
     return waiter.options().permits() <= MAX_PLACES && super.isFarBack(waiter);
   }

@@ -19,7 +19,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 final class PermitWindow {
 
   /** The second entry keeps other processes from overtaking while the first is being replaced. */
-  private static final int MIN_IN_FIFO_ORDER = 2;
+  static final int MIN_IN_FIFO_ORDER = 2;
 
   // A grant is recent for a little longer than it takes to replace an entry: two round trips and a
   // wake-up gap. Much longer, and the entries of evenly loaded lockers would double the scripts.

@@ -171,7 +171,12 @@ final class WaitQueue implements Place.Listener, AttemptThrottle.Deferrable, Ove
       if (state.mayHaveRoom() && !place.hasAttempted()) {
         place.schedule().attemptBy(now);
       } else if (place.lacksEntry()) {
-        place.schedule().attemptBy(now + SHORT_DELAY);
+        place
+            .schedule()
+            .attemptBy(
+                strategies.of(head).needsEntriesAtOnce() && !place.hasAttempted()
+                    ? now
+                    : now + SHORT_DELAY);
       }
     }
   }

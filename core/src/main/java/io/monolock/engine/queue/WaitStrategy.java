@@ -40,6 +40,11 @@ interface WaitStrategy {
   /** Returns whether a waiter needs an entry in the store's queue now. */
   boolean needsEntry();
 
+  /** Returns whether entries are used up so fast that a new place cannot delay its own. */
+  default boolean needsEntriesAtOnce() {
+    return false;
+  }
+
   /** Returns the time that determines the position of the waiter's entry. */
   long waitingSince(Waiter waiter);
 
