@@ -192,7 +192,7 @@ class PermitWindowTest extends InVirtualTime {
     for (Lock lock : held) {
       run(lock.release());
       advanceTime(ofMillis(approximate ? 25 : 5));
-      most = Math.max(most, (int) run(memory.list("a")).value().queued().orElseThrow());
+      most = Math.max(most, run(memory.list("a")).value().queued().orElseThrow());
     }
     advanceTime(ofSeconds(2));
 

@@ -41,6 +41,7 @@ public final class LuaScript {
   private static final Map<String, String> FILES = new ConcurrentHashMap<>();
 
   /** What is sent to the server. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Executable(byte[] text, String hash) {}
 
   private final String name;
