@@ -58,24 +58,24 @@ enum Mutation {
   /** Returns where the search starts, to save time: a seed that is known to expose the bug. */
   int firstSeed() {
     return switch (this) {
-      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 12;
+      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 337;
       case SHARED_EXTENSION_OMITS_LOCK_KEY -> 31;
       case ONE_PERMIT_TOO_MANY -> 35;
       case READERS_PASS_WRITERS -> 281;
       case LEAVING_KEEPS_ENTRY -> 16;
-      case FENCING_TOKEN_IS_REUSED -> 29;
-      case GRANT_KEEPS_TICKET -> 67;
-      case TRANSFER_IGNORES_QUEUE -> 527;
-      case OVERFLOW_IS_SERVED_LAST_FIRST -> 55;
+      case FENCING_TOKEN_IS_REUSED -> 30;
+      case GRANT_KEEPS_TICKET -> 233;
+      case TRANSFER_IGNORES_QUEUE -> 95;
+      case OVERFLOW_IS_SERVED_LAST_FIRST -> 62;
       case PERMIT_WAITER_IGNORES_HOLDERS -> 35;
-      case WAITER_STOPS_LISTENING -> 29;
+      case WAITER_STOPS_LISTENING -> 222;
       case WAITING_TIME_IS_NOT_REPORTED -> 17;
       case HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE -> 355;
-      case INHERITED_ENTRY_STAYS -> 322;
-      case PARKED_ATTEMPT_NEEDS_NO_ENTRY -> 322;
-      case PERMITS_ARE_GRANTED_ONE_BY_ONE -> 460;
+      case INHERITED_ENTRY_STAYS -> 391;
+      case PARKED_ATTEMPT_NEEDS_NO_ENTRY -> 324;
+      case PERMITS_ARE_GRANTED_ONE_BY_ONE -> 499;
       case DEFAULT_WAITERS_DO_NOT_QUEUE -> 222;
-      case WAKE_UPS_ARE_DEFERRED -> 12;
+      case WAKE_UPS_ARE_DEFERRED -> 29;
       default -> 1;
     };
   }

@@ -4,8 +4,10 @@ package io.monolock.simulation.check;
 import io.monolock.simulation.world.Command;
 import io.monolock.simulation.world.SimulatedProcess;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -27,10 +29,11 @@ final class SemaphoreLoad extends ProgressInvariant {
   private static final int PER_GRANT = 25;
   private static final int PER_CALL = 5;
 
-  /** A waiter with a supplied token leaves the queue with its next periodic attempt. */
+  /** An entry that grants or a supplied token have added leaves with its next periodic attempt. */
   private static final long UNTIL_NEXT_ATTEMPT = SECOND;
 
   private final Map<SimulatedProcess, Long> activeAt = new HashMap<>();
+  private final Set<SimulatedProcess> granted = new HashSet<>();
   private long windowStart;
   private int commands;
 
@@ -56,6 +59,7 @@ final class SemaphoreLoad extends ProgressInvariant {
   @Override
   void delivered(Handle handle) {
     commands -= PER_GRANT;
+    granted.add(handle.instance().process());
     activeAt.put(handle.instance().process(), checker.world.now());
   }
 
@@ -84,8 +88,13 @@ final class SemaphoreLoad extends ProgressInvariant {
     commands = 0;
   }
 
+  private long settledIn(SimulatedProcess process) {
+    return load.idleBound()
+        + (hasSuppliedTokens || granted.contains(process) ? UNTIL_NEXT_ATTEMPT : 0);
+  }
+
   private void checkEntries(long now) {
-    long settledIn = load.idleBound() + (hasSuppliedTokens ? UNTIL_NEXT_ATTEMPT : 0);
+
     String key = waiting().get(0).keys.asList().get(0);
     checker.servers.get(0).data().waitersFor(key).stream()
         .map(token -> checker.history(token).process)
@@ -94,7 +103,9 @@ final class SemaphoreLoad extends ProgressInvariant {
         .entrySet()
         .stream()
         .filter(entries -> entries.getValue() > MAX_ENTRIES)
-        .filter(entries -> now - activeAt.getOrDefault(entries.getKey(), now) > settledIn)
+        .filter(
+            entries ->
+                now - activeAt.getOrDefault(entries.getKey(), now) > settledIn(entries.getKey()))
         .map(entries -> entries.getKey() + " has " + entries.getValue())
         .sorted()
         .findFirst()
