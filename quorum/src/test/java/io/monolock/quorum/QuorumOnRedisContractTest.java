@@ -3,7 +3,6 @@ package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
-import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -24,7 +23,7 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
 
   private static QuorumServers redis;
 
-  private QuorumLockStore store;
+  private LockStore store;
 
   @BeforeAll
   static void start() {
@@ -39,7 +38,10 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
   @BeforeEach
   void createStore() {
     redis.reset();
-    store = redis.store();
+    Lockstep lockstep = new Lockstep();
+    store =
+        lockstep.quorum(
+            redis.store(QuorumServers.LARGEST_TTL, builder -> builder, lockstep::member));
     // Opens the connections. That takes longer than the shortest TTL, and at first may exceed a
     // timeout.
     store.inspect("some key").retry(20).block(Duration.ofSeconds(10));
@@ -78,11 +80,5 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
         .extracting(LockInfo::key)
         .containsExactly("monolock:job");
     assertThatIllegalArgumentException().isThrownBy(() -> store.list(""));
-  }
-
-  /** A member outside the majority may still be about to extend the keys. */
-  @Override
-  public void whenExtended(Runnable check) {
-    await().untilAsserted(check::run);
   }
 }

@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.LockStore;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -15,7 +16,7 @@ import java.util.stream.Stream;
 /** Three servers, each behind a proxy, for the tests of a class. */
 final class QuorumServers implements AutoCloseable {
 
-  private static final Duration LARGEST_TTL = Duration.ofDays(365);
+  static final Duration LARGEST_TTL = Duration.ofDays(365);
 
   /** Long enough that a busy machine does not make a healthy member time out. */
   static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(10);
@@ -50,9 +51,18 @@ final class QuorumServers implements AutoCloseable {
 
   /** Creates a store that reaches the servers through the proxies and stands for one process. */
   QuorumLockStore store(Duration largestTtl, UnaryOperator<QuorumLockStore.Builder> settings) {
-    List<RedisLockStore> members =
+    return store(largestTtl, settings, member -> member);
+  }
+
+  QuorumLockStore store(
+      Duration largestTtl,
+      UnaryOperator<QuorumLockStore.Builder> settings,
+      UnaryOperator<LockStore> decorator) {
+    List<LockStore> members =
         proxies.stream()
-            .map(proxy -> RedisLockStore.create(client, RedisURI.create(proxy.uri())))
+            .map(
+                proxy ->
+                    decorator.apply(RedisLockStore.create(client, RedisURI.create(proxy.uri()))))
             .toList();
     QuorumLockStore store =
         settings
