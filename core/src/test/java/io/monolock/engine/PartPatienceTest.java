@@ -134,12 +134,21 @@ class PartPatienceTest extends InVirtualTime {
   }
 
   @ParameterizedTest
-  @CsvSource({"2000, 1800", "2000, 2100", "2000, 3900", "500, 1800"})
-  void freeKeysOnSlowStoreAreNotReportedAsBusy(int timeoutMillis, int replyMillis) {
+  @CsvSource({
+    "2000, 0, 1800",
+    "2000, 0, 2100",
+    "2000, 0, 3900",
+    "500, 0, 700",
+    "500, 0, 1800",
+    "2000, 2100, 2100",
+    "500, 700, 700"
+  })
+  void freeKeysOnSlowStoreAreNotReportedAsBusy(
+      int timeoutMillis, int firstReplyMillis, int replyMillis) {
     for (int waitMillis = 0; waitMillis <= 15_000; waitMillis += 500) {
       ScriptedStore slow =
           new ScriptedStore(new FirstLetterPartitionedStore(memory))
-              .next(ACQUIRE, ScriptedStore.succeeds())
+              .next(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(firstReplyMillis), time))
               .always(ACQUIRE, ScriptedStore.repliesAfter(ofMillis(replyMillis), time))
               .always(RELEASE, ScriptedStore.repliesAfter(ofMillis(replyMillis), time));
       List<String> keys = List.of("a" + waitMillis, "b" + waitMillis);

@@ -47,12 +47,12 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
   private final Acquisition acquisition;
   private final long requestedAt;
 
-  /** How long the caller took for earlier parts, if it had to wait for any of them. */
-  private final long earlierWait;
-
   private boolean queued;
   private long enqueuedAs;
   private int attempts;
+
+  /** Whether the last attempt failed, so that the request waits for the store and not the keys. */
+  private boolean waitsAfterFailure;
 
   /** Whether the request counts toward the {@link WaitLimits}. */
   private boolean admitted;
@@ -71,7 +71,6 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     this.call = call;
     this.listener = listener;
     this.acquisition = acquisition;
-    this.earlierWait = call.hasWaited() ? call.waited().toNanos() : Nanos.PAST;
     this.requestedAt = engine.now();
     if (call.isSingleAttempt()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
@@ -171,6 +170,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onRefused(@Nullable Duration retryAfter) {
+    waitsAfterFailure = false;
     if (earlierReleases == PendingReleases.NONE) {
       retryOrFail(() -> notAcquired(retryAfter));
     } else {
@@ -209,6 +209,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onStoreFailure(StoreFailure failure) {
+    waitsAfterFailure = true;
     if (!failure.isTransient()) {
       listener.fail(storeError(failure));
     } else if (call.isSingleAttempt() && engine.now() < call.storeRetryDeadline()) {
@@ -222,6 +223,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void inheritRefusal() {
+    waitsAfterFailure = requireNonNull(queue).state().lastResponse().failure() != null;
     retryOrFail(this::currentError);
   }
 
@@ -264,6 +266,9 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     if (admitted) {
       admitted = false;
       requireNonNull(queue).state().onAdmittedWaiterLeft();
+      if (!waitsAfterFailure) {
+        call.addBusyTime(engine.now() - requestedAt);
+      }
     }
     queue = null;
     engine.timers().cancel(timeout);
@@ -278,7 +283,6 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
 
   @Override
   public void onGranted(Hold granted) {
-
     stopWaiting();
     queued = false;
     listener.onGranted(granted);
@@ -337,7 +341,7 @@ final class AcquireRequest implements Waiter, PartSequence.Request {
     if (response.isBusy()) {
       return notAcquired(response.retryAfter(engine.now()));
     }
-    if (earlierWait > engine.now() - requestedAt) {
+    if (call.busyTime() > engine.now() - requestedAt) {
       return notAcquired(Duration.ZERO); // Most of the time went to busy keys.
     }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();

@@ -23,6 +23,7 @@ final class Call {
   private long startedAt;
   private long arrival;
   private int attempts;
+  private long busyTime;
   private boolean hasWaited;
   private boolean missedReply;
   private boolean delivered;
@@ -104,8 +105,13 @@ final class Call {
     attempts++;
   }
 
-  boolean hasWaited() {
-    return hasWaited;
+  /** Returns how long the call has waited for earlier parts because they were busy. */
+  long busyTime() {
+    return busyTime;
+  }
+
+  void addBusyTime(long nanos) {
+    busyTime += nanos;
   }
 
   void onWaiting() {
