@@ -126,7 +126,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void scriptsPerGrantDoNotGrowWithBacklog(boolean suppliesTokens) {
-    int lockers = 4;
+    int lockers = 16;
     int callers = 1_000;
     List<ReactiveLocker> fleet =
         Stream.generate(
@@ -141,7 +141,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
                 .withLock(
                     "lock:a",
                     suppliesTokens ? permit.token(token(i)) : permit,
-                    Mono.delay(Duration.ofMillis(25 + i % 50)));
+                    Mono.delay(Duration.ofMillis(50 + i % 100)));
     long before = calls(server, "evalsha");
 
     Flux.range(0, callers).flatMap(call::apply, callers).blockLast(LONG);

@@ -37,7 +37,6 @@ final class PermitWindow {
   }
 
   int size(long now) {
-
     return Math.max(minimum() + growth, sizeForOrder(now));
   }
 
