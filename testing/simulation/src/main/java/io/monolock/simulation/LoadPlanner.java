@@ -190,11 +190,7 @@ final class LoadPlanner {
    * entry.
    */
   LoadPlanner unevenLoops() {
-    long nearest = Collections.min(latencies);
-    latencies =
-        LongStream.range(0, random.between(2, 5))
-            .mapToObj(i -> random.duration(nearest, 2 * nearest))
-            .toList();
+    drawSimilarLatencies();
     hold = mode.permits() * (Load.switchTime(latencies) + 5 * MILLI) / random.between(5, 14);
     duration = UNEVEN_HOLDS * hold;
     awaitsCalls = true;
@@ -250,11 +246,7 @@ final class LoadPlanner {
     keys = random.between(2, 3);
     awaitsCalls = true;
     hold = random.time(30, 1_000);
-    long nearest = Collections.min(latencies);
-    latencies =
-        LongStream.range(0, random.between(2, 5))
-            .mapToObj(i -> random.duration(nearest, 2 * nearest))
-            .toList();
+    drawSimilarLatencies();
     List<String> all = IntStream.range(0, keys).mapToObj(i -> "key" + i).toList();
     boolean sharesLocker = random.oneIn(4);
     duration = 45 * SECOND;
@@ -271,6 +263,15 @@ final class LoadPlanner {
       add(sharesLocker ? 0 : caller, 0, Collections.nCopies((int) (duration / hold), step));
     }
     return this;
+  }
+
+  /** Replaces the processes with a few whose latencies are within a factor of two. */
+  private void drawSimilarLatencies() {
+    long nearest = Collections.min(latencies);
+    latencies =
+        LongStream.range(0, random.between(2, 5))
+            .mapToObj(i -> random.duration(nearest, 2 * nearest))
+            .toList();
   }
 
   private int anyProcess() {

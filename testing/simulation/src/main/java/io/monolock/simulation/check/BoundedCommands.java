@@ -21,6 +21,7 @@ final class BoundedCommands extends Invariant {
 
   private static final long WINDOW = 1_000_000;
   private static final int MAX_ATTEMPTS = 5;
+  private static final int SPINS = 3;
   private static final int BUSY_LOOP = 5_000;
 
   /** The events of one wait queue within a short time window. */
@@ -48,6 +49,9 @@ final class BoundedCommands extends Invariant {
   /** By token, the commands that a single attempt has left for its one resend. */
   private final Map<String, Integer> resends = new LinkedHashMap<>();
 
+  /** The tokens whose last refusal had waiters ahead. */
+  private final Set<String> behindOthers = new HashSet<>();
+
   BoundedCommands(Checker checker) {
     super(checker);
   }
@@ -68,7 +72,6 @@ final class BoundedCommands extends Invariant {
   @Override
   void subscribed(Call call) {
     if (call.wantsLock() || call.kind == Call.Kind.TRY_ACQUIRE) {
-
       boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
       for (LockKeys part : parts(call)) {
         Window window = window(call.instance.process(), part);
@@ -115,6 +118,14 @@ final class BoundedCommands extends Invariant {
         };
     if (isChange) {
       windows.values().forEach(Window::restart);
+    }
+    if (result instanceof Grant.Busy busy) {
+      if (busy.ahead() > 0) {
+        behindOthers.add(command.token());
+      } else if (behindOthers.remove(command.token())) {
+        // A waiter that has moved up to the front sends a few attempts back to back.
+        window(command.process(), command.keys()).attempts -= SPINS;
+      }
     }
   }
 

@@ -24,8 +24,9 @@ final class SemaphoreLoad extends ProgressInvariant {
   private static final int MAX_ENTRIES = 2;
 
   // The commands that each process may send per second, and those that each event may add.
-  // Waiting takes about 6, and up to 11 while drifting clocks reorder the entries.
-  private static final int PER_PROCESS = 15;
+  // Waiting takes about 6. While drifting clocks reorder the entries, each of the two can be woken
+  // ten times per second.
+  private static final int PER_PROCESS = 20;
   private static final int PER_GRANT = 25;
   private static final int PER_CALL = 5;
 
@@ -94,7 +95,6 @@ final class SemaphoreLoad extends ProgressInvariant {
   }
 
   private void checkEntries(long now) {
-
     String key = waiting().get(0).keys.asList().get(0);
     checker.servers.get(0).data().waitersFor(key).stream()
         .map(token -> checker.history(token).process)
