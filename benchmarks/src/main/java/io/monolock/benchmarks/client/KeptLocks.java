@@ -12,7 +12,6 @@ import java.util.concurrent.TimeUnit;
 final class KeptLocks extends IdleWorkload {
 
   private static final int AT_A_TIME = 256;
-
   private static final long TIMEOUT_SECONDS = 120;
 
   private final Contender contender;

@@ -28,8 +28,11 @@ final class Refresh implements Scenario {
   /** Measuring the heap runs the garbage collector, which delays some refreshes. */
   private static final Duration SETTLING = Duration.ofSeconds(2);
 
-  /** A multiple of the refresh period, because refreshes come in bursts. */
-  private static final Duration WINDOW = Duration.ofSeconds(20);
+  /**
+   * Several refresh periods, because refreshes come in bursts. Redisson's period starts when a
+   * burst has ended, so a window can contain one burst fewer than expected.
+   */
+  private static final Duration WINDOW = Duration.ofSeconds(60);
 
   @Override
   public void run(Bench bench) {
