@@ -226,7 +226,10 @@ class PropertyInputTest {
         .withPropertyValues("monolock.store=redis", "REDIS_URL=" + redis.uri(), "HOSTNAME=node-7")
         .run(
             context -> {
-              Lock lock = context.getBean(ReactiveLocker.class).acquire("order:42").block();
+              ReactiveLocker locker = context.getBean(ReactiveLocker.class);
+              // A JVM's first connection can take longer than the documented wait.
+              var options = locker.defaults().waitAtMost(Duration.ofSeconds(30));
+              Lock lock = locker.acquire("order:42", options).block();
               assertThat(redis.commandAsString("GET", "lock:order:42"))
                   .isEqualTo(lock.token() + "orders@node-7");
             });
