@@ -8,10 +8,8 @@ import org.springframework.aop.interceptor.ExposeInvocationInterceptor;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxOperator;
-import reactor.core.publisher.Hooks;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.MonoOperator;
-import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
@@ -26,7 +24,7 @@ import reactor.util.context.ContextView;
 final class DeferredInvocation {
 
   private final MethodInvocation invocation;
-  private final ThreadState caller = ThreadState.capture(Context.empty());
+  private final ThreadState caller = ThreadState.capture();
   private final Function<MethodInvocation, LockedCall> calls;
 
   /** Captures the state of the calling thread. */
@@ -44,9 +42,7 @@ final class DeferredInvocation {
   }
 
   private LockedCall newCall(ContextView context) {
-    ThreadState subscriber =
-        ThreadState.capture(
-            Hooks.isAutomaticContextPropagationEnabled() ? context : Context.empty());
+    ThreadState subscriber = ThreadState.capture().withPropagated(context);
     ThreadState state = caller.overriddenBy(subscriber);
     try (var ignored = state.bind()) {
       return calls.apply(

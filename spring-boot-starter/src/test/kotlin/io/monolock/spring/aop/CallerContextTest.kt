@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterEach
 import org.junit.jupiter.api.BeforeEach
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
+import org.junit.jupiter.params.provider.CsvSource
 import org.junit.jupiter.params.provider.EnumSource
 import org.slf4j.MDC
 import org.springframework.aop.framework.AopContext
@@ -251,6 +252,28 @@ class CallerContextTest {
       val call = reports.keyAndTenant().contextWrite(Context.of("tenant", "ann"))
       assertThat(call.block()).isEqualTo("[report:ann] ann")
     }
+
+  @Test
+  fun reactorContextIsIgnoredWithoutAutomaticPropagation() =
+    runner.reports { reports ->
+      TENANT.set("bob")
+      val call = reports.keyAndTenant().contextWrite(Context.of("tenant", "ann"))
+      assertThat(call.block()).isEqualTo("[report:bob] bob")
+    }
+
+  /** No operator binds this context to the subscribing thread. */
+  @ParameterizedTest
+  @CsvSource("auto, ann", "limited, bob")
+  fun subscriberContextTakesPrecedenceOnlyWithAutomaticPropagation(
+    propagation: String,
+    tenant: String,
+  ) = runner.withPropertyValues("spring.reactor.context-propagation=$propagation").reports {
+    TENANT.set("bob")
+    val result = CompletableFuture<String>()
+    it.keyAndTenant().subscribe(result::complete, null, null, Context.of("tenant", "ann"))
+    assertThat(result.get()).isEqualTo("[report:$tenant] $tenant")
+    assertThat(TENANT.get()).isEqualTo("bob")
+  }
 
   private companion object {
     const val KEY = "'report:' + target.tenant()"
