@@ -42,6 +42,7 @@ final class JedisSettings implements FactorySettings {
   private final JedisConnectionFactory factory;
   private final JedisClientConfiguration client;
   private final JedisClientConfig config;
+  private final Jedis6Settings jedis6;
   private final @Nullable SslBundle bundle;
   private final boolean sharesAuthXManager;
 
@@ -52,10 +53,11 @@ final class JedisSettings implements FactorySettings {
     this.client = factory.getClientConfiguration();
     this.bundle = bundle;
     this.config = serverConfig();
+    this.jedis6 = Jedis6Settings.of(config);
     // A manager that the customizer creates on each call is never started, so it has no token.
     this.sharesAuthXManager =
-        config.getAuthXManager() != null
-            && config.getAuthXManager().equals(serverConfig().getAuthXManager());
+        jedis6.authXManager() != null
+            && jedis6.authXManager().equals(Jedis6Settings.of(serverConfig()).authXManager());
   }
 
   /** Returns a value that changes when the factory or its mutable configuration is modified. */
@@ -171,7 +173,7 @@ final class JedisSettings implements FactorySettings {
         bundle != null
             ? "use Spring Boot's Redis SSL bundle"
             : "use the JVM's trust store unless you set spring.data.redis.ssl.bundle";
-    warnIf(config.getSslOptions() != null, "SslOptions", certificates);
+    warnIf(jedis6.hasSslOptions(), "SslOptions", certificates);
     warnIf(
         config.getSslSocketFactory() != null && bundle == null, "SSLSocketFactory", certificates);
     warnIf(
@@ -179,7 +181,7 @@ final class JedisSettings implements FactorySettings {
         "HostnameVerifier",
         "require a certificate that matches the host name");
     warnIf(
-        config.getAuthXManager() != null && !sharesAuthXManager,
+        jedis6.authXManager() != null && !sharesAuthXManager,
         "AuthXManager",
         "use the factory's username and password unless the customizer reuses one manager");
   }
@@ -208,7 +210,7 @@ final class JedisSettings implements FactorySettings {
 
   private RedisURI apply(JedisClientConfig settings, RedisURI uri) {
     uri.setDatabase(settings.getDatabase());
-    uri.setSsl(settings.isSsl() || settings.getSslOptions() != null);
+    uri.setSsl(settings.isSsl() || Jedis6Settings.of(settings).hasSslOptions());
     if (settings.getClientName() != null) {
       uri.setClientName(settings.getClientName());
     }
@@ -224,7 +226,9 @@ final class JedisSettings implements FactorySettings {
 
   private RedisCredentials credentials(JedisClientConfig settings) {
     Supplier<redis.clients.jedis.RedisCredentials> supplier =
-        sharesAuthXManager ? settings.getAuthXManager() : settings.getCredentialsProvider();
+        sharesAuthXManager
+            ? Objects.requireNonNull(jedis6.authXManager())
+            : settings.getCredentialsProvider();
     if (!(supplier instanceof redis.clients.jedis.RedisCredentialsProvider provider)) {
       return copy(supplier.get());
     }
@@ -244,13 +248,11 @@ final class JedisSettings implements FactorySettings {
   }
 
   private ClientOptions options() {
-    var jedisTls = config.getSslOptions();
     SslOptions.Builder tls =
-        bundle != null && (jedisTls != null || config.getSslSocketFactory() != null)
+        bundle != null && (jedis6.hasSslOptions() || config.getSslSocketFactory() != null)
             ? Tls.builder(bundle)
             : SslOptions.builder();
-    SSLParameters parameters =
-        jedisTls != null ? jedisTls.getSslParameters() : config.getSslParameters();
+    SSLParameters parameters = jedis6.sslParameters();
     if (parameters != null) {
       Tls.restrict(tls, parameters.getCipherSuites(), parameters.getProtocols());
     }
