@@ -25,13 +25,23 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
     checkBoot(SpringBootVersion.getVersion());
     ClassLoader loader =
         Objects.requireNonNullElse(context.getClassLoader(), getClass().getClassLoader());
-    checkJar(loader.getResource("io/lettuce/core/RedisClient.class"), "lettuce-core", 6, 6);
-    checkJar(loader.getResource("reactor/core/publisher/Mono.class"), "reactor-core", 3, 7);
+    checkJar(
+        loader.getResource("io/lettuce/core/RedisClient.class"),
+        "lettuce-core",
+        6,
+        6,
+        " Use Spring Boot 3.5.1 or newer, or set the build property lettuce.version to 6.6.0.RELEASE.");
+    checkJar(
+        loader.getResource("reactor/core/publisher/Mono.class"),
+        "reactor-core",
+        3,
+        7,
+        " Use the version that Spring Boot manages, or set the build property reactor-bom.version to 2024.0.0.");
   }
 
   static void checkBoot(@Nullable String version) {
     if (version != null && !SUPPORTED_BOOT.matcher(version).matches()) {
-      throw unsupported("Spring Boot 3.5 or 4.x", version);
+      throw unsupported("Spring Boot 3.5 or 4.x", version, "");
     }
   }
 
@@ -39,20 +49,21 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
    * Reads the version from the jar's file name, and accepts a jar whose name has none. The manifest
    * is no alternative: in a shaded jar it has the application's version.
    */
-  private static void checkJar(@Nullable URL classFile, String artifact, int major, int minor) {
+  private static void checkJar(
+      @Nullable URL classFile, String artifact, int major, int minor, String fix) {
     Matcher jar =
         Pattern.compile("/" + artifact + "-((\\d+)\\.(\\d+)[^/]*)\\.jar")
             .matcher(String.valueOf(classFile));
     if (jar.find()) {
       int[] found = {Integer.parseInt(jar.group(2)), Integer.parseInt(jar.group(3))};
       if (Arrays.compare(found, new int[] {major, minor}) < 0) {
-        throw unsupported(artifact + " " + major + "." + minor + " or newer", jar.group(1));
+        throw unsupported(artifact + " " + major + "." + minor + " or newer", jar.group(1), fix);
       }
     }
   }
 
-  private static IllegalStateException unsupported(String required, String found) {
+  private static IllegalStateException unsupported(String required, String found, String fix) {
     return new IllegalStateException(
-        "Monolock requires " + required + ", but the application uses " + found + ".");
+        "Monolock requires " + required + ", but the application uses " + found + "." + fix);
   }
 }

@@ -46,11 +46,11 @@ class VersionCheckTest {
 
   @ParameterizedTest
   @CsvSource({
-    "lettuce-core-6.5.5.RELEASE.jar, lettuce-core 6.6",
-    "reactor-core-3.6.18.jar, reactor-core 3.7"
+    "lettuce-core-6.5.5.RELEASE.jar, lettuce-core 6.6, property lettuce.version",
+    "reactor-core-3.6.18.jar, reactor-core 3.7, property reactor-bom.version"
   })
-  void oldLibrariesFail(String jar, String required) {
-    assertThatThrownBy(() -> check(jar)).hasMessageContaining(required);
+  void oldLibrariesFail(String jar, String required, String fix) {
+    assertThatThrownBy(() -> check(jar)).hasMessageContainingAll(required, fix);
   }
 
   @ParameterizedTest
