@@ -94,16 +94,10 @@ class Snippets {
     public Mono<Receipt> pay(long id) {
       return chargeIfUnpaid(id).timeout(Duration.ofSeconds(30));
     }
+  }
 
-    static Mono<Receipt> withLock(ReactiveLocker locker) {
-      Mono<Receipt> receipt =
-          locker.withLock("order:42", locker.defaults().finishOnCancel(true), chargeIfUnpaid(42));
-      return receipt;
-    }
-
-    private static Mono<Receipt> chargeIfUnpaid(long id) {
-      return new Payments().pay(id); // Without the proxy, this takes no lock.
-    }
+  private static Mono<Receipt> chargeIfUnpaid(long id) {
+    return new Payments().pay(id); // Without the proxy, this takes no lock.
   }
 
   @EnableAutoConfiguration
@@ -218,7 +212,12 @@ class Snippets {
 
   @Test
   void directCallChargesOnce() {
-    assertChargedOnce(instance -> Readme.withLock(instance.bean(ReactiveLocker.class)));
+    assertChargedOnce(
+        instance -> {
+          ReactiveLocker locker = instance.bean(ReactiveLocker.class);
+          return locker.withLock(
+              "order:42", locker.defaults().finishOnCancel(true), chargeIfUnpaid(42));
+        });
   }
 
   private static void assertChargedOnce(Function<WebApp, Mono<Receipt>> payment) {

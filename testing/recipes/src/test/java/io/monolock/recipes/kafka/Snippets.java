@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.junit.jupiter.api.AfterAll;
@@ -53,7 +54,7 @@ class Snippets {
   private final String topic = UUID.randomUUID().toString();
   private final RedisServer redis = RedisServer.start();
   private final Orders orders = new Orders();
-  private final List<Exception> failures = new CopyOnWriteArrayList<>();
+  private final AtomicInteger failures = new AtomicInteger();
   private final List<ConfigurableApplicationContext> instances = new ArrayList<>();
 
   static class Orders {
@@ -143,7 +144,7 @@ class Snippets {
             .run();
     instance
         .getBean(DefaultErrorHandler.class)
-        .setRetryListeners((record, e, attempt) -> failures.add(e));
+        .setRetryListeners((record, e, attempt) -> failures.incrementAndGet());
     instances.add(instance);
     return instance;
   }
@@ -159,7 +160,7 @@ class Snippets {
   }
 
   private void awaitFailures(int count) {
-    await().atMost(TIMEOUT).until(() -> failures.size() >= count);
+    await().atMost(TIMEOUT).until(() -> failures.get() >= count);
   }
 
   private List<String> eventsUntil(String last) {
@@ -178,7 +179,7 @@ class Snippets {
     send("first", "second");
     awaitFailures(DEFAULT_ATTEMPTS + 1);
     redis.pause();
-    awaitFailures(failures.size() + DEFAULT_ATTEMPTS + 2);
+    awaitFailures(failures.get() + DEFAULT_ATTEMPTS + 2);
     assertThat(orders.events).isEmpty();
 
     redis.resume();
@@ -193,7 +194,7 @@ class Snippets {
     start("spring.kafka.consumer.properties.max.poll.interval.ms=3000");
     send("slow", "next");
     eventsUntil("start slow");
-    failures.clear();
+    failures.set(0);
 
     start();
     awaitFailures(DEFAULT_ATTEMPTS + 1);
