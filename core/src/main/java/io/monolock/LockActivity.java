@@ -3,6 +3,7 @@ package io.monolock;
 
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -47,7 +48,14 @@ public record LockActivity(
   /** Returns a single-line description with the keys shortened and escaped. */
   @Override
   public String toString() {
-    return "LockActivity[id=%d, keys=%s, state=%s, age=%s, remaining=%s, mode=%s]"
-        .formatted(id, LockKeys.shown(keys), state, age, remaining, mode);
+    return String.format(
+        Locale.ROOT,
+        "LockActivity[id=%d, keys=%s, state=%s, age=%s, remaining=%s, mode=%s]",
+        id,
+        LockKeys.shown(keys),
+        state,
+        age,
+        remaining,
+        mode);
   }
 }

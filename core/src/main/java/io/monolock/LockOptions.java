@@ -7,6 +7,7 @@ import io.monolock.store.Mode;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -75,8 +76,11 @@ public final class LockOptions {
   private static int checkedPermits(int permits) {
     if (permits != UNLIMITED && (permits < 1 || permits > MOST_PERMITS)) {
       throw new IllegalArgumentException(
-          "permits must be between 1 and %,d, or UNLIMITED, was %,d"
-              .formatted(MOST_PERMITS, permits));
+          String.format(
+              Locale.ROOT,
+              "permits must be between 1 and %,d, or UNLIMITED, was %,d",
+              MOST_PERMITS,
+              permits));
     }
     return permits;
   }
@@ -84,8 +88,11 @@ public final class LockOptions {
   private static int checkedWeight(int weight) {
     if (weight < 1 || weight > MAX_WEIGHT) {
       throw new IllegalArgumentException(
-          "weight must be between 1 and %,d, was %,d; for larger amounts, count in a coarser unit"
-              .formatted(MAX_WEIGHT, weight));
+          String.format(
+              Locale.ROOT,
+              "weight must be between 1 and %,d, was %,d; for larger amounts, count in a coarser unit",
+              MAX_WEIGHT,
+              weight));
     }
     return weight;
   }
@@ -101,8 +108,13 @@ public final class LockOptions {
   private static Duration duration(String name, @Nullable Duration value, Duration least) {
     if (value == null || value.compareTo(least) < 0 || value.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
-          "%s must be between %d ms and %d days, was %s"
-              .formatted(name, least.toMillis(), LONGEST.toDays(), value));
+          String.format(
+              Locale.ROOT,
+              "%s must be between %d ms and %d days, was %s",
+              name,
+              least.toMillis(),
+              LONGEST.toDays(),
+              value));
     }
     Duration whole = value.truncatedTo(ChronoUnit.MILLIS);
     return whole.equals(value) ? value : whole.plusMillis(1);
@@ -130,8 +142,11 @@ public final class LockOptions {
     long bytes = metadata.codePoints().mapToLong(LockOptions::utf8Length).sum();
     if (bytes > MAX_METADATA_BYTES) {
       throw new IllegalArgumentException(
-          "metadata must not exceed %,d bytes of UTF-8, was %,d"
-              .formatted(MAX_METADATA_BYTES, bytes));
+          String.format(
+              Locale.ROOT,
+              "metadata must not exceed %,d bytes of UTF-8, was %,d",
+              MAX_METADATA_BYTES,
+              bytes));
     }
     return metadata;
   }

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.util.DefaultLocale;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -147,6 +148,7 @@ class LockOptionsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, 1_000_001, Integer.MIN_VALUE})
+  @DefaultLocale("tr-TR-u-nu-arab")
   void outOfRangePermitsAreRejected(int permits) {
     assertThatThrownBy(() -> OPTIONS.permits(permits))
         .isInstanceOf(IllegalArgumentException.class)

@@ -15,6 +15,7 @@ import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -58,8 +59,11 @@ final class Administration {
   Flux<LockInfo> list(String prefix) {
     if (prefix.length() > LockKeys.MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
-          "prefix must not be longer than a key, which has at most %,d bytes, but has %,d characters"
-              .formatted(LockKeys.MAX_KEY_BYTES, prefix.length()));
+          String.format(
+              Locale.ROOT,
+              "prefix must not be longer than a key, which has at most %,d bytes, but has %,d characters",
+              LockKeys.MAX_KEY_BYTES,
+              prefix.length()));
     }
     Flux<LockInfo> scan =
         store

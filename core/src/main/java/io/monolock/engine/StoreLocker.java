@@ -23,6 +23,7 @@ import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -232,13 +233,18 @@ final class StoreLocker implements ReactiveLocker {
   private static void validateWeight(LockOptions options) {
     if (options.weight() > options.permits()) {
       throw new IllegalArgumentException(
-          "weight(%d) exceeds permits(%d) and could never be granted; lower the weight or raise the permits"
-              .formatted(options.weight(), options.permits()));
+          String.format(
+              Locale.ROOT,
+              "weight(%d) exceeds permits(%d) and could never be granted; lower the weight or raise the permits",
+              options.weight(),
+              options.permits()));
     }
     if (options.weight() > 1 && options.shared()) {
       throw new IllegalArgumentException(
-          "a shared lock has no limit to count against; remove weight(%d) or use permits(n)"
-              .formatted(options.weight()));
+          String.format(
+              Locale.ROOT,
+              "a shared lock has no limit to count against; remove weight(%d) or use permits(n)",
+              options.weight()));
     }
   }
 

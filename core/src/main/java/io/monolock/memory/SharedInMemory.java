@@ -12,6 +12,7 @@ import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -39,8 +40,11 @@ final class SharedInMemory extends OrderedInMemory {
       throw new StoreFailure(
           StoreProblem.Reason.MISUSE,
           false,
-          "A token cannot raise its weight; release its permits before asking for more (it holds %d of the permits of %s)"
-              .formatted(shares.weight(token), LockKeys.escaped(key)),
+          String.format(
+              Locale.ROOT,
+              "A token cannot raise its weight; release its permits before asking for more (it holds %d of the permits of %s)",
+              shares.weight(token),
+              LockKeys.escaped(key)),
           null);
     }
     return isHolder;

@@ -4,6 +4,7 @@ package io.monolock.store;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -86,8 +87,12 @@ public final class LockKeys {
     int bytes = utf8Length(key);
     if (bytes > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
-          "a key must not exceed %,d bytes of UTF-8, was %,d: \"%s\""
-              .formatted(MAX_KEY_BYTES, bytes, shown(key)));
+          String.format(
+              Locale.ROOT,
+              "a key must not exceed %,d bytes of UTF-8, was %,d: \"%s\"",
+              MAX_KEY_BYTES,
+              bytes,
+              shown(key)));
     }
     return key;
   }
@@ -107,8 +112,11 @@ public final class LockKeys {
         i++;
       } else {
         throw new IllegalArgumentException(
-            "a key must be valid Unicode, but has an unpaired surrogate at index %d: \"%s\""
-                .formatted(i, shown(key)));
+            String.format(
+                Locale.ROOT,
+                "a key must be valid Unicode, but has an unpaired surrogate at index %d: \"%s\"",
+                i,
+                shown(key)));
       }
     }
     return bytes;
@@ -163,7 +171,7 @@ public final class LockKeys {
               if (c == '\n') {
                 escaped.append("\\n");
               } else if (isControl(c)) {
-                escaped.append("\\u%04x".formatted(c));
+                escaped.append(String.format(Locale.ROOT, "\\u%04x", c));
               } else {
                 escaped.append((char) c);
               }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -43,14 +44,15 @@ public interface ListingContract {
             locks.stream()
                 .map(
                     lock ->
-                        "%s %s %s %d"
-                            .formatted(
-                                lock.key(),
-                                lock.mode(),
-                                lock.holders().stream()
-                                    .map(holder -> holder.metadata().orElseThrow())
-                                    .toList(),
-                                lock.queued().orElseThrow())))
+                        String.format(
+                            Locale.ROOT,
+                            "%s %s %s %d",
+                            lock.key(),
+                            lock.mode(),
+                            lock.holders().stream()
+                                .map(holder -> holder.metadata().orElseThrow())
+                                .toList(),
+                            lock.queued().orElseThrow())))
         .containsExactlyInAnyOrder(
             "lock:order EXCLUSIVE [writer] 0", "lock:pool SHARED [first, second] 1");
     assertThat(locks).allSatisfy(lock -> assertThat(lock.remaining().orElseThrow()).isPositive());

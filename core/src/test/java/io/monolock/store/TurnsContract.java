@@ -18,6 +18,7 @@ import io.monolock.store.Grant.Granted;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
@@ -296,7 +297,7 @@ public interface TurnsContract {
   }
 
   private static String numberedToken(int number) {
-    return "%022d".formatted(number);
+    return String.format(Locale.ROOT, "%022d", number);
   }
 
   @Test

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import java.time.Duration;
+import java.util.Locale;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,7 +42,7 @@ public interface WeightsContract {
   }
 
   private static String token(int number) {
-    return "%022d".formatted(number);
+    return String.format(Locale.ROOT, "%022d", number);
   }
 
   private boolean tryAcquire(String token, int weight, Duration ttl) {

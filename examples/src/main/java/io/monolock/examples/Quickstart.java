@@ -6,6 +6,7 @@ import io.lettuce.core.RedisURI;
 import io.monolock.test.RedisServer;
 import java.io.PrintWriter;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -100,8 +101,11 @@ public final class Quickstart implements Callable<Integer> {
   private int sell(RedisURI uri, SalePlan plan) {
     PrintWriter out = spec.commandLine().getOut();
     out.printf(
+        Locale.ROOT,
         "Instances: %d, buyers per instance: %d, Redis: %s%n",
-        plan.instances(), plan.buyers(), uri);
+        plan.instances(),
+        plan.buyers(),
+        uri);
     out.flush();
     Simulation simulation = new Simulation(uri, plan, new ProgressLine(out, Ansi.AUTO.enabled()));
     SalesReport report = Objects.requireNonNull(simulation.run().block(plan.longestRun()));

@@ -3,6 +3,7 @@ package io.monolock.examples;
 
 import io.monolock.LockOptions;
 import java.time.Duration;
+import java.util.Locale;
 import reactor.util.retry.Retry;
 
 /**
@@ -34,7 +35,7 @@ record SalePlan(int seats, int instances, int buyers, Duration ttl, Duration hol
   private static void check(String name, int value, int most) {
     if (value < 1 || value > most) {
       throw new IllegalArgumentException(
-          "%s must be between 1 and %d, was %d".formatted(name, most, value));
+          String.format(Locale.ROOT, "%s must be between 1 and %d, was %d", name, most, value));
     }
   }
 

@@ -9,6 +9,7 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
@@ -173,13 +174,17 @@ final class Broadcast<A> {
     List<StoreFailure> permanent = failures.stream().filter(one -> !one.isTransient()).toList();
     if (permanent.size() >= quorum.majority()) {
       String why =
-          "%d of %d members rejected the call".formatted(permanent.size(), quorum.members.size());
+          String.format(
+              Locale.ROOT,
+              "%d of %d members rejected the call",
+              permanent.size(),
+              quorum.members.size());
       return failure(permanent.get(0).reason(), false, why, permanent);
     }
     Set<Reason> reasons = failures.stream().map(StoreFailure::reason).collect(toSet());
     Reason common = reasons.size() == 1 ? failures.get(0).reason() : Reason.UNAVAILABLE;
     boolean isInDoubt = failures.stream().anyMatch(StoreFailure::isInDoubt);
-    String why = "only %s, %d are needed".formatted(available, quorum.majority());
+    String why = String.format(Locale.ROOT, "only %s, %d are needed", available, quorum.majority());
     return failure(isInDoubt ? inDoubt : common, true, why, failures);
   }
 

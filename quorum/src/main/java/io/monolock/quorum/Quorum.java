@@ -7,6 +7,7 @@ import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -14,9 +15,6 @@ import reactor.core.publisher.Mono;
 
 /** The members of a quorum, and what all its calls share. */
 final class Quorum {
-
-  private static final String SAME =
-      "quorum members %d and %d are the same server; give each member an independent server";
 
   /** Allowance for scheduling delays, which do not shrink with the round trip. */
   private static final long JITTER_NANOS = 5_000_000;
@@ -67,7 +65,12 @@ final class Quorum {
     for (Member member : members) {
       Member other = servers.putIfAbsent(member.server, member);
       if (other != null) {
-        String why = SAME.formatted(other.number, member.number);
+        String why =
+            String.format(
+                Locale.ROOT,
+                "quorum members %d and %d are the same server; give each member an independent server",
+                other.number,
+                member.number);
         return new StoreFailure(Reason.MISUSE, false, why, null);
       }
     }

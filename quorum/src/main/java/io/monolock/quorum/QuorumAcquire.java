@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
@@ -51,9 +52,6 @@ import reactor.util.context.ContextView;
 final class QuorumAcquire {
 
   private static final int MAX_REPETITIONS = 6;
-  private static final String MAY_HAVE_LOST_DATA =
-      "is new or may have lost data (restart, flush, failover or first replica) and can vote"
-          + " in %d ms; for a new quorum, call declareNew() once";
   private static final String EXPIRED_IN_QUEUE =
       "the TTL elapsed while this attempt waited for earlier ones with the same owner token";
   private static final String TOO_LATE =
@@ -274,15 +272,26 @@ final class QuorumAcquire {
         (member, grant) -> {
           long wait = grant.votesIn().toMillis();
           waits.add(wait);
-          problems.add(member.failure(SERVER_STATE, MAY_HAVE_LOST_DATA.formatted(wait), null));
+          problems.add(
+              member.failure(
+                  SERVER_STATE,
+                  String.format(
+                      Locale.ROOT,
+                      "is new or may have lost data (restart, flush, failover or first replica) and can vote"
+                          + " in %d ms; for a new quorum, call declareNew() once",
+                      wait),
+                  null));
         });
     Collections.sort(waits);
     String available =
         waits.size() < missing
             ? broadcast.describeAnswers()
-            : "%d of %d members may vote within the next %d ms"
-                .formatted(
-                    quorum.majority() - missing, quorum.members.size(), waits.get(missing - 1));
+            : String.format(
+                Locale.ROOT,
+                "%d of %d members may vote within the next %d ms",
+                quorum.majority() - missing,
+                quorum.members.size(),
+                waits.get(missing - 1));
     return broadcast.failure(problems, available, UNKNOWN_OUTCOME);
   }
 

@@ -7,6 +7,7 @@ import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
@@ -165,8 +166,10 @@ public final class QuorumLockStore extends QuorumCalls {
         Objects.requireNonNull(member, "a quorum member must not be null");
         if (stores.contains(member)) {
           throw new IllegalArgumentException(
-              "quorum members must be distinct stores, but member %d is a duplicate"
-                  .formatted(stores.size() + 1));
+              String.format(
+                  Locale.ROOT,
+                  "quorum members must be distinct stores, but member %d is a duplicate",
+                  stores.size() + 1));
         }
         stores.add(member);
       }

@@ -4,6 +4,7 @@ package io.monolock.benchmarks.contender;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import java.util.List;
+import java.util.Locale;
 import reactor.core.publisher.Mono;
 
 /**
@@ -52,7 +53,7 @@ final class RawContender implements Contender {
         one ? acquireScript : acquireAll,
         one ? releaseScript : releaseAll,
         keys.toArray(new String[0]),
-        "%022d".formatted(owner));
+        String.format(Locale.ROOT, "%022d", owner));
   }
 
   @Override

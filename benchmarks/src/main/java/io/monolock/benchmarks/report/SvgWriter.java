@@ -58,7 +58,7 @@ final class SvgWriter {
     writer.y += GAP;
     chart.bars().forEach(bar -> writer.bar(bar, chart.format()));
     int height = writer.y + MARGIN;
-    return FRAME.formatted(WIDTH, height, escaped(chart.title()), writer.shapes);
+    return String.format(Locale.ROOT, FRAME, WIDTH, height, escaped(chart.title()), writer.shapes);
   }
 
   private void head(String text, int font) {
@@ -71,13 +71,14 @@ final class SvgWriter {
     long length = measured ? Math.round(bar.value() * unit) : 0;
     line(BAR_START - GAP, " text-anchor=\"end\"", bar.label(), FONT);
     shapes.append(
-        "<rect class=\"bar\" x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"%s\"/>\n"
-            .formatted(
-                BAR_START,
-                y + (ROW - BAR_HEIGHT) / 2,
-                length,
-                BAR_HEIGHT,
-                bar.contender().colour()));
+        String.format(
+            Locale.ROOT,
+            "<rect class=\"bar\" x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"%s\"/>\n",
+            BAR_START,
+            y + (ROW - BAR_HEIGHT) / 2,
+            length,
+            BAR_HEIGHT,
+            bar.contender().colour()));
     line(
         BAR_START + length + GAP,
         "",
@@ -89,8 +90,14 @@ final class SvgWriter {
   /** Text in the middle of the present row. */
   private void line(long x, String attributes, String text, int font) {
     shapes.append(
-        "<text%s x=\"%d\" y=\"%d\" font-size=\"%d\">%s</text>\n"
-            .formatted(attributes, x, y + ROW / 2 + font / 3, font, escaped(text)));
+        String.format(
+            Locale.ROOT,
+            "<text%s x=\"%d\" y=\"%d\" font-size=\"%d\">%s</text>\n",
+            attributes,
+            x,
+            y + ROW / 2 + font / 3,
+            font,
+            escaped(text)));
   }
 
   private static String escaped(String text) {

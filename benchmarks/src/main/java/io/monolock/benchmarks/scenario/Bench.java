@@ -12,6 +12,7 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 
 /** Provides a scenario with a Redis server and client processes, and collects its rounds. */
@@ -97,7 +98,11 @@ final class Bench implements AutoCloseable {
         client.stop();
       }
       out.printf(
-          "%s, %s: %d rounds of warm-up%n", setting, client.contender().title(), samples.size());
+          Locale.ROOT,
+          "%s, %s: %d rounds of warm-up%n",
+          setting,
+          client.contender().title(),
+          samples.size());
     }
   }
 

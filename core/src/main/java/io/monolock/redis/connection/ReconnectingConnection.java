@@ -8,6 +8,7 @@ import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -271,7 +272,8 @@ public final class ReconnectingConnection implements Route {
   }
 
   private static RedisException connectTimeout(Duration timeout) {
-    return new RedisException("Connection not open after %,d ms".formatted(timeout.toMillis()));
+    return new RedisException(
+        String.format(Locale.ROOT, "Connection not open after %,d ms", timeout.toMillis()));
   }
 
   private boolean onPrepared(

@@ -5,6 +5,7 @@ import io.monolock.redis.support.ErrorMapping;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.concurrent.CompletionStage;
 import reactor.core.publisher.Mono;
 
@@ -85,8 +86,12 @@ public final class ReplicaRequirement {
     return new StoreFailure(
         Reason.NOT_REPLICATED,
         true,
-        "The lock was not granted: it had reached %d of %d replicas after %d ms; check replication"
-            .formatted(acknowledged, count, timeout.toMillis()),
+        String.format(
+            Locale.ROOT,
+            "The lock was not granted: it had reached %d of %d replicas after %d ms; check replication",
+            acknowledged,
+            count,
+            timeout.toMillis()),
         null);
   }
 

@@ -7,6 +7,7 @@ import io.monolock.store.StoreProblem.Reason;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -242,7 +243,7 @@ public final class ErrorMapping {
     return new StoreFailure(
         Reason.TIMEOUT,
         true,
-        "No reply from Redis within %,d ms".formatted(limit.toMillis()),
+        String.format(Locale.ROOT, "No reply from Redis within %,d ms", limit.toMillis()),
         null);
   }
 

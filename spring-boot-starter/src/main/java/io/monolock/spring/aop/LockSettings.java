@@ -7,6 +7,7 @@ import io.monolock.spring.Locked.OnBusy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -102,10 +103,11 @@ final class LockSettings {
   private static void checkWeight(LockOptions options) {
     if (options.weight() > (options.shared() ? 1 : options.permits())) {
       throw new IllegalArgumentException(
-          "weight must not exceed permits, was weight = %d with %s"
-              .formatted(
-                  options.weight(),
-                  options.shared() ? "shared = true" : "permits = " + options.permits()));
+          String.format(
+              Locale.ROOT,
+              "weight must not exceed permits, was weight = %d with %s",
+              options.weight(),
+              options.shared() ? "shared = true" : "permits = " + options.permits()));
     }
   }
 
@@ -188,8 +190,13 @@ final class LockSettings {
       }
       if (isLiteral && !source.isEmpty()) {
         throw new IllegalArgumentException(
-            "set either %s or %s, was %d and \"%s\""
-                .formatted(attribute, stringForm, values[0], source));
+            String.format(
+                Locale.ROOT,
+                "set either %s or %s, was %d and \"%s\"",
+                attribute,
+                stringForm,
+                values[0],
+                source));
       }
       int value = isLiteral ? values[0] : integer(stringForm, source);
       settings.add(options -> option.apply(options, value));

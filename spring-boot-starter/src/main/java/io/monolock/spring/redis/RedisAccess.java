@@ -11,6 +11,7 @@ import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -148,8 +149,12 @@ record RedisAccess(
   /** Describes the target without credentials. */
   @Override
   public String toString() {
-    return "%s, database %d, TLS %s"
-        .formatted(servers(uris.get(0)), database(), usesTls() ? "on" : "off");
+    return String.format(
+        Locale.ROOT,
+        "%s, database %d, TLS %s",
+        servers(uris.get(0)),
+        database(),
+        usesTls() ? "on" : "off");
   }
 
   private String servers(RedisURI first) {

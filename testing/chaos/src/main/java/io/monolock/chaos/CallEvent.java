@@ -181,15 +181,16 @@ sealed interface CallEvent {
 
     @Override
     public String describe(long origin) {
-      return "%s ms: %s holds %s%s with fencing token %d; valid until %s ms, invalid since %s ms,"
-              .formatted(
-                  millis(origin, at),
-                  call,
-                  keys,
-                  permits == 1 ? "" : isShared() ? " shared" : " of " + permits,
-                  fencingToken,
-                  millis(origin, validUntil),
-                  millis(origin, invalidSince))
+      return String.format(
+              Locale.ROOT,
+              "%s ms: %s holds %s%s with fencing token %d; valid until %s ms, invalid since %s ms,",
+              millis(origin, at),
+              call,
+              keys,
+              permits == 1 ? "" : isShared() ? " shared" : " of " + permits,
+              fencingToken,
+              millis(origin, validUntil),
+              millis(origin, invalidSince))
           + " notified or ended %s ms, threads delayed by %s ms%s%s"
               .formatted(
                   millis(origin, notified),

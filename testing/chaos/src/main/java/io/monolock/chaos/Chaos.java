@@ -128,6 +128,7 @@ public final class Chaos implements Callable<Integer> {
     }
     PrintWriter out = spec.commandLine().getOut();
     out.printf(
+        Locale.ROOT,
         "Seconds: %d, seed: %d, topology: %s, clients: %d, workers per client: %d, injected bug: %s%s%n",
         seconds,
         seed,

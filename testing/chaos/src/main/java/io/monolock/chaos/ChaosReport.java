@@ -55,7 +55,7 @@ final class ChaosReport {
     if (violations.isEmpty()) {
       out.println("No guarantee was violated.");
     } else {
-      out.printf("A GUARANTEE WAS VIOLATED, violations: %d.%n", violations.size());
+      out.printf(Locale.ROOT, "A GUARANTEE WAS VIOLATED, violations: %d.%n", violations.size());
     }
     out.flush();
   }

@@ -6,6 +6,7 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -122,7 +123,9 @@ final class Experiment implements AutoCloseable {
     ended.orTimeout(SHUTDOWN_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
     List<String> left = keysLeft();
     out.printf(
-        "Clients ended in %d ms%n", Duration.ofNanos(System.nanoTime() - shutdownStart).toMillis());
+        Locale.ROOT,
+        "Clients ended in %d ms%n",
+        Duration.ofNanos(System.nanoTime() - shutdownStart).toMillis());
     return checker().checkComplete(history, left, System.nanoTime());
   }
 

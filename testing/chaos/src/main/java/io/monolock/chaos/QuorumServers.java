@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -55,7 +56,7 @@ final class QuorumServers implements ChaosServers {
         proxies.add(
             new NamedProxy(
                 FaultProxy.before(members.node(member - 1).server()),
-                "client %d to member %d".formatted(client, member)));
+                String.format(Locale.ROOT, "client %d to member %d", client, member)));
       }
     }
   }
@@ -121,8 +122,12 @@ final class QuorumServers implements ChaosServers {
       Duration before = ACQUIRE_AND_HOLD_TIME.plus(time.dividedBy(4));
       injector.reportStart(
           "drop requests to a member, wipe another member",
-          " %s except those of client %d, %s"
-              .formatted(nameAt(number), number / MEMBERS + 1, nameAt(number + 1)),
+          String.format(
+              Locale.ROOT,
+              " %s except those of client %d, %s",
+              nameAt(number),
+              number / MEMBERS + 1,
+              nameAt(number + 1)),
           before);
       List<FaultProxy> proxiesOfOthers =
           IntStream.range(0, proxies.size())

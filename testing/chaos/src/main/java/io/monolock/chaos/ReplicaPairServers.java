@@ -8,6 +8,7 @@ import io.monolock.test.ReplicaPair;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /**
  * A primary and a replica that must acknowledge each grant, with two proxies per client. Both
@@ -25,9 +26,11 @@ final class ReplicaPairServers implements ChaosServers {
       proxies.add(
           List.of(
               new NamedProxy(
-                  FaultProxy.before(pair.primary()), "client %d to server 1".formatted(client)),
+                  FaultProxy.before(pair.primary()),
+                  String.format(Locale.ROOT, "client %d to server 1", client)),
               new NamedProxy(
-                  FaultProxy.before(pair.replica()), "client %d to server 2".formatted(client))));
+                  FaultProxy.before(pair.replica()),
+                  String.format(Locale.ROOT, "client %d to server 2", client))));
     }
   }
 

@@ -6,6 +6,7 @@ import io.monolock.simulation.check.Violation;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -117,9 +118,15 @@ final class Batch {
   }
 
   String summary() {
-    return "%d seeds, %.1f per second; median of the random scenarios: %d commands and %d faults%nfingerprint %x%nreached %s"
-        .formatted(
-            seeds, seedsPerSecond(), median(commands), median(faults), fingerprint, coverage);
+    return String.format(
+        Locale.ROOT,
+        "%d seeds, %.1f per second; median of the random scenarios: %d commands and %d faults%nfingerprint %x%nreached %s",
+        seeds,
+        seedsPerSecond(),
+        median(commands),
+        median(faults),
+        fingerprint,
+        coverage);
   }
 
   private static long median(List<Long> numbers) {

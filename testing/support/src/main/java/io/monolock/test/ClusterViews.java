@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -87,8 +88,12 @@ final class ClusterViews {
           view.line(owner).map(NodeLine::slots).ifPresent(left::andNot);
           if (!left.isEmpty()) {
             problems.add(
-                "%s sees %d slots at other nodes than %s"
-                    .formatted(nodes.get(id), left.cardinality(), nodes.get(owner)));
+                String.format(
+                    Locale.ROOT,
+                    "%s sees %d slots at other nodes than %s",
+                    nodes.get(id),
+                    left.cardinality(),
+                    nodes.get(owner)));
           }
         });
     return problems;

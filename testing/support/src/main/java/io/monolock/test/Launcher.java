@@ -4,6 +4,7 @@ package io.monolock.test;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.function.IntSupplier;
 import javax.net.SocketFactory;
@@ -140,7 +141,8 @@ final class Launcher {
 
   private IllegalStateException failure(String problem, int port, int logStart) {
     String log = files.readLog().substring(logStart);
-    String message = "%s on port %d %s:%n%s".formatted(binary.path(), port, problem, log);
+    String message =
+        String.format(Locale.ROOT, "%s on port %d %s:%n%s", binary.path(), port, problem, log);
     return PORT_IN_USE_MESSAGES.stream().anyMatch(log::contains)
         ? new PortTakenException(message)
         : new IllegalStateException(message);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.test;
 
+import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -130,8 +131,13 @@ public final class Race {
       round.check().run();
     } catch (Exception | AssertionError e) {
       String message =
-          "Round %d of %d failed, second action %d ns after the first, seed %d"
-              .formatted(number, rounds, offset, seed);
+          String.format(
+              Locale.ROOT,
+              "Round %d of %d failed, second action %d ns after the first, seed %d",
+              number,
+              rounds,
+              offset,
+              seed);
       throw new AssertionError(message, e);
     }
   }

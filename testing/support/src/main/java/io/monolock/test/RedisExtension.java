@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -136,8 +137,12 @@ public final class RedisExtension
     List<String> lines = server.log().lines().toList();
     List<String> tail = lines.subList(Math.max(0, lines.size() - LOG_LINES), lines.size());
     System.err.printf(
+        Locale.ROOT,
         "%s failed. End of the log of Redis on port %d, all of it in %s:%n%s%n",
-        context.getDisplayName(), server.port(), file, String.join("\n", tail));
+        context.getDisplayName(),
+        server.port(),
+        file,
+        String.join("\n", tail));
   }
 
   @SuppressWarnings({"deprecation", "try"})

@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -175,7 +176,9 @@ public final class RedisSentinels implements AutoCloseable {
   }
 
   private static void startSentinels(NodeGroup group, RedisServer.Builder kind, ServerNode master) {
-    String monitor = "%s %s %d %d".formatted(MASTER_NAME, master.host(), master.port(), QUORUM);
+    String monitor =
+        String.format(
+            Locale.ROOT, "%s %s %d %d", MASTER_NAME, master.host(), master.port(), QUORUM);
     RedisServer.Builder sentinel =
         kind.ofSameVersion()
             .mode(Launcher.Mode.SENTINEL)

@@ -2,6 +2,7 @@
 package io.monolock.test;
 
 import java.util.List;
+import java.util.Locale;
 
 /**
  * A hash slot migration in a {@link RedisCluster} that a test advances step by step.
@@ -96,7 +97,12 @@ public final class SlotMigration {
   public void moveKey(String key) {
     if (cluster.slotOf(key) != slot) {
       throw new IllegalArgumentException(
-          "key must be in slot %d, was %s in slot %d".formatted(slot, key, cluster.slotOf(key)));
+          String.format(
+              Locale.ROOT,
+              "key must be in slot %d, was %s in slot %d",
+              slot,
+              key,
+              cluster.slotOf(key)));
     }
     String user = ControlConnection.USER;
     RedisServer to = target.server();

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.util.DefaultLocale;
 
 @Tag("thorough")
 class RedisSentinelsTest {
@@ -46,6 +47,14 @@ class RedisSentinelsTest {
                   .server()
                   .command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels.masterName()))
           .isEqualTo(List.of("127.0.0.1", "" + primary.port()));
+    }
+  }
+
+  @Test
+  @DefaultLocale("tr-TR-u-nu-arab")
+  void startsUnderLocaleWithArabicDigits() {
+    try (RedisSentinels other = RedisSentinels.start()) {
+      assertThat(other.replicas()).hasSize(2);
     }
   }
 

@@ -3,6 +3,7 @@ package io.monolock.examples.shop;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Consumer;
 import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Flux;
@@ -58,16 +59,17 @@ final class Rush {
 
   private static String line(String boxOffice, List<Visit> visits, Seats.Sales sales) {
     List<Duration> waits = visits.stream().map(Visit::took).sorted().toList();
-    return "%-11s %8d %8d %8d %6d %9d %15s %11d"
-        .formatted(
-            boxOffice,
-            count(visits, Visit.End.SERVED),
-            count(visits, Visit.End.SOLD_OUT),
-            count(visits, Visit.End.REFUSED),
-            count(visits, Visit.End.LEFT),
-            visits.stream().mapToInt(Visit::refusals).sum(),
-            waits.get(waits.size() / 2).toMillis() + "/" + waits.get(waits.size() - 1).toMillis(),
-            sales.soldTwice());
+    return String.format(
+        Locale.ROOT,
+        "%-11s %8d %8d %8d %6d %9d %15s %11d",
+        boxOffice,
+        count(visits, Visit.End.SERVED),
+        count(visits, Visit.End.SOLD_OUT),
+        count(visits, Visit.End.REFUSED),
+        count(visits, Visit.End.LEFT),
+        visits.stream().mapToInt(Visit::refusals).sum(),
+        waits.get(waits.size() / 2).toMillis() + "/" + waits.get(waits.size() - 1).toMillis(),
+        sales.soldTwice());
   }
 
   private static long count(List<Visit> visits, Visit.End end) {

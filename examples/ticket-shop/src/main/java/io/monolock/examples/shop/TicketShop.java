@@ -71,7 +71,7 @@ public class TicketShop {
           curl %1$s/sales/hamlet
           curl %1$s/actuator/locks
 
-        To start a second instance, pass:   --server.port=0 --spring.data.redis.url=redis://%2$s:%3$d
+        To start a second instance, pass:   --server.port=0 --spring.data.redis.url=redis://%2$s:%3$s
         """
         .formatted(address(shop), redis.getHost(), redis.getPort());
   }

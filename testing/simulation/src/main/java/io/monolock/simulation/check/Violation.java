@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
+import java.util.Locale;
+
 /**
  * A violation of an invariant.
  *
@@ -13,6 +15,6 @@ public record Violation(String signature, String subject, String detail, long ti
 
   @Override
   public String toString() {
-    return "%s%n  at %.3f ms, %s".formatted(signature, time / 1e6, detail);
+    return String.format(Locale.ROOT, "%s%n  at %.3f ms, %s", signature, time / 1e6, detail);
   }
 }

@@ -4,6 +4,7 @@ package io.monolock.simulation.world;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.PriorityQueue;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -58,7 +59,7 @@ public final class World {
 
     @Override
     public String toString() {
-      return "%11.3f ms  %-14s %s".formatted(time / 1e6, subject, text);
+      return String.format(Locale.ROOT, "%11.3f ms  %-14s %s", time / 1e6, subject, text);
     }
   }
 
