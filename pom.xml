@@ -63,10 +63,10 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <!-- what users get -->
-    <reactor-bom.version>2026.0.0</reactor-bom.version>
+    <reactor-bom.version>2026.0.1</reactor-bom.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <luajava.version>4.0.2</luajava.version>
-    <netty.version>4.2.21.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <jspecify.version>1.0.1</jspecify.version>
     <kotlin.version>2.4.21</kotlin.version>
     <!-- the oldest language version that the compiler can target; Kotlin 1.9 compilers can read its metadata -->
@@ -74,7 +74,7 @@
     <!-- the versions of Spring Boot 3.5: the Kotlin modules are compiled, tested and published against them -->
     <kotlin.oldest>1.9.25</kotlin.oldest>
     <kotlinx-coroutines.oldest>1.8.1</kotlinx-coroutines.oldest>
-    <spring-boot.version>4.2.0</spring-boot.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <slf4j.version>2.0.20</slf4j.version>
 
     <!-- what the build and its tests use -->
@@ -84,7 +84,7 @@
     <errorprone.version>2.42.0</errorprone.version>
     <google-java-format.version>1.28.0</google-java-format.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <jackson.version>3.1.8</jackson.version>
+    <jackson.version>3.1.9</jackson.version>
     <jetbrains-annotations.version>23.0.0</jetbrains-annotations.version>
     <junit.version>6.1.3</junit.version>
     <ktlint.version>1.8.0</ktlint.version>
@@ -92,7 +92,8 @@
     <picocli.version>4.7.7</picocli.version>
     <reactive-streams.version>1.0.4</reactive-streams.version>
     <redisson.version>4.8.0</redisson.version>
-    <shedlock.version>7.10.1</shedlock.version>
+    <shedlock.version>7.12.0</shedlock.version>
+    <shedlock-redis.version>7.10.1</shedlock-redis.version>
 
     <!-- the addresses of the project's page and of its repository: a release has to give them -->
     <release.url/>
@@ -114,7 +115,9 @@
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the second compiler pays -->
     <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -XX:-PrintWarnings</surefire.argLine>
-    <!-- JUnit tags: slow tests run only in the thorough profile -->
+    <!-- further options of the test JVMs -->
+    <test.jvmArgs/>
+    <!-- JUnit tags: slow tests are "thorough", and those that .ci/run leaves to .ci/full are also "full" -->
     <test.groups/>
     <test.excludedGroups>thorough</test.excludedGroups>
     <!-- JVMs beside each other; each has its own servers, on ports that are free -->
@@ -276,6 +279,11 @@
         <version>${blockhound.version}</version>
       </dependency>
       <dependency>
+        <groupId>net.javacrumbs.shedlock</groupId>
+        <artifactId>shedlock-core</artifactId>
+        <version>${shedlock.version}</version>
+      </dependency>
+      <dependency>
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>${picocli.version}</version>
@@ -352,7 +360,7 @@
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>${surefire.argLine}</argLine>
+            <argLine>${surefire.argLine} ${test.jvmArgs}</argLine>
             <forkCount>${surefire.forks}</forkCount>
             <runOrder>alphabetical</runOrder>
             <useModulePath>false</useModulePath>
@@ -618,7 +626,7 @@
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=${nullaway.jspecify}</arg>
+                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:DefaultLocale:ERROR -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=${nullaway.jspecify}</arg>
                 </compilerArgs>
                 <annotationProcessorPaths>
                   <path>
@@ -796,6 +804,17 @@
         <thorough.skip>false</thorough.skip>
         <enforcer.skip>true</enforcer.skip>
         <maven.javadoc.skip>false</maven.javadoc.skip>
+        <maven.source.skip>true</maven.source.skip>
+      </properties>
+    </profile>
+    <!-- Only the slow tests that few changes can break. -->
+    <profile>
+      <id>full</id>
+      <properties>
+        <test.groups>full</test.groups>
+        <test.excludedGroups/>
+        <surefire.forks>${thorough.forks}</surefire.forks>
+        <enforcer.skip>true</enforcer.skip>
         <maven.source.skip>true</maven.source.skip>
       </properties>
     </profile>

@@ -13,8 +13,11 @@ jobs:
   test:
     uses: ./.github/workflows/build.yml
 
+  full:
+    uses: ./.github/workflows/full.yml
+
   publish:
-    needs: test
+    needs: [test, full]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     environment: maven-central

@@ -57,7 +57,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-provider-redis-spring</artifactId>
-      <version>${shedlock.version}</version>
+      <version>${shedlock-redis.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -7,6 +7,8 @@
 
   <properties>
     <kotlin.version>2.2.0</kotlin.version>
+    <coroutines.version>1.8.1</coroutines.version>
+    <junit.version>6.1.3</junit.version>
     <kotlin.compiler.jvmTarget>17</kotlin.compiler.jvmTarget>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <monolock.version>0.1.0-SNAPSHOT</monolock.version>
@@ -18,6 +20,13 @@
         <groupId>io.monolock</groupId>
         <artifactId>monolock-bom</artifactId>
         <version>${monolock.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>org.jetbrains.kotlinx</groupId>
+        <artifactId>kotlinx-coroutines-bom</artifactId>
+        <version>${coroutines.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -53,7 +62,7 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>6.1.3</version>
+      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

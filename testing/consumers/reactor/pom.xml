@@ -10,6 +10,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <monolock.version>0.1.0-SNAPSHOT</monolock.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
+    <reactor.version>3.9.1</reactor.version>
+    <micrometer.version>1.18.1</micrometer.version>
   </properties>
 
   <dependencyManagement>
@@ -26,6 +28,11 @@
         <artifactId>lettuce-core</artifactId>
         <version>${lettuce.version}</version>
       </dependency>
+      <dependency>
+        <groupId>io.projectreactor</groupId>
+        <artifactId>reactor-core</artifactId>
+        <version>${reactor.version}</version>
+      </dependency>
     </dependencies>
   </dependencyManagement>
 
@@ -41,7 +48,7 @@
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
-      <version>1.18.0</version>
+      <version>${micrometer.version}</version>
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
@@ -51,7 +58,7 @@
     <dependency>
       <groupId>io.projectreactor</groupId>
       <artifactId>reactor-test</artifactId>
-      <version>3.9.0</version>
+      <version>${reactor.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>org.example</groupId>
@@ -14,6 +14,7 @@
   <properties>
     <java.version>17</java.version>
     <monolock.version>0.1.0-SNAPSHOT</monolock.version>
+    <shedlock.version>7.12.0</shedlock.version>
   </properties>
 
   <dependencyManagement>
@@ -107,6 +108,21 @@
     </dependency>
     <!-- for LinkageTest -->
     <dependency>
+      <groupId>io.micrometer</groupId>
+      <artifactId>context-propagation</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.security</groupId>
+      <artifactId>spring-security-core</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-kotlin-coroutines-test</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-quorum</artifactId>
       <scope>test</scope>
@@ -119,7 +135,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>7.10.1</version>
+      <version>${shedlock.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

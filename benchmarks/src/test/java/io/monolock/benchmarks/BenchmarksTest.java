@@ -38,6 +38,7 @@ class BenchmarksTest {
 
   @Test
   @Tag("thorough")
+  @Tag("full")
   void allScenariosRunAndAreReported() throws Exception {
     assertThat(run("--quick", "--out=" + folder)).as("%s%s", out, err).isZero();
     assertThat(results())

@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -134,6 +135,29 @@ class RestartTest {
 
   @Test
   void manyLocksSurviveOutageAndFlappingLink() {
+    long connections = connectionsOpenedInOutage(OPTIONS, lock -> {}, 20, Duration.ofMinutes(3));
+
+    assertThat(connections).isLessThan(100);
+  }
+
+  /** Refreshing this many locks within their TTL needs the processors for itself. */
+  @Test
+  @Tag("full")
+  @Tag("alone")
+  void manyRefreshedLocksSurviveOutageAndFlappingLink() {
+    long connections =
+        connectionsOpenedInOutage(
+            LockOptions.of(Duration.ofSeconds(45)),
+            lock -> lock.keepAlive().subscribe(null, lost -> {}),
+            50,
+            LIMIT);
+
+    assertThat(connections).isLessThan(200);
+  }
+
+  /** Asserts that of 100,000 locks, only the two that are deleted after the outage are lost. */
+  private long connectionsOpenedInOutage(
+      LockOptions options, Consumer<Lock> onAcquired, int flaps, Duration detectionLimit) {
     int count = 100_000;
     RedisServer server = server();
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
@@ -142,7 +166,8 @@ class RestartTest {
     List<Lock> locks =
         get(
             Flux.range(0, count)
-                .flatMapSequential(i -> locker.acquire("key" + i, OPTIONS), 500)
+                .flatMapSequential(i -> locker.acquire("key" + i, options), 500)
+                .doOnNext(onAcquired)
                 .collectList());
     long connections = proxy.accepted();
 
@@ -150,14 +175,14 @@ class RestartTest {
     proxy.cut();
     get(Mono.delay(Duration.ofSeconds(10)));
     proxy.accept();
-    Flux.interval(Duration.ofMillis(200)).take(20).toIterable().forEach(tick -> proxy.cut());
+    Flux.interval(Duration.ofMillis(200)).take(flaps).toIterable().forEach(tick -> proxy.cut());
     server.command("DEL", "key0", "key" + (count - 1));
     proxy.cut();
 
     await()
-        .atMost(Duration.ofMinutes(3))
+        .atMost(detectionLimit)
         .until(() -> !locks.get(0).isValid() && !locks.get(count - 1).isValid());
     assertThat(locks.stream().filter(Lock::isValid).count()).isEqualTo(count - 2);
-    assertThat(proxy.accepted() - connections).isLessThan(100);
+    return proxy.accepted() - connections;
   }
 }

@@ -15,6 +15,7 @@ import org.openjdk.jmh.runner.options.VerboseMode;
 
 /** A short run in the test's JVM, which checks the report and not the speed. */
 @Tag("thorough")
+@Tag("full")
 class JmhRunTest {
 
   @Test

@@ -69,6 +69,10 @@ final class Maven {
     }
   }
 
+  String output() {
+    return read(log);
+  }
+
   static String read(Path file) {
     try {
       return Files.readString(file);

@@ -17,6 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The conditions under which the release script publishes, with a stub in place of Maven. */
 @Tag("thorough")
+@Tag("full")
 class ReleaseScriptTest {
 
   private static final String UPLOAD = "-DskipUpload=false";

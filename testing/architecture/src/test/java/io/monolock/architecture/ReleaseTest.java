@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks the contents of a release. */
 @Tag("thorough")
+@Tag("full")
 class ReleaseTest {
 
   private static Release release;

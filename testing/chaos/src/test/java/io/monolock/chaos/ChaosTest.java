@@ -54,6 +54,7 @@ class ChaosTest {
   }
 
   @Test
+  @Tag("full")
   void deadlineCountedFromReplyIsDetected() {
     assertThat(run(LONG_RUN, "--break=deadline"))
         .as("%s%s", out, err)
@@ -62,6 +63,7 @@ class ChaosTest {
   }
 
   @Test
+  @Tag("full")
   void releaseWithoutOwnerTokenIsDetected() {
     assertThat(run(LONG_RUN, "--break=token"))
         .as("%s%s", out, err)
@@ -76,6 +78,7 @@ class ChaosTest {
     "expiry, no two handles",
     "door, no caller that waits"
   })
+  @Tag("full")
   void sharingAndQueueBugsAreDetected(String bug, String rules) {
     assertThat(run(LONG_RUN, "--break=" + bug))
         .as("%s%s", out, err)
@@ -85,6 +88,7 @@ class ChaosTest {
 
   /** This bug only shows after all clients have closed. */
   @Test
+  @Tag("full")
   void leakedQueueEntryIsDetected() {
     assertThat(run("--seconds=5", "--break=place"))
         .as("%s%s", out, err)
@@ -112,6 +116,7 @@ class ChaosTest {
   }
 
   @Test
+  @Tag("full")
   void quorumMemberVotingAfterDataLossIsDetected() {
     assertThat(run(LONG_RUN, "--topology=quorum", "--wiped-votes"))
         .as("%s%s", out, err)

@@ -87,6 +87,7 @@ class InjectedBugTest {
   }
 
   @Tag("thorough")
+  @Tag("full")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
   void injectedBugIsDetected(InjectedBug bug) {

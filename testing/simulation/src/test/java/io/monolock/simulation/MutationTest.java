@@ -51,6 +51,7 @@ class MutationTest {
   }
 
   @Tag("thorough")
+  @Tag("full")
   @ParameterizedTest
   @EnumSource
   void mutationCausesViolation(Mutation mutation, @TempDir Path folder) throws Exception {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package org.example.ledger
 
+import io.micrometer.context.ContextRegistry
 import io.micrometer.core.instrument.MeterRegistry
 import io.micrometer.observation.Observation
 import io.micrometer.observation.ObservationRegistry
@@ -24,7 +25,9 @@ import org.springframework.core.NestedExceptionUtils
 import org.springframework.security.authentication.TestingAuthenticationToken
 import org.springframework.security.core.context.SecurityContextHolder
 import reactor.core.publisher.Hooks
+import reactor.util.context.Context
 import java.util.Locale
+import java.util.concurrent.CompletableFuture
 import java.util.concurrent.atomic.AtomicInteger
 
 /** Runs each scenario in two instances of one application, of which one ignores `@Locked`. */
@@ -35,8 +38,26 @@ class SameBehaviorTest {
   private val unlocked =
     start("unlocked", "spring.autoconfigure.exclude=${LockedAutoConfiguration::class.java.name}")
   private val locked = start("locked", "spring.reactor.context-propagation=auto")
-  private val propertyEnabledPropagation = Hooks.isAutomaticContextPropagationEnabled()
+  private val propertyEnabledPropagation = tenantOfSubscriber() != null
   private val ids = AtomicInteger()
+
+  /** Returns what a locked method sees of a value that is only in its subscriber's context. */
+  private fun tenantOfSubscriber(): String? {
+    val tenant = ThreadLocal<String>()
+    val seen = CompletableFuture<String>()
+    ContextRegistry.getInstance().registerThreadLocalAccessor("tenant", tenant)
+    try {
+      locked
+        .getBean<Tenants>()
+        .read(tenant)
+        .subscribe(seen::complete, seen::completeExceptionally, {
+          seen.complete(null)
+        }, Context.of("tenant", "acme"))
+      return seen.get()
+    } finally {
+      ContextRegistry.getInstance().removeThreadLocalAccessor("tenant")
+    }
+  }
 
   private fun start(
     name: String,
@@ -110,6 +131,14 @@ class SameBehaviorTest {
   @Test
   fun propertyEnablesContextPropagation() {
     assertThat(propertyEnabledPropagation).isTrue()
+  }
+
+  @Test
+  fun methodSeesSubscriberContextOnlyWithAutomaticPropagation() {
+    Hooks.enableAutomaticContextPropagation()
+    assertThat(tenantOfSubscriber()).isEqualTo("acme")
+    Hooks.disableAutomaticContextPropagation()
+    assertThat(tenantOfSubscriber()).isNull()
   }
 
   @ParameterizedTest

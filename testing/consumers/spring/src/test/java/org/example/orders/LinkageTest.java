@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -18,6 +20,7 @@ import org.springframework.asm.ClassVisitor;
 import org.springframework.asm.FieldVisitor;
 import org.springframework.asm.Handle;
 import org.springframework.asm.MethodVisitor;
+import org.springframework.asm.Opcodes;
 import org.springframework.asm.SpringAsmInfo;
 import org.springframework.core.io.Resource;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
@@ -28,22 +31,22 @@ import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
  */
 class LinkageTest {
 
-  /** Other classes may be absent, because they belong to optional libraries or one Boot version. */
-  private static final String REQUIRED_CLASS =
-      "(io/(lettuce|netty|micrometer/(core|observation))|reactor/(core|util)|org/springframework/(core|beans|context|aop))/.*";
+  /**
+   * Classes that only some Spring Boot versions have, and the optional libraries of monolock-test.
+   */
+  private static final String OPTIONAL_CLASS =
+      "(org/springframework/boot|reactor/blockhound|picocli)/.*";
 
   private final Set<Reference> references = new HashSet<>();
-  private final Map<String, Set<String>> members = new HashMap<>();
+
+  /** For each class, whether each of its members is implemented. */
+  private final Map<String, Map<String, Boolean>> members = new HashMap<>();
 
   private record Reference(String source, String owner, String member) {}
 
   @Test
   void everyReferencedMethodAndFieldExists() throws IOException {
-    for (Resource type :
-        new PathMatchingResourcePatternResolver()
-            .getResources("classpath*:io/monolock/**/*.class")) {
-      collectReferences(new ClassReader(type.getContentAsByteArray()));
-    }
+    monolockClasses().forEach(this::collectReferences);
 
     Set<String> missing = new TreeSet<>();
     references.stream().filter(this::isMissing).forEach(each -> missing.add(each.toString()));
@@ -54,13 +57,46 @@ class LinkageTest {
     assertThat(missing).isEmpty();
   }
 
+  /** A method that has a default today may be abstract in an older version. */
+  @Test
+  void everyAbstractMethodIsImplemented() throws IOException {
+    Set<String> missing = new TreeSet<>();
+    for (ClassReader type : monolockClasses()) {
+      if (isConcrete(type.getAccess())) {
+        membersOf(type.getClassName()).entrySet().stream()
+            .filter(member -> !member.getValue())
+            .forEach(member -> missing.add(type.getClassName() + "." + member.getKey()));
+      }
+    }
+
+    assertThat(members).containsKey("net/javacrumbs/shedlock/core/LockProvider");
+    assertThat(missing).isEmpty();
+  }
+
+  private static boolean isConcrete(int access) {
+    return (access & Opcodes.ACC_ABSTRACT) == 0;
+  }
+
+  private static List<ClassReader> monolockClasses() throws IOException {
+    List<ClassReader> types = new ArrayList<>();
+    for (Resource type :
+        new PathMatchingResourcePatternResolver()
+            .getResources("classpath*:io/monolock/**/*.class")) {
+      types.add(new ClassReader(type.getContentAsByteArray()));
+    }
+    return types;
+  }
+
   private boolean isMissing(Reference reference) {
-    if (reference.owner().matches("(java|io/monolock)/.*")) {
+    if (reference.owner().matches("(javax?/|io/monolock/|\\[).*")) {
       return false; // The compiler has checked these.
     }
-    Set<String> available = membersOf(reference.owner());
+    if (reference.source().endsWith("/Jedis6Settings")) {
+      return false; // It handles the linkage error, which ConnectionTest checks.
+    }
+    Set<String> available = membersOf(reference.owner()).keySet();
     return available.isEmpty()
-        ? reference.owner().matches(REQUIRED_CLASS)
+        ? !reference.owner().matches(OPTIONAL_CLASS)
         : !available.contains(reference.member());
   }
 
@@ -102,8 +138,8 @@ class LinkageTest {
   }
 
   /** Returns a class's own and inherited members, or none if the class is absent. */
-  private Set<String> membersOf(String name) {
-    Set<String> known = members.get(name);
+  private Map<String, Boolean> membersOf(String name) {
+    Map<String, Boolean> known = members.get(name);
     if (known == null) {
       known = readMembers(name);
       members.put(name, known);
@@ -112,8 +148,8 @@ class LinkageTest {
   }
 
   /** Reads the class file, because reflection fails if any signature names an absent library. */
-  private Set<String> readMembers(String className) {
-    Set<String> found = new HashSet<>();
+  private Map<String, Boolean> readMembers(String className) {
+    Map<String, Boolean> found = new HashMap<>();
     try (InputStream file = getClass().getResourceAsStream("/" + className + ".class")) {
       if (file == null) {
         return found;
@@ -124,14 +160,14 @@ class LinkageTest {
             @Override
             public MethodVisitor visitMethod(
                 int access, String name, String descriptor, String signature, String[] thrown) {
-              found.add(name + descriptor);
+              found.put(name + descriptor, isConcrete(access));
               return null;
             }
 
             @Override
             public FieldVisitor visitField(
                 int access, String name, String descriptor, String signature, Object value) {
-              found.add(name + descriptor);
+              found.put(name + descriptor, true);
               return null;
             }
           },
@@ -141,9 +177,9 @@ class LinkageTest {
         supertypes.add(type.getSuperName());
       }
       supertypes.stream()
-          .flatMap(supertype -> membersOf(supertype).stream())
-          .filter(member -> !member.startsWith("<init>"))
-          .forEach(found::add);
+          .flatMap(supertype -> membersOf(supertype).entrySet().stream())
+          .filter(member -> !member.getKey().startsWith("<init>"))
+          .forEach(member -> found.merge(member.getKey(), member.getValue(), Boolean::logicalOr));
       return found;
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares ShedLock providers that are wrapped in a {@code KeepAliveLockProvider}. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobKeepAliveTest {
 

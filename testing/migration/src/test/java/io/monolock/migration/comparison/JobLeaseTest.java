@@ -17,6 +17,7 @@ import org.junit.jupiter.api.parallel.Execution;
 
 /** Compares how long ShedLock providers keep a job's key. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobLeaseTest {
 

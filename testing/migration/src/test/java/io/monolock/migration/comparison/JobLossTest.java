@@ -14,6 +14,7 @@ import org.junit.jupiter.api.parallel.Execution;
 
 /** Compares ShedLock providers when a running job's key is lost or expires. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobLossTest {
 

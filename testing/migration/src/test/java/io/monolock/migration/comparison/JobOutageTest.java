@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares ShedLock providers while Redis is unavailable. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobOutageTest {
 

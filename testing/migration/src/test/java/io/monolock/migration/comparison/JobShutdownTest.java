@@ -12,6 +12,7 @@ import org.junit.jupiter.api.parallel.Execution;
 
 /** Compares ShedLock providers when an instance shuts down. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobShutdownTest {
 

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.parallel.Execution;
 
 /** Compares ShedLock providers with several threads and with interrupts. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class JobThreadsTest {
 

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks whose thread is interrupted. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockInterruptTest {
 

@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks that are held for longer than their lease. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockLeaseTest {
 

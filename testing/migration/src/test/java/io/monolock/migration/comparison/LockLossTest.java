@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks when the holder's key is lost. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockLossTest {
 

@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks while Redis is unavailable. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockOutageTest {
 

@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks when an instance shuts down. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockShutdownTest {
 

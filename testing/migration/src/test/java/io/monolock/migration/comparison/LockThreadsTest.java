@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares thread-owned locks that two threads of one process use. */
 @Tag("thorough")
+@Tag("full")
 @Execution(CONCURRENT)
 class LockThreadsTest {
 
