@@ -12,7 +12,7 @@ import reactor.core.publisher.Hooks;
 
 /** Configures how thread-bound values reach asynchronous locked methods. */
 @Configuration(proxyBeanMethods = false)
-@ImportRuntimeHints(AopInternals.Hints.class)
+@ImportRuntimeHints({AopInternals.Hints.class, AutomaticPropagation.Hints.class})
 final class ContextPropagationConfiguration {
 
   /**

@@ -10,6 +10,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxOperator;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.MonoOperator;
+import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
@@ -24,7 +25,7 @@ import reactor.util.context.ContextView;
 final class DeferredInvocation {
 
   private final MethodInvocation invocation;
-  private final ThreadState caller = ThreadState.capture();
+  private final ThreadState caller = ThreadState.capture(Context.empty());
   private final Function<MethodInvocation, LockedCall> calls;
 
   /** Captures the state of the calling thread. */
@@ -42,7 +43,8 @@ final class DeferredInvocation {
   }
 
   private LockedCall newCall(ContextView context) {
-    ThreadState subscriber = ThreadState.capture().withPropagated(context);
+    ThreadState subscriber =
+        ThreadState.capture(AutomaticPropagation.isEnabled() ? context : Context.empty());
     ThreadState state = caller.overriddenBy(subscriber);
     try (var ignored = state.bind()) {
       return calls.apply(

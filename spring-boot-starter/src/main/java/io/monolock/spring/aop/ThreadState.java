@@ -6,11 +6,9 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.MDC;
 import org.springframework.util.ClassUtils;
-import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
 /**
@@ -40,8 +38,8 @@ final class ThreadState {
   }
 
   private record Entry<T>(ThreadSlot<T> slot, @Nullable T value) {
-    static <T> Entry<T> read(ThreadSlot<T> slot) {
-      return new Entry<>(slot, slot.get());
+    static <T> Entry<T> read(Object key, ThreadSlot<T> slot, ContextView overrides) {
+      return new Entry<>(slot, overrides.hasKey(key) ? overrides.<T>get(key) : slot.get());
     }
 
     Runnable bind() {
@@ -55,10 +53,10 @@ final class ThreadState {
     this.entries = entries;
   }
 
-  /** Captures the current thread's values. */
-  static ThreadState capture() {
+  /** Captures the current thread's values, except where the context has one under the same key. */
+  static ThreadState capture(ContextView overrides) {
     Map<Object, Entry<?>> entries = new LinkedHashMap<>();
-    slots().forEach((key, slot) -> entries.put(key, Entry.read(slot)));
+    slots().forEach((key, slot) -> entries.put(key, Entry.read(key, slot, overrides)));
     return new ThreadState(entries);
   }
 
@@ -75,27 +73,6 @@ final class ThreadState {
       RegisteredSlot.addAllTo(slots);
     }
     return slots;
-  }
-
-  /**
-   * Returns the current thread's state with the values that Reactor restores from a context, which
-   * are none unless automatic context propagation is enabled. Reactor before 3.7.12 does not expose
-   * that setting, so the values are read from inside a subscription with this context.
-   */
-  ThreadState withPropagated(ContextView context) {
-    if (entries.keySet().stream().noneMatch(context::hasKey)) {
-      return this;
-    }
-    return Mono.fromSupplier(() -> withCurrent(context::hasKey))
-        .contextWrite(context)
-        .toFuture()
-        .getNow(this);
-  }
-
-  private ThreadState withCurrent(Predicate<Object> keys) {
-    Map<Object, Entry<?>> current = new LinkedHashMap<>(entries);
-    current.replaceAll((key, entry) -> keys.test(key) ? Entry.read(entry.slot()) : entry);
-    return new ThreadState(current);
   }
 
   /**

@@ -29,6 +29,7 @@ import org.springframework.context.aot.ApplicationContextAotGenerator;
 import org.springframework.core.DecoratingProxy;
 import org.springframework.javapoet.ClassName;
 import org.springframework.util.ReflectionUtils;
+import reactor.core.publisher.Hooks;
 import reactor.core.publisher.Mono;
 
 /** The runtime hints that a native image needs for locks. */
@@ -87,6 +88,12 @@ class NativeImageHintsTest {
           new ApplicationContextAotGenerator().processAheadOfTime(context, generated);
       return generated.getRuntimeHints();
     }
+  }
+
+  @Test
+  void hintsIncludeGetterOfAutomaticPropagation() {
+    assertThat(reflection().onMethodInvocation(Hooks.class, "isAutomaticContextPropagationEnabled"))
+        .accepts(hints());
   }
 
   @Test

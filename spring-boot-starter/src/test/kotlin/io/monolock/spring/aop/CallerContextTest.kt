@@ -29,7 +29,9 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.context.annotation.EnableAspectJAutoProxy
 import org.springframework.context.i18n.LocaleContextHolder
 import org.springframework.security.authentication.TestingAuthenticationToken
+import org.springframework.security.core.context.SecurityContext
 import org.springframework.security.core.context.SecurityContextHolder
+import org.springframework.security.core.context.SecurityContextImpl
 import reactor.core.publisher.Flux
 import reactor.core.publisher.Hooks
 import reactor.core.publisher.Mono
@@ -274,6 +276,15 @@ class CallerContextTest {
     assertThat(result.get()).isEqualTo("[report:$tenant] $tenant")
     assertThat(TENANT.get()).isEqualTo("bob")
   }
+
+  @Test
+  fun emptySecurityContextOfSubscriberHidesTheCallersUser() =
+    runner.withPropertyValues("spring.reactor.context-propagation=auto").reports { reports ->
+      logIn("admin")
+      val call = reports.mono { "${SecurityContextHolder.getContext().authentication?.name}" }
+      val anonymous = Context.of(SecurityContext::class.java.name, SecurityContextImpl())
+      assertThat(call.contextWrite(anonymous).block()).isEqualTo("null")
+    }
 
   private companion object {
     const val KEY = "'report:' + target.tenant()"
