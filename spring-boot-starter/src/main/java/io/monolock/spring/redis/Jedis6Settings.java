@@ -21,14 +21,15 @@ record Jedis6Settings(
   /** A reflective version check would fail in a native image, and silently turn off TLS. */
   @SuppressWarnings("deprecation") // Jedis 5 has no replacement
   static Jedis6Settings of(JedisClientConfig config) {
+    SslOptions options;
     try {
-      SslOptions options = config.getSslOptions();
-      return new Jedis6Settings(
-          config.getAuthXManager(),
-          options != null,
-          options != null ? options.getSslParameters() : config.getSslParameters());
+      options = config.getSslOptions();
     } catch (NoSuchMethodError jedis5) {
       return new Jedis6Settings(null, false, config.getSslParameters());
     }
+    return new Jedis6Settings(
+        config.getAuthXManager(),
+        options != null,
+        options != null ? options.getSslParameters() : config.getSslParameters());
   }
 }

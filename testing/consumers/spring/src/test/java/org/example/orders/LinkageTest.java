@@ -91,8 +91,9 @@ class LinkageTest {
     if (reference.owner().matches("(javax?/|io/monolock/|\\[).*")) {
       return false; // The compiler has checked these.
     }
-    if (reference.source().endsWith("/Jedis6Settings")) {
-      return false; // It handles the linkage error, which ConnectionTest checks.
+    if (reference.source().endsWith("/Jedis6Settings")
+        && membersOf("redis/clients/jedis/SslOptions").isEmpty()) {
+      return false; // It handles the linkage error on Jedis 5, which ConnectionTest checks.
     }
     Set<String> available = membersOf(reference.owner()).keySet();
     return available.isEmpty()
