@@ -93,6 +93,7 @@
     <reactive-streams.version>1.0.4</reactive-streams.version>
     <redisson.version>4.8.0</redisson.version>
     <shedlock.version>7.12.0</shedlock.version>
+    <!-- the provider that the tests compare with; it runs on the core of any version 7 -->
     <shedlock-redis.version>7.10.1</shedlock-redis.version>
 
     <!-- the addresses of the project's page and of its repository: a release has to give them -->

@@ -14,6 +14,7 @@
   <properties>
     <java.version>17</java.version>
     <monolock.version>0.1.0-SNAPSHOT</monolock.version>
+    <redis.starter>spring-boot-starter-data-redis-reactive</redis.starter>
     <shedlock.version>7.12.0</shedlock.version>
   </properties>
 
@@ -40,7 +41,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-data-redis-reactive</artifactId>
+      <artifactId>${redis.starter}</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -84,7 +84,7 @@ final class JobLock extends AbstractSimpleLock {
     return Optional.of(new JobLock(configuration, handle, next, lastRun));
   }
 
-  /** Waits through an outage, because {@code KeepAliveLockProvider} stops at the first error. */
+  /** Waits through an outage, because older {@code KeepAliveLockProvider}s stop at an error. */
   private JobLimits extendTo(JobLimits next) {
     JobSettings settings = next.settings();
     Mono<Void> extension = Mono.defer(() -> handle.reactive().extend(next.lease()));

@@ -110,9 +110,10 @@ final class ConsumerProjects {
     return boot.startsWith("3.") ? maven.with(oldestKotlin()) : maven;
   }
 
-  /** The compiler of Kotlin 1.9 needs JDK 21 or older. */
+  /** Selects the oldest supported Kotlin whose compiler runs on this JDK. */
   static String oldestKotlin() {
-    return "-Dkotlin.version=" + (Runtime.version().feature() > 21 ? "2.2.21" : "1.9.0");
+    int jdk = Runtime.version().feature();
+    return "-Dkotlin.version=" + (jdk < 21 ? "1.9.0" : jdk == 21 ? "1.9.25" : "2.2.21");
   }
 
   void build(Path project, String... arguments) throws Exception {

@@ -35,10 +35,15 @@ class ConsumersTest {
     projects.verifyWithBoot("spring", version);
   }
 
+  /** These builds also cover the plain Redis starter. */
   @ParameterizedTest
   @ValueSource(strings = {"3.5.1", "4.1.0", "4.2.0"})
   void earlyPatchReleaseLinksAndLocksWithItsManagedVersions(String version) throws Exception {
-    projects.verifyWithBoot("spring", version, "-Dtest=LinkageTest,TwoInstancesTest");
+    projects.verifyWithBoot(
+        "spring",
+        version,
+        "-Dtest=LinkageTest,TwoInstancesTest",
+        "-Dredis.starter=spring-boot-starter-data-redis");
   }
 
   @Test

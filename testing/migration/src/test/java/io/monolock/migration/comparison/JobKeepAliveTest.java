@@ -82,10 +82,9 @@ class JobKeepAliveTest {
     }
 
     @Override
-    public ScheduledFuture<?> scheduleAtFixedRate(
-        Runnable task, long delay, long period, TimeUnit unit) {
+    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
       extension = task;
-      return super.scheduleAtFixedRate(task, delay, period, unit);
+      return super.schedule(task, delay, unit);
     }
 
     Worker.Call tick() {
