@@ -12,8 +12,10 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.springframework.boot.SpringApplication;
+import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.http.client.ReactorResourceFactory;
 import org.springframework.http.client.reactive.JdkClientHttpConnector;
 import org.springframework.test.web.reactive.server.WebTestClient;
 import reactor.core.publisher.Mono;
@@ -47,7 +49,17 @@ class TwoInstancesTest {
     System.arraycopy(more, 0, arguments, 2, more.length);
     arguments[0] = "--server.port=0";
     arguments[1] = "--spring.data.redis.url=" + redis.uri();
-    return SpringApplication.run(OrdersApplication.class, arguments);
+    return new SpringApplicationBuilder(OrdersApplication.class)
+        .initializers(TwoInstancesTest::useOwnEventLoops)
+        .run(arguments);
+  }
+
+  /** On Spring Boot 4.0.0, closing any instance would stop the global ones, and so every server. */
+  private static void useOwnEventLoops(ConfigurableApplicationContext context) {
+    ReactorResourceFactory resources = new ReactorResourceFactory();
+    resources.setUseGlobalResources(false);
+    ((GenericApplicationContext) context)
+        .registerBean(ReactorResourceFactory.class, () -> resources);
   }
 
   private static WebTestClient client(ConfigurableApplicationContext instance) {
