@@ -14,7 +14,9 @@ import org.aspectj.lang.annotation.Around
 import org.aspectj.lang.annotation.Aspect
 import org.aspectj.lang.annotation.Before
 import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.AfterAll
 import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.BeforeAll
 import org.junit.jupiter.api.BeforeEach
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
@@ -131,7 +133,6 @@ class CallerContextTest {
   private val audited = runner.withBean(Audit::class.java, { audit })
 
   private fun ApplicationContextRunner.reports(steps: (Reports) -> Unit) {
-    ContextRegistry.getInstance().registerThreadLocalAccessor("tenant", TENANT)
     run { context: AssertableApplicationContext -> steps(context.getBean(Reports::class.java)) }
   }
 
@@ -144,7 +145,6 @@ class CallerContextTest {
   @AfterEach
   fun reset() {
     Hooks.disableAutomaticContextPropagation()
-    ContextRegistry.getInstance().removeThreadLocalAccessor("tenant")
     TENANT.remove()
     MDC.clear()
     LocaleContextHolder.resetLocaleContext()
@@ -286,8 +286,21 @@ class CallerContextTest {
       assertThat(call.contextWrite(anonymous).block()).isEqualTo("null")
     }
 
-  private companion object {
+  companion object {
     const val KEY = "'report:' + target.tenant()"
     val TENANT = ThreadLocal<String>()
+
+    @BeforeAll
+    @JvmStatic
+    fun registerTenant() {
+      ContextRegistry.getInstance().registerThreadLocalAccessor("tenant", TENANT)
+    }
+
+    /** Not after each test: a task that is still running would leave its tenant on its thread. */
+    @AfterAll
+    @JvmStatic
+    fun removeTenant() {
+      ContextRegistry.getInstance().removeThreadLocalAccessor("tenant")
+    }
   }
 }
