@@ -98,9 +98,8 @@ class Snippets {
     }
 
     @Override
-    public ScheduledFuture<?> scheduleAtFixedRate(
-        Runnable task, long initialDelay, long period, TimeUnit unit) {
-      return scheduleWithFixedDelay(task, 100, 100, TimeUnit.MILLISECONDS);
+    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+      return super.schedule(task, 100, TimeUnit.MILLISECONDS);
     }
   }
 
