@@ -100,6 +100,7 @@ final class ConsumerProjects {
     assertSucceeds(withBoot(name, boot).with(arguments));
   }
 
+  /** The oldest Spring Boot also gets the oldest Kotlin. */
   Maven withBoot(String name, String boot) throws IOException {
     Path project = copy(name);
     Path pom = project.resolve("pom.xml");
@@ -107,7 +108,10 @@ final class ConsumerProjects {
     Files.writeString(
         pom, Files.readString(pom).replaceFirst("(" + parent + ")[^<]+", "$1" + boot));
     Maven maven = maven(project).with("verify");
-    return boot.startsWith("3.") ? maven.with(oldestKotlin()) : maven;
+    // The Kotlin compiler of Spring Boot 3 does not run on later JDKs.
+    boolean needsKotlinPin =
+        boot.equals("3.5.0") || (boot.startsWith("3.") && Runtime.version().feature() > 21);
+    return needsKotlinPin ? maven.with(oldestKotlin()) : maven;
   }
 
   /** Selects the oldest supported Kotlin whose compiler runs on this JDK. */
