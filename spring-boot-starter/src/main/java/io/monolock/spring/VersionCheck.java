@@ -30,18 +30,21 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
         "lettuce-core",
         6,
         6,
-        " Use Spring Boot 3.5.1 or newer, or set the build property lettuce.version to 6.6.0.RELEASE.");
+        "Use Spring Boot 3.5.1 or newer, or set the build property lettuce.version to 6.6.0.RELEASE.");
     checkJar(
         loader.getResource("reactor/core/publisher/Mono.class"),
         "reactor-core",
         3,
         7,
-        " Use the version that Spring Boot manages, or set the build property reactor-bom.version to 2024.0.0.");
+        "Use the version that Spring Boot manages, or set the build property reactor-bom.version to 2024.0.0.");
   }
 
   static void checkBoot(@Nullable String version) {
     if (version != null && !SUPPORTED_BOOT.matcher(version).matches()) {
-      throw unsupported("Spring Boot 3.5 or 4.x", version, "");
+      throw unsupported(
+          "Spring Boot 3.5 or 4.x",
+          version,
+          "Use one of those, or monolock-core without the starter.");
     }
   }
 
@@ -64,6 +67,6 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
 
   private static IllegalStateException unsupported(String required, String found, String fix) {
     return new IllegalStateException(
-        "Monolock requires " + required + ", but the application uses " + found + "." + fix);
+        "Monolock requires " + required + ", but the application uses " + found + ". " + fix);
   }
 }
