@@ -5,6 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      script:
+        description: The script in .ci to run
+        type: string
+        default: run
 
 permissions:
   contents: read
@@ -12,7 +17,7 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -24,9 +29,11 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
-      - run: .ci/run
+      - run: .ci/"$SCRIPT"
+        env:
+          SCRIPT: ${{ inputs.script || 'run' }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: test-reports-jdk-${{ matrix.java }}
+          name: ${{ inputs.script || 'run' }}-test-reports-jdk-${{ matrix.java }}
           path: '**/target/surefire-reports'
