@@ -199,7 +199,7 @@ class PrimaryChangeTest {
   }
 
   @Test
-  void failingStoreGetsFewChecksHoweverManyLocksAreHeld() {
+  void failingStoreGetsOneCheckPerLockAndSweep() {
     IntStream.range(0, 3_000).forEach(i -> env.get(env.locker.acquire("k" + i, OPTIONS)));
     env.store.always(
         EXTEND,
@@ -214,7 +214,7 @@ class PrimaryChangeTest {
 
     failOverRepeatedly(50, Duration.ofMillis(200));
 
-    assertThat(env.store.count(EXTEND)).isBetween(32L, 500L);
+    assertThat(env.store.count(EXTEND)).as("eight sweeps").isBetween(3_000L, 8 * 3_000L + 500);
   }
 
   @Test

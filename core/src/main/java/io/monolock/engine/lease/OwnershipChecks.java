@@ -9,10 +9,13 @@ import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,9 +25,13 @@ import org.jspecify.annotations.Nullable;
  * <p>A check is an extension to the hold's current deadline. That also repairs a key whose last
  * extension was not replicated, and does not make the lock last longer.
  *
- * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Checks
- * therefore start with a small burst, and only a response sends further ones. If they all fail, the
- * next burst follows after a pause. Sweeps, which make all holds due, are spaced out too.
+ * <p>Some nodes of a store may be down while others work, and only a check tells them apart. Every
+ * hold is therefore tried once after each change, and the most promising first. That starts with a
+ * small burst and grows with each response, or after a pause if none arrives.
+ *
+ * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Failed checks
+ * are therefore repeated in small bursts, of which only a response sends further ones. Sweeps,
+ * which make all holds due again, are spaced out too.
  */
 final class OwnershipChecks {
   private static final int BURST = 32;
@@ -32,13 +39,40 @@ final class OwnershipChecks {
   private static final long MIN_PAUSE = MILLISECONDS.toNanos(250);
   private static final long MAX_PAUSE = SECONDS.toNanos(2);
 
+  /**
+   * A hold that awaits a response to a check.
+   *
+   * @param failingSince when its first check failed, or {@link Nanos#NEVER}
+   * @param number its position among equal holds
+   */
+  private record DueCheck(Hold hold, long failingSince, long number) {}
+
+  /**
+   * A node that has just failed is more likely to be behind a change than one that is long down.
+   */
+  private static final Comparator<DueCheck> MOST_PROMISING_FIRST =
+      Comparator.comparingLong(DueCheck::failingSince)
+          .reversed()
+          .thenComparingLong(DueCheck::number);
+
   private final EngineContext engine;
   private final LeaseRegistry leases;
-  private final Set<Hold> due = new LinkedHashSet<>();
+
+  /** The holds that are either untried or failed. */
+  private final Map<Hold, DueCheck> waiting = new HashMap<>();
+
+  /** Not tried since the last change. */
+  private final SortedSet<DueCheck> untried = new TreeSet<>(MOST_PROMISING_FIRST);
+
+  /** Tried since the last change, in the order of their failures. */
+  private final Set<DueCheck> failed = new LinkedHashSet<>();
+
   private final Map<Hold, Check> inFlight = new HashMap<>();
 
+  private TimerWheel.@Nullable Timeout untriedTimer;
   private TimerWheel.@Nullable Timeout burstTimer;
   private long changedAt = Nanos.PAST;
+  private long lastNumber;
 
   private boolean isSweepScheduled;
   private long sweepPause = MIN_PAUSE;
@@ -51,13 +85,9 @@ final class OwnershipChecks {
 
   void onPrimaryChanged() {
     changedAt = engine.now();
-    scheduleSweep();
-  }
-
-  private void scheduleSweep() {
     if (!isSweepScheduled) {
       isSweepScheduled = true;
-      engine.timers().at(Math.max(engine.now(), nextSweepAt), this::sweep);
+      engine.timers().at(Math.max(changedAt, nextSweepAt), this::sweep);
     }
   }
 
@@ -68,52 +98,88 @@ final class OwnershipChecks {
     engine.timers().cancel(burstTimer);
     sweepPause = wasQuiet ? MIN_PAUSE : Math.min(2 * sweepPause, MAX_PAUSE);
     nextSweepAt = now + sweepPause;
-    if (due.size() > MAX_IN_FLIGHT) {
-      scheduleSweep(); // Visiting all holds again would only delay the last sweep.
-      sendDue(BURST);
-    } else {
-      engine.lock().afterUnlock(() -> leases.forEachHold(this::check));
-    }
+    engine
+        .lock()
+        .afterUnlock(
+            () -> {
+              leases.forEachHold(this::makeDue);
+              engine.lock().run(() -> sendDue(BURST));
+            });
   }
 
   /** Checks a hold whose latest confirmation may have come from a former primary. */
   void checkIfChangedSince(Hold hold, long requestedAt) {
     if (changedAt >= requestedAt) {
-      check(hold);
+      makeDue(hold);
+      sendUntried(BURST - inFlight.size());
     }
   }
 
-  private void check(Hold hold) {
+  private void makeDue(Hold hold) {
     Check earlier = inFlight.get(hold);
+    DueCheck due = waiting.get(hold);
     if (earlier != null) {
       earlier.isOutdated = true;
-    } else {
-      due.add(hold);
-      sendDue(BURST - inFlight.size());
+    } else if (due == null) {
+      enqueue(untried, hold, Nanos.NEVER);
+    } else if (failed.remove(due)) {
+      untried.add(due);
     }
+  }
+
+  private void enqueue(Set<DueCheck> queue, Hold hold, long failingSince) {
+    DueCheck due = new DueCheck(hold, failingSince, ++lastNumber);
+    waiting.put(hold, due);
+    queue.add(due);
   }
 
   private void sendDue(int count) {
-    int limit = Math.min(inFlight.size() + count, MAX_IN_FLIGHT);
-    while (inFlight.size() < limit && !due.isEmpty()) {
-      Hold hold = due.iterator().next();
-      due.remove(hold);
+    sendFrom(failed, count - sendUntried(count));
+  }
+
+  /** Returns the number of checks sent. The remaining ones do not wait long for a silent node. */
+  private int sendUntried(int count) {
+    int sent = sendFrom(untried, count);
+    if (!untried.isEmpty() && !isPending(untriedTimer)) {
+      untriedTimer = engine.timers().at(engine.now() + MIN_PAUSE, () -> sendUntried(MAX_IN_FLIGHT));
+    }
+    return sent;
+  }
+
+  private int sendFrom(Set<DueCheck> queue, int count) {
+    int sent = 0;
+    while (sent < count && !queue.isEmpty()) {
+      DueCheck due = queue.iterator().next();
+      // Holds that have failed leave room for those that have not.
+      int room = MAX_IN_FLIGHT - (due.failingSince() == Nanos.NEVER ? 0 : BURST);
+      if (inFlight.size() >= room) {
+        break;
+      }
+      Hold hold = due.hold();
+      queue.remove(due);
+      waiting.remove(hold);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
-        Check check = new Check(hold);
+        Check check = new Check(hold, due.failingSince());
         inFlight.put(hold, check);
         check.startTimeout();
         hold.lease().submit(check);
+        sent++;
       }
     }
+    return sent;
   }
 
   /** Waits as long as the store has been failing, which doubles the pause with each burst. */
   private void scheduleBurst() {
-    if (burstTimer == null || !burstTimer.isDueBy(Nanos.NEVER)) {
+    if (!isPending(burstTimer)) {
       long now = engine.now();
       long pause = Math.max(sweepPause, Math.min(now - changedAt, MAX_PAUSE));
       burstTimer = engine.timers().at(now + pause, () -> sendDue(BURST));
     }
+  }
+
+  private static boolean isPending(TimerWheel.@Nullable Timeout timer) {
+    return timer != null && timer.isDueBy(Nanos.NEVER);
   }
 
   /** Inverts {@code Grant.trustedFor}, rounding down so as not to exceed the original TTL. */
@@ -123,13 +189,15 @@ final class OwnershipChecks {
 
   private final class Check extends ExtendCommand {
     private final Hold hold;
+    private final long failingSince;
 
     /** Whether the primary may have changed again since this check was sent. */
     private boolean isOutdated;
 
-    Check(Hold hold) {
+    Check(Hold hold, long failingSince) {
       super(hold.lease(), hold.keys(), ttlCovering(hold.remaining()), hold.context());
       this.hold = hold;
+      this.failingSince = failingSince;
     }
 
     @Override
@@ -139,7 +207,7 @@ final class OwnershipChecks {
       }
       if (inFlight.remove(hold, this)) {
         if (isOutdated) {
-          due.add(hold);
+          makeDue(hold);
         }
         sendDue(2);
       }
@@ -148,7 +216,8 @@ final class OwnershipChecks {
     @Override
     protected void onFailure(StoreFailure failure) {
       inFlight.remove(hold);
-      due.add(hold);
+      enqueue(isOutdated ? untried : failed, hold, Math.min(failingSince, engine.now()));
+      sendUntried(1);
       scheduleBurst();
     }
   }

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.InVirtualTime;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/** The shard of a leader's key fails over while the shard of many other locks is down. */
+class ChecksBesideFailingShardTest extends InVirtualTime {
+
+  /** No refresh is due during a test. */
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1));
+
+  /** After the command timeout, for which the locker waits. */
+  private static final int SILENT = 60_000;
+
+  private final Shards shards = new Shards();
+  private final ReactiveLocker locker = builder(shards).commandTimeout(ofSeconds(2)).build();
+
+  private final class Shards extends DelegatingLockStore {
+    final Sinks.Many<String> changes = Sinks.many().multicast().directBestEffort();
+    int failureMillis;
+    boolean isLeaderShardDown;
+    int failedChecks;
+
+    Shards() {
+      super(memory);
+    }
+
+    @Override
+    public Flux<String> primaryChanges() {
+      return changes.asFlux();
+    }
+
+    @Override
+    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      if (keys.asSet().contains("leader")) {
+        return isLeaderShardDown ? failAfter(1) : store.extend(keys, token, ttl);
+      }
+      failedChecks++;
+      return failAfter(failureMillis);
+    }
+
+    private Mono<Boolean> failAfter(int millis) {
+      return Mono.delay(ofMillis(millis), time)
+          .then(Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null)));
+    }
+  }
+
+  /** The leader is the youngest lock, and so is the last among equals. */
+  private Lock leaderBeside(int others, int failureMillis) {
+    for (int i = 0; i < others; i++) {
+      run(locker.acquire("order:" + i, OPTIONS)).value();
+    }
+    shards.failureMillis = failureMillis;
+    return run(locker.acquire("leader", OPTIONS)).value();
+  }
+
+  private void signalChange() {
+    shards.changes.tryEmitNext("change");
+    time.advanceTime();
+  }
+
+  private void failOver() {
+    memory.forceRelease("leader").block();
+    shards.isLeaderShardDown = false;
+    signalChange();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"600, 100", "5000, 100", "600, " + SILENT, "5000, " + SILENT})
+  void leaderDoesNotWaitBehindLocksWhoseChecksHaveFailed(int others, int failureMillis) {
+    Lock leader = leaderBeside(others, failureMillis);
+    signalChange();
+    advanceTime(ofSeconds(15));
+    signalChange();
+    advanceTime(ofSeconds(1));
+
+    failOver();
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "600, 100, 0",
+    "5000, 100, 100",
+    "600, " + SILENT + ", 0",
+    "5000, " + SILENT + ", 2000"
+  })
+  void leaderWhoseOwnCheckFailedIsTriedAgain(int others, int failureMillis, int limitMillis) {
+    Lock leader = leaderBeside(others, failureMillis);
+    signalChange();
+    advanceTime(ofSeconds(15));
+    shards.isLeaderShardDown = true;
+    signalChange();
+    advanceTime(ofMillis(300));
+
+    failOver();
+    advanceTime(ofMillis(limitMillis));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  /** The guarantees state this delay. */
+  @ParameterizedTest
+  @CsvSource({"1000, 250", "2000, 2250", "5000, 8250"})
+  void locksOnShardThatFallsSilentAtTheSameTimeDelayTheLeader(int others, int limitMillis) {
+    Lock leader = leaderBeside(others, SILENT);
+
+    failOver();
+    advanceTime(ofMillis(limitMillis));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  @Test
+  void checksInFlightAreBounded() {
+    Lock unused = leaderBeside(5_000, SILENT);
+
+    for (int i = 0; i < 10; i++) {
+      signalChange();
+      advanceTime(ofMillis(190));
+    }
+
+    assertThat(shards.failedChecks).isEqualTo(1_024);
+  }
+
+  @Test
+  void outageCostsOneCheckPerLockAndThenSmallBursts() {
+    Lock unused = leaderBeside(3_000, 1);
+
+    signalChange();
+    advanceTime(ofSeconds(20));
+
+    assertThat(shards.failedChecks).isBetween(3_000, 3_500);
+  }
+}
