@@ -559,9 +559,11 @@ public final class Lease {
   }
 
   private boolean isGivingUp(LockKeys keys) {
+    // The cleanup of a late grant waits for the token's other releases.
+    boolean awaitsCleanup = holds.isEmpty() && acquiredKeys.containsAny(keys);
     return isReleasing(keys)
         || holds.hasAny(keys, Hold::isReleaseAnnounced)
-        || (requesters.isEmpty() && commands.hasAttempt(keys));
+        || (requesters.isEmpty() && (commands.hasAttempt(keys) || awaitsCleanup));
   }
 
   // Cleanup
