@@ -18,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
@@ -56,6 +57,7 @@ final class QuorumAcquire {
       "the TTL elapsed while this attempt waited for earlier ones with the same owner token";
   private static final String TOO_LATE =
       "the TTL elapsed before a majority granted the lock; use a longer ttl";
+  private static final Duration RESTORE_DELAY = Duration.ofSeconds(1);
   private static final Duration MIN_CHECKED_TTL = Duration.ofMillis(10);
 
   private final Quorum quorum;
@@ -219,8 +221,39 @@ final class QuorumAcquire {
                 isOver()
                     ? Mono.error(new StoreFailure(UNKNOWN_OUTCOME, true, TOO_LATE, null))
                     : Mono.just(new Grant.Granted(fresh, fencingToken)))
-        .doOnNext(any -> lease.holds(keys, ttl))
+        .doOnNext(
+            any -> {
+              lease.holds(keys, ttl);
+              restoreLaterIfPartial(broadcast);
+            })
         .onErrorResume(e -> rollBack().then(Mono.error(e)));
+  }
+
+  /**
+   * A lock that a bare majority holds would end with any of those members. By the time of the
+   * restore, a contender has rolled back and most locks have been released.
+   */
+  private void restoreLaterIfPartial(Broadcast<MemberGrant> broadcast) {
+    BooleanSupplier isPartial = () -> !broadcast.calls.stream().allMatch(QuorumAcquire::hasGranted);
+    if (isPartial.getAsBoolean()) {
+      ContextView context = broadcast.calls.get(0).context;
+      lease.unlessReleased(
+          keys,
+          RESTORE_DELAY,
+          () -> {
+            if (isPartial.getAsBoolean() && lease.isHolding(keys) && !quorum.isClosed) {
+              new QuorumExtend(lease, keys, ttl)
+                  .restoreOnly()
+                  .contextWrite(context)
+                  .subscribe(null, nextExtensionRestores -> {});
+            }
+          });
+    }
+  }
+
+  private static boolean hasGranted(MemberCall<MemberGrant> call) {
+    MemberGrant answer = call.answer();
+    return answer != null && answer.isGranted();
   }
 
   /** Returns whether the TTL, less the margin for clock drift, has elapsed. */

@@ -16,7 +16,8 @@ import reactor.util.context.ContextView;
 /**
  * Extends a lock on all members. If a majority holds it, it is restored on members that have lost
  * it or never had it. Otherwise a rolling restart of members without persistence would end the
- * lock.
+ * lock. For the same reason, a new lock that some members lack is restored ahead of its first
+ * extension.
  *
  * <p>The metadata is read from a member that holds the keys. The restored keys get the token's
  * remaining TTL at the time of writing. After a release, that is zero or the rest of the minimum
@@ -51,6 +52,19 @@ final class QuorumExtend {
                 lease.lost(keys);
               }
             });
+  }
+
+  /** Restores the lock if a majority still holds it, without extending it. */
+  Mono<Boolean> restoreOnly() {
+    Broadcast<Boolean> broadcast =
+        lease.ask(
+            keys,
+            Duration.ZERO,
+            at ->
+                remaining(at)
+                    .flatMap(any -> at.store.remaining(keys, lease.token))
+                    .map(time -> !time.isZero()));
+    return broadcast.isTrue().filter(isHeld -> isHeld).doOnNext(any -> restore(broadcast));
   }
 
   /** Emits the remaining TTL, or fails if the lock has ended while the call was queued. */

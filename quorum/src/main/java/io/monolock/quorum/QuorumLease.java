@@ -11,6 +11,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -31,6 +33,9 @@ final class QuorumLease {
 
   /** The keys that the token is known to hold, with their latest expiry. */
   private final Map<LockKeys, Long> held = new ConcurrentHashMap<>();
+
+  /** The actions of {@link #unlessReleased} that have not run yet. */
+  private final Map<LockKeys, Disposable> delayed = new ConcurrentHashMap<>();
 
   private final AtomicReference<Mono<?>> lastAttempt = new AtomicReference<>(Mono.empty());
   private final Steps attempts = new Steps();
@@ -72,6 +77,12 @@ final class QuorumLease {
   Mono<Boolean> release(LockKeys keys, Duration keepFor) {
     List<LockKeys> parts = parts(keys);
     held.keySet().removeIf(keys::overlaps);
+    delayed.forEach(
+        (some, action) -> {
+          if (keys.overlaps(some) && delayed.remove(some, action)) {
+            action.dispose();
+          }
+        });
     if (!keepFor.isZero()) {
       holds(keys, keepFor);
     }
@@ -82,6 +93,21 @@ final class QuorumLease {
                 Flux.fromIterable(released ? parts : List.<LockKeys>of())
                     .flatMap(part -> release(part, keepFor))
                     .onErrorComplete());
+  }
+
+  /** Runs an action after a delay, unless the keys are released first or have such an action. */
+  void unlessReleased(LockKeys keys, Duration delay, Runnable action) {
+    Disposable.Swap timer = Disposables.swap();
+    if (delayed.putIfAbsent(keys, timer) == null) {
+      timer.update(
+          quorum.settings.after(
+              delay,
+              () -> {
+                if (delayed.remove(keys, timer)) {
+                  action.run();
+                }
+              }));
+    }
   }
 
   /** Returns the held subsets of the keys, which a member may have without the rest. */

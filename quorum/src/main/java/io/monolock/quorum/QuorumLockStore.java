@@ -65,9 +65,10 @@ import reactor.core.scheduler.Schedulers;
  * permanently. Waiters that are woken together compete at one member first, to avoid split votes.
  *
  * <p>An unsuccessful acquisition is rolled back, also on unresponsive members. An extension
- * restores the lock on members that lost it. Unconfirmed releases are retried in the background
- * until the keys expire. Each member receives the calls of one owner token in sequence, so an
- * unanswered acquisition can delay an extension there beyond a short TTL.
+ * restores the lock on members that lack it, as does one check a second after a partial grant.
+ * Unconfirmed releases are retried in the background until the keys expire. Each member receives
+ * the calls of one owner token in sequence, so an unanswered acquisition can delay an extension
+ * there beyond a short TTL.
  *
  * <h2>Fencing tokens</h2>
  *

@@ -14,7 +14,7 @@
  *       ReleaseRetries} repeats failed releases. {@code QuorumLease} groups them by token.
  *   <li>{@code QuorumAcquire} counts votes and rolls back without a majority. {@code MemberGrant}
  *       decides which grants count as votes, and {@code FencingTokens} chooses the fencing token.
- *   <li>{@code QuorumExtend} extends a lock and restores it on members that lost it.
+ *   <li>{@code QuorumExtend} extends a lock and restores it on members that lack it.
  *   <li>{@code QuorumWakeUps} merges the members' wake-ups, and {@code Arbitration} keeps the woken
  *       waiters from splitting the vote.
  *   <li>{@code QuorumCalls} implements the store operations, with {@code QuorumInspection} for the
