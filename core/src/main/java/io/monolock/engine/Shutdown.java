@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.EngineContext;
@@ -12,10 +10,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
-import reactor.core.scheduler.Scheduler;
-import reactor.core.scheduler.Schedulers;
 
 /**
  * Closes a locker in phases, each with a time limit:
@@ -35,14 +32,11 @@ final class Shutdown {
   private static final Logger LOG = LoggerFactory.getLogger(Shutdown.class);
   private static final Duration FINAL_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
-  /** Lets the callback dispatcher's last checks run before the timer goes away. */
-  private static final long TIMER_DISPOSAL_DELAY_MILLIS = 200;
-
   private final EngineContext engine;
   private final WaitQueues queues;
   private final LeaseRegistry leases;
   private final Duration closeTimeout;
-  private final @Nullable Scheduler ownedTimer;
+  private final @Nullable Disposable ownedTimer;
   private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
@@ -56,7 +50,7 @@ final class Shutdown {
       EngineContext engine,
       WaitQueues queues,
       Duration closeTimeout,
-      @Nullable Scheduler ownedTimer) {
+      @Nullable Disposable ownedTimer) {
     this.engine = engine;
     this.queues = queues;
     this.leases = queues.leases();
@@ -135,10 +129,7 @@ final class Shutdown {
     engine.lock().run(engine.timers()::stop);
     finished.tryEmitEmpty();
     if (ownedTimer != null) {
-      engine.callbacks().stop();
-      // Disposing a scheduler may block.
-      Schedulers.boundedElastic()
-          .schedule(ownedTimer::dispose, TIMER_DISPOSAL_DELAY_MILLIS, MILLISECONDS);
+      engine.callbacks().stop(ownedTimer);
     }
   }
 }

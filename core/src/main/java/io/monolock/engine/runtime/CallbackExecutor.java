@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.runtime;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.util.Queue;
@@ -11,6 +12,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.Disposable;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
@@ -28,6 +30,9 @@ public final class CallbackExecutor implements Executor {
 
   private static final Logger LOG = LoggerFactory.getLogger(CallbackExecutor.class);
   private static final Runnable HOOK_PROBE = new NoOp();
+
+  /** Lets the dispatchers' last checks run before the timer goes away. */
+  private static final long LAST_CHECK_MILLIS = 200;
 
   /** Prevents recursion on a scheduler that runs tasks on the calling thread. */
   private static final Trampoline TRAMPOLINE = new Trampoline();
@@ -103,12 +108,14 @@ public final class CallbackExecutor implements Executor {
     return asScheduler(forSubscriber());
   }
 
-  /** Stops relying on the timer, which is about to be disposed. */
-  public void stop() {
+  /** Stops relying on the timer, and runs its disposal, which may block, on another thread. */
+  public void stop(Disposable timerDisposal) {
     individual.stop();
+    // Not on a shared scheduler, which a test may have replaced with a clock that stands still.
+    timer.schedule(() -> FALLBACK.execute(timerDisposal::dispose), LAST_CHECK_MILLIS, MILLISECONDS);
   }
 
-  private static boolean hasSchedulerHooks() {
+  static boolean hasSchedulerHooks() {
     try {
       return Schedulers.onSchedule(HOOK_PROBE) != HOOK_PROBE;
     } catch (Throwable e) {
