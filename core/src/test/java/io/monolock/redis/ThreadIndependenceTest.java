@@ -4,13 +4,16 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisConnectionStateListener;
 import io.monolock.Lock;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
+import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -81,6 +84,29 @@ class ThreadIndependenceTest {
     assertThat(threads).hasSize(100).allMatch(name -> name.startsWith("the-only-thread"));
     locker.close().block(LIMIT);
     singleThread.dispose();
+  }
+
+  /** Lettuce's event loops would in turn inherit them from the thread that connects. */
+  @Test
+  void connectionInheritsNoThreadLocalsOfFirstCaller() {
+    ThreadLocal<String> request = new InheritableThreadLocal<>();
+    ConcurrentLinkedQueue<String> seen = new ConcurrentLinkedQueue<>();
+    client.addListener(
+        new RedisConnectionStateListener() {
+          @Override
+          public void onRedisConnected(
+              RedisChannelHandler<?, ?> connection, SocketAddress address) {
+            seen.add(String.valueOf(request.get()));
+          }
+        });
+    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client));
+
+    request.set("first");
+    locker.withLock("key", OPTIONS, Mono.empty()).block(LIMIT);
+    request.remove();
+
+    assertThat(seen).containsOnly("null");
+    locker.close().block(LIMIT);
   }
 
   @Test

@@ -3,17 +3,20 @@ package io.monolock.engine.runtime;
 
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
-/** Prepares a subscriber's context for publishers that the engine subscribes to on its behalf. */
+/** Prepares the context of the publishers and tasks that the engine runs for its subscribers. */
 public final class Contexts {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Contexts.class);
 
   // A method reference would fail to link here, outside the try block, if the method were gone.
   private static final UnaryOperator<Context> ERROR_STOP =
-      errorStopOf(mono -> mono.onErrorStop(), LoggerFactory.getLogger(Contexts.class)::warn);
+      errorStopOf(mono -> mono.onErrorStop(), LOG::warn);
 
   private Contexts() {}
 
@@ -23,6 +26,20 @@ public final class Contexts {
    */
   public static Context withErrorStop(Context context) {
     return ERROR_STOP.apply(context);
+  }
+
+  /**
+   * Runs an action that schedules a task for many callers. With automatic context propagation, the
+   * task would otherwise get the thread-locals of whichever caller happens to start it.
+   */
+  static void withoutThreadLocals(Runnable action) {
+    if (CallbackExecutor.hasSchedulerHooks()) {
+      Mono.fromRunnable(action)
+          .contextWrite(UnaryOperator.identity())
+          .subscribe(null, e -> LOG.error("Could not schedule a task", e));
+    } else {
+      action.run();
+    }
   }
 
   /** Reactor does not publish the key that {@code onErrorStop} writes, so this observes it. */

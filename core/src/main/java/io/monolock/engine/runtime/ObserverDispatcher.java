@@ -141,7 +141,7 @@ public final class ObserverDispatcher {
 
   private void scheduleDelivery() {
     if (!events.isEmpty() && delivering.compareAndSet(false, true)) {
-      executor.execute(this::deliver);
+      Contexts.withoutThreadLocals(() -> executor.execute(this::deliver));
     }
   }
 

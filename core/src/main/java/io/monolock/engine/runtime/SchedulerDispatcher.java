@@ -108,7 +108,7 @@ final class SchedulerDispatcher implements Executor {
       hasRejected = true;
     }
     if (first) {
-      scheduleRetry(0);
+      Contexts.withoutThreadLocals(() -> scheduleRetry(0));
     }
   }
 

@@ -89,7 +89,7 @@ public final class TimerWheel {
    * thread would contend for the scheduler's lock, and interrupt a running task.
    */
   public void every(long period, long firstTime, Runnable task, BooleanSupplier isNeeded) {
-    lock.afterUnlock(
+    scheduleAfterUnlock(
         () -> {
           Duration delay = Duration.ofNanos(Math.max(0, firstTime - now()));
           Flux.interval(delay, Duration.ofNanos(period), scheduler)
@@ -160,7 +160,7 @@ public final class TimerWheel {
       ring[Math.floorMod(tick, RING_SIZE)].add(timeout);
       if (!ticking) {
         ticking = true;
-        lock.afterUnlock(this::startTicking);
+        scheduleAfterUnlock(this::startTicking);
       }
     }
     return timeout;
@@ -174,7 +174,7 @@ public final class TimerWheel {
           lock.run(() -> imminent.remove(time));
           runAll(bucket);
         };
-    lock.afterUnlock(
+    scheduleAfterUnlock(
         () -> {
           try {
             scheduler.schedule(onDue, Math.max(0, time - now()), NANOSECONDS);
@@ -183,6 +183,11 @@ public final class TimerWheel {
           }
         });
     return bucket;
+  }
+
+  /** Every task on the scheduler serves all callers, whichever of them has caused it. */
+  private void scheduleAfterUnlock(Runnable scheduling) {
+    lock.afterUnlock(() -> Contexts.withoutThreadLocals(scheduling));
   }
 
   private void startTicking() {

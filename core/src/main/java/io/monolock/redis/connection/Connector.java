@@ -108,7 +108,8 @@ public final class Connector {
   }
 
   private void start(Runnable task) {
-    Thread thread = new Thread(task, "monolock-redis-connect");
+    Thread thread =
+        new Thread(null, task, "monolock-redis-connect", 0, /* inheritThreadLocals= */ false);
     thread.setDaemon(true);
     thread.setContextClassLoader(classLoader);
     thread.start();

@@ -36,7 +36,8 @@ public final class SharedTimer {
   }
 
   private static Thread thread(Runnable work) {
-    Thread thread = new Thread(work, "monolock-redis-delays");
+    Thread thread =
+        new Thread(null, work, "monolock-redis-delays", 0, /* inheritThreadLocals= */ false);
     thread.setDaemon(true);
     // An inherited class loader would keep an undeployed application in memory.
     thread.setContextClassLoader(null);

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.micrometer;
+
+import static java.time.Duration.ofMillis;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.micrometer.context.ContextRegistry;
+import io.monolock.LockObserver;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
+import io.monolock.quorum.QuorumLockStore;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import reactor.core.Disposable;
+import reactor.core.publisher.Hooks;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
+
+/** With automatic context propagation, work for many callers has the thread-locals of none. */
+class SharedTasksTest {
+
+  private static final ThreadLocal<String> REQUEST = new ThreadLocal<>();
+  private static final Duration LIMIT = Duration.ofSeconds(30);
+  private static final Context FIRST = Context.of("request", "first");
+
+  private final List<String> seen = new CopyOnWriteArrayList<>();
+  private ReactiveLocker locker;
+
+  @BeforeEach
+  void enablePropagation() {
+    ContextRegistry.getInstance().registerThreadLocalAccessor("request", REQUEST);
+    Hooks.enableAutomaticContextPropagation();
+  }
+
+  @AfterEach
+  void reset() {
+    locker.close().block(LIMIT);
+    Hooks.disableAutomaticContextPropagation();
+    ContextRegistry.getInstance().removeThreadLocalAccessor("request");
+  }
+
+  private void record() {
+    seen.add(Objects.requireNonNullElse(REQUEST.get(), "none"));
+  }
+
+  /** Records what the tasks of a scheduler see, inside the hook that restores thread-locals. */
+  private Scheduler recording(Scheduler scheduler) {
+    return new Scheduler() {
+      private Runnable recorded(Runnable task) {
+        return () -> {
+          record();
+          task.run();
+        };
+      }
+
+      @Override
+      public Disposable schedule(Runnable task) {
+        return scheduler.schedule(recorded(task));
+      }
+
+      @Override
+      public Disposable schedule(Runnable task, long delay, TimeUnit unit) {
+        return scheduler.schedule(recorded(task), delay, unit);
+      }
+
+      @Override
+      public Worker createWorker() {
+        Worker worker = scheduler.createWorker();
+        return new Worker() {
+          @Override
+          public Disposable schedule(Runnable task) {
+            return worker.schedule(recorded(task));
+          }
+
+          @Override
+          public Disposable schedulePeriodically(
+              Runnable task, long initialDelay, long period, TimeUnit unit) {
+            return worker.schedulePeriodically(recorded(task), initialDelay, period, unit);
+          }
+
+          @Override
+          public void dispose() {
+            worker.dispose();
+          }
+        };
+      }
+    };
+  }
+
+  private void awaitRecords(int count) {
+    await().atMost(LIMIT).until(() -> seen.size() >= count);
+  }
+
+  /** The short wait passes a task to the scheduler directly, and the TTL starts both intervals. */
+  @Test
+  void timerTasksHaveNoThreadLocals() {
+    locker =
+        ReactiveLocker.builder(InMemoryLockStore.create())
+            .timer(recording(Schedulers.parallel()))
+            .build();
+    LockOptions options = LockOptions.of(ofMillis(900)).waitAtMost(ofMillis(50));
+
+    Mono.when(
+            locker.withLock("a", options, Mono.delay(ofMillis(800))).onErrorComplete(),
+            locker.acquire("a", options).onErrorComplete())
+        .contextWrite(FIRST)
+        .block(LIMIT);
+
+    assertThat(seen).containsOnly("none");
+  }
+
+  @Test
+  void observerHasNoThreadLocals() {
+    LockObserver observer =
+        new LockObserver() {
+          @Override
+          public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
+            record();
+          }
+        };
+    locker = ReactiveLocker.builder(InMemoryLockStore.create()).observer(observer).build();
+
+    locker.withLock("a", Mono.empty()).contextWrite(FIRST).block(LIMIT);
+
+    awaitRecords(1);
+    assertThat(seen).containsOnly("none");
+  }
+
+  @Test
+  void bodyKeepsItsThreadLocals() {
+    locker = ReactiveLocker.create(InMemoryLockStore.create());
+
+    locker.withLock("a", Mono.fromRunnable(this::record)).contextWrite(FIRST).block(LIMIT);
+
+    assertThat(seen).containsExactly("first");
+  }
+
+  /** The timeout of the first release, which belongs to its caller, starts the retries. */
+  @Test
+  @Tag("thorough")
+  void releaseRetriesOfQuorumHaveNoThreadLocals() {
+    CompletableFuture<String> seenByRetry = new CompletableFuture<>();
+    LockStore silent =
+        new DelegatingLockStore(InMemoryLockStore.create()) {
+          @Override
+          public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+            if (!seen.isEmpty()) {
+              seenByRetry.complete(seen.get(seen.size() - 1));
+            }
+            return Mono.never();
+          }
+        };
+    QuorumLockStore store =
+        QuorumLockStore.builder(
+                List.of(InMemoryLockStore.create(), InMemoryLockStore.create(), silent),
+                Duration.ofMinutes(1))
+            .restartedMembersVoteAtOnce(true)
+            .memberTimeout(Duration.ofSeconds(1))
+            .timer(recording(Schedulers.parallel()))
+            .build();
+    locker = ReactiveLocker.create(store);
+
+    store
+        .release(LockKeys.of("a"), "Alice-Alice-Alice-Alic", Duration.ZERO)
+        .contextWrite(FIRST)
+        .block(LIMIT);
+
+    assertThat(seenByRetry).succeedsWithin(LIMIT).isEqualTo("none");
+  }
+}
