@@ -246,10 +246,11 @@ public interface Lock {
    * @return the result that {@code withLock} would signal
    */
   default <T> Mono<T> releaseAfter(Mono<T> body) {
-    return Mono.usingWhen(
-        Mono.just(this),
-        lock -> whileHeld(body),
-        lock -> release().timeout(Duration.ofSeconds(1)).onErrorComplete());
+    return Flux.usingWhen(
+            Mono.just(this),
+            lock -> whileHeld(body),
+            lock -> release().timeout(Duration.ofSeconds(1)).onErrorComplete())
+        .singleOrEmpty();
   }
 
   /**

@@ -6,11 +6,12 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
@@ -43,15 +44,16 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
   /** How many elements may wait for others of their key, unless more may be in work. */
   private static final int WAITING = 32;
 
+  /** Locks a key, and then processes its element unless that has been discarded meanwhile. */
+  interface Work<T, R> {
+    Flux<R> apply(String key, Supplier<@Nullable T> element);
+  }
+
   private final Function<? super T, String> keyOf;
-  private final BiFunction<String, T, Flux<R>> work;
+  private final Work<T, R> work;
   private final int concurrency;
 
-  LockEach(
-      Flux<T> source,
-      Function<? super T, String> keyOf,
-      BiFunction<String, T, Flux<R>> work,
-      int concurrency) {
+  LockEach(Flux<T> source, Function<? super T, String> keyOf, Work<T, R> work, int concurrency) {
     super(source);
     this.keyOf = keyOf;
     this.work = work;
@@ -135,9 +137,8 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       active.add(subscriber);
       if (ended) {
         stop();
-        Operators.onDiscard(keyed.element(), currentContext());
       } else {
-        work.apply(keyed.key(), keyed.element()).subscribe(subscriber);
+        work.apply(keyed.key(), subscriber::takeElement).subscribe(subscriber);
       }
     }
 
@@ -224,7 +225,10 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
 
     /** Called again for an element that arrives while all is being stopped. */
     private void stop() {
-      active.forEach(BaseSubscriber::cancel);
+      for (ElementSubscriber subscriber : active) {
+        subscriber.cancel();
+        Operators.onDiscard(subscriber.takeElement(), currentContext());
+      }
       queue.close().forEach(element -> Operators.onDiscard(element, currentContext()));
     }
 
@@ -249,9 +253,15 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     private final class ElementSubscriber extends BaseSubscriber<R> {
 
       private final KeyedElement<T> keyed;
+      private final AtomicBoolean isTaken = new AtomicBoolean();
 
       ElementSubscriber(KeyedElement<T> keyed) {
         this.keyed = keyed;
+      }
+
+      /** Gives the element to the work or to the discard hook, whichever asks first. */
+      @Nullable T takeElement() {
+        return isTaken.getAndSet(true) ? null : keyed.element();
       }
 
       @Override

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -133,10 +134,11 @@ public final class LockOperators {
    * LockNotAcquiredException}, {@link LockLostException}, or {@link IllegalArgumentException} for
    * an invalid key.
    *
-   * <p>An error or cancellation cancels the source and running work, discards queued elements and
-   * releases the locks in the background. With {@link LockOptions#finishOnCancel}, running work
-   * finishes first. Work is subscribed on the locker's {@code publishOn} scheduler; results are
-   * emitted on the thread that produces or requests them.
+   * <p>An error or cancellation cancels the source and running work, and releases the locks in the
+   * background. Every element whose work has not started is discarded, as are the buffered results.
+   * With {@link LockOptions#finishOnCancel}, running work finishes first. Work is subscribed on the
+   * locker's {@code publishOn} scheduler; results are emitted on the thread that produces or
+   * requests them.
    *
    * @param locker the locker to use
    * @param keyOf returns the key of an element; must not block
@@ -173,12 +175,18 @@ public final class LockOperators {
                             key,
                             options,
                             lock ->
-                                Flux.from(
-                                        Objects.requireNonNull(
-                                            work.apply(element),
-                                            "the work for an element must not be null"))
+                                process(element.get(), work)
                                     .contextWrite(HeldLocks.with(locker, lock)))),
             concurrency);
+  }
+
+  private static <T, R> Flux<R> process(
+      @Nullable T element, Function<? super T, ? extends Publisher<R>> work) {
+    return element == null
+        ? Flux.empty()
+        : Flux.from(
+            Objects.requireNonNull(
+                work.apply(element), "the work for an element must not be null"));
   }
 
   /**

@@ -18,6 +18,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -331,6 +333,45 @@ class LockEachTest {
     env.cancel(probe);
 
     assertThat(discarded).containsExactly("a1");
+  }
+
+  /** The keys a and b are busy. Of the others, c1 is in its work and c2 is queued behind it. */
+  @ParameterizedTest
+  @ValueSource(strings = {"cancellation", "wait timeout", "source error", "invalid key", "close"})
+  void everyElementReachesWorkOrDiscardHookOnce(String ending) {
+    List<String> words = new ArrayList<>(List.of("a1", "b1", "c1", "a2", "c2"));
+    List<String> discarded = new ArrayList<>();
+    TestPublisher<String> source = TestPublisher.create();
+    env.run(env.otherLocker().acquire(List.of("a", "b"), OPTIONS)).value();
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(500));
+    SignalProbe<String> probe =
+        env.run(
+            source
+                .flux()
+                .transform(
+                    lockEach(
+                        env.locker, word -> word.replaceAll("\\d", ""), options, this::slow, 8))
+                .doOnDiscard(String.class, discarded::add));
+    words.forEach(source::next);
+    env.advanceTime(Duration.ZERO);
+
+    switch (ending) {
+      case "cancellation" -> env.cancel(probe);
+      case "source error" -> source.error(new IllegalStateException());
+      case "invalid key" -> {
+        words.add("1");
+        source.next("1");
+      }
+      case "close" -> env.run(env.locker.close());
+      default -> {}
+    }
+    env.advanceTime(TTL.multipliedBy(2));
+
+    words.remove("c1");
+    assertThat(started).containsExactly("c1");
+    assertThat(discarded)
+        .filteredOn(word -> !word.equals("c1"))
+        .containsExactlyInAnyOrderElementsOf(words);
   }
 
   @Test

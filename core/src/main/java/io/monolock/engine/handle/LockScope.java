@@ -4,7 +4,6 @@ package io.monolock.engine.handle;
 import io.monolock.Lock;
 import io.monolock.LockerClosedException;
 import io.monolock.engine.runtime.DirectFlux;
-import io.monolock.engine.runtime.DirectMono;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
@@ -76,16 +75,18 @@ public final class LockScope {
       Function<Lock, Mono<Void>> onComplete,
       BiFunction<Lock, Throwable, Mono<Void>> onError,
       Function<Lock, Mono<Void>> onCancel) {
+    // Mono.usingWhen would not discard the value that it holds when the subscriber cancels.
     return FatalErrorSubscriber.wrap(
-        Mono.usingWhen(
-            acquisition,
-            lock ->
-                new DirectMono<T>(
-                    subscriber ->
-                        GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
-            onComplete,
-            onError,
-            onCancel));
+        Flux.usingWhen(
+                acquisition,
+                lock ->
+                    new DirectFlux<T>(
+                        subscriber ->
+                            GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
+                onComplete,
+                onError,
+                onCancel)
+            .singleOrEmpty());
   }
 
   public static <T> Flux<T> flux(
