@@ -37,6 +37,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     final Sinks.Many<String> changes = Sinks.many().multicast().directBestEffort();
     int failureMillis;
     boolean isLeaderShardDown;
+    boolean areOthersSlow;
     int failedChecks;
 
     Shards() {
@@ -52,6 +53,9 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
       if (keys.asSet().contains("leader")) {
         return isLeaderShardDown ? failAfter(1) : store.extend(keys, token, ttl);
+      }
+      if (areOthersSlow) {
+        return store.extend(keys, token, ttl).delayElement(ofMillis(failureMillis), time);
       }
       failedChecks++;
       return failAfter(failureMillis);
@@ -114,6 +118,39 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
 
     failOver();
     advanceTime(ofMillis(limitMillis));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  @Test
+  void leaderThatFailedFirstDoesNotWaitBehindSilentShard() {
+    shards.isLeaderShardDown = true;
+    Lock leader = leaderBeside(5_000, SILENT);
+    signalChange();
+    advanceTime(ofSeconds(20));
+
+    failOver();
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  /** A pass over the other locks takes longer than the time between two changes. */
+  @Test
+  void flappingLinkDoesNotStarveLeaderWhoseCheckFailed() {
+    shards.areOthersSlow = true;
+    shards.isLeaderShardDown = true;
+    Lock leader = leaderBeside(8_000, 400);
+    signalChange();
+    advanceTime(ofSeconds(10));
+
+    for (int i = 0; i < 4; i++) {
+      shards.changes.tryEmitNext("change");
+      advanceTime(ofSeconds(2));
+    }
+    for (int i = 0; i < 4; i++) {
+      failOver();
+      advanceTime(ofSeconds(2));
+    }
 
     assertThat(leader.isValid()).isFalse();
   }

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,18 +43,23 @@ final class OwnershipChecks {
   /**
    * A hold that awaits a response to a check.
    *
+   * @param wasSilent whether its last check took long to fail
    * @param failingSince when its first check failed, or {@link Nanos#NEVER}
-   * @param number its position among equal holds
+   * @param number its position among all that are due
    */
-  private record DueCheck(Hold hold, long failingSince, long number) {}
+  private record DueCheck(Hold hold, boolean wasSilent, long failingSince, long number) {}
+
+  private static final Comparator<DueCheck> OLDEST_FIRST =
+      Comparator.comparingLong(DueCheck::number);
 
   /**
-   * A node that has just failed is more likely to be behind a change than one that is long down.
+   * A check for a silent node takes long, and a node that has just failed is more likely to be
+   * behind a change than one that is long down.
    */
   private static final Comparator<DueCheck> MOST_PROMISING_FIRST =
-      Comparator.comparingLong(DueCheck::failingSince)
-          .reversed()
-          .thenComparingLong(DueCheck::number);
+      Comparator.comparing(DueCheck::wasSilent)
+          .thenComparing(Comparator.comparingLong(DueCheck::failingSince).reversed())
+          .thenComparing(OLDEST_FIRST);
 
   private final EngineContext engine;
   private final LeaseRegistry leases;
@@ -64,6 +70,8 @@ final class OwnershipChecks {
   /** Not tried since the last change. */
   private final SortedSet<DueCheck> untried = new TreeSet<>(MOST_PROMISING_FIRST);
 
+  private final SortedSet<DueCheck> untriedByAge = new TreeSet<>(OLDEST_FIRST);
+
   /** Tried since the last change, in the order of their failures. */
   private final Set<DueCheck> failed = new LinkedHashSet<>();
 
@@ -73,6 +81,7 @@ final class OwnershipChecks {
   private TimerWheel.@Nullable Timeout burstTimer;
   private long changedAt = Nanos.PAST;
   private long lastNumber;
+  private boolean prefersOldest;
 
   private boolean isSweepScheduled;
   private long sweepPause = MIN_PAUSE;
@@ -121,43 +130,64 @@ final class OwnershipChecks {
     if (earlier != null) {
       earlier.isOutdated = true;
     } else if (due == null) {
-      enqueue(untried, hold, Nanos.NEVER);
+      addUntried(register(hold, false, Nanos.NEVER));
     } else if (failed.remove(due)) {
-      untried.add(due);
+      addUntried(due);
     }
   }
 
-  private void enqueue(Set<DueCheck> queue, Hold hold, long failingSince) {
-    DueCheck due = new DueCheck(hold, failingSince, ++lastNumber);
+  private DueCheck register(Hold hold, boolean wasSilent, long failingSince) {
+    DueCheck due = new DueCheck(hold, wasSilent, failingSince, ++lastNumber);
     waiting.put(hold, due);
-    queue.add(due);
+    return due;
+  }
+
+  private void addUntried(DueCheck due) {
+    untried.add(due);
+    untriedByAge.add(due);
   }
 
   private void sendDue(int count) {
-    sendFrom(failed, count - sendUntried(count));
+    send(() -> failed.isEmpty() ? null : failed.iterator().next(), count - sendUntried(count));
   }
 
   /** Returns the number of checks sent. The remaining ones do not wait long for a silent node. */
   private int sendUntried(int count) {
-    int sent = sendFrom(untried, count);
+    int sent = send(this::nextUntried, count);
     if (!untried.isEmpty() && !isPending(untriedTimer)) {
       untriedTimer = engine.timers().at(engine.now() + MIN_PAUSE, () -> sendUntried(MAX_IN_FLIGHT));
     }
     return sent;
   }
 
-  private int sendFrom(Set<DueCheck> queue, int count) {
+  /** Every other check is the oldest, or a flapping link would starve the unpromising ones. */
+  private @Nullable DueCheck nextUntried() {
+    if (untried.isEmpty()) {
+      return null;
+    }
+    prefersOldest = !prefersOldest;
+    return prefersOldest && hasRoomFor(untriedByAge.first())
+        ? untriedByAge.first()
+        : untried.first();
+  }
+
+  /** Checks for a silent node leave room for the others. */
+  private boolean hasRoomFor(DueCheck due) {
+    return inFlight.size() < MAX_IN_FLIGHT - (due.wasSilent() ? BURST : 0);
+  }
+
+  private int send(Supplier<@Nullable DueCheck> next, int count) {
     int sent = 0;
-    while (sent < count && !queue.isEmpty()) {
-      DueCheck due = queue.iterator().next();
-      // Holds that have failed leave room for those that have not.
-      int room = MAX_IN_FLIGHT - (due.failingSince() == Nanos.NEVER ? 0 : BURST);
-      if (inFlight.size() >= room) {
+    while (sent < count) {
+      DueCheck due = next.get();
+      if (due == null || !hasRoomFor(due)) {
         break;
       }
       Hold hold = due.hold();
-      queue.remove(due);
       waiting.remove(hold);
+      untried.remove(due);
+      untriedByAge.remove(due);
+      failed.remove(due);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
         Check check = new Check(hold, due.failingSince());
         inFlight.put(hold, check);
@@ -216,7 +246,11 @@ final class OwnershipChecks {
     @Override
     protected void onFailure(StoreFailure failure) {
       inFlight.remove(hold);
-      enqueue(isOutdated ? untried : failed, hold, Math.min(failingSince, engine.now()));
+      boolean wasSilent = engine.now() - requestedAt() >= MIN_PAUSE;
+      failed.add(register(hold, wasSilent, Math.min(failingSince, engine.now())));
+      if (isOutdated) {
+        makeDue(hold);
+      }
       sendUntried(1);
       scheduleBurst();
     }
