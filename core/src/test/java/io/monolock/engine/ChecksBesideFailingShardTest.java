@@ -134,6 +134,24 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     assertThat(leader.isValid()).isFalse();
   }
 
+  /** The store signals the lost connection, but not the server's return. */
+  @ParameterizedTest
+  @CsvSource({"600, 100", "5000, 100", "600, " + SILENT, "5000, " + SILENT})
+  void restartIsNoticedBesideShardThatFailedEarlier(int others, int failureMillis) {
+    Lock leader = leaderBeside(others, failureMillis);
+    signalChange();
+    advanceTime(ofSeconds(15));
+    shards.isLeaderShardDown = true;
+    signalChange();
+    advanceTime(ofSeconds(15));
+
+    memory.forceRelease("leader").block();
+    shards.isLeaderShardDown = false;
+    advanceTime(ofMillis(2_100));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
   /** A pass over the other locks takes longer than the time between two changes. */
   @Test
   void flappingLinkDoesNotStarveLeaderWhoseCheckFailed() {

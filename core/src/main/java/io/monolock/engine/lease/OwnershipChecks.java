@@ -4,19 +4,15 @@ package io.monolock.engine.lease;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.monolock.engine.lease.DueChecks.DueCheck;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.Map;
-import java.util.Set;
-import java.util.SortedSet;
-import java.util.TreeSet;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,40 +36,14 @@ final class OwnershipChecks {
   private static final long MIN_PAUSE = MILLISECONDS.toNanos(250);
   private static final long MAX_PAUSE = SECONDS.toNanos(2);
 
-  /**
-   * A hold that awaits a response to a check.
-   *
-   * @param wasSilent whether its last check took long to fail
-   * @param failingSince when its first check failed, or {@link Nanos#NEVER}
-   * @param number its position among all that are due
-   */
-  private record DueCheck(Hold hold, boolean wasSilent, long failingSince, long number) {}
-
-  private static final Comparator<DueCheck> OLDEST_FIRST =
-      Comparator.comparingLong(DueCheck::number);
-
-  /**
-   * A check for a silent node takes long, and a node that has just failed is more likely to be
-   * behind a change than one that is long down.
-   */
-  private static final Comparator<DueCheck> MOST_PROMISING_FIRST =
-      Comparator.comparing(DueCheck::wasSilent)
-          .thenComparing(Comparator.comparingLong(DueCheck::failingSince).reversed())
-          .thenComparing(OLDEST_FIRST);
-
   private final EngineContext engine;
   private final LeaseRegistry leases;
 
-  /** The holds that are either untried or failed. */
-  private final Map<Hold, DueCheck> waiting = new HashMap<>();
-
   /** Not tried since the last change. */
-  private final SortedSet<DueCheck> untried = new TreeSet<>(MOST_PROMISING_FIRST);
+  private final DueChecks untried = new DueChecks();
 
-  private final SortedSet<DueCheck> untriedByAge = new TreeSet<>(OLDEST_FIRST);
-
-  /** Tried since the last change, in the order of their failures. */
-  private final Set<DueCheck> failed = new LinkedHashSet<>();
+  /** Tried since the last change. */
+  private final DueChecks failed = new DueChecks();
 
   private final Map<Hold, Check> inFlight = new HashMap<>();
 
@@ -126,34 +96,24 @@ final class OwnershipChecks {
 
   private void makeDue(Hold hold) {
     Check earlier = inFlight.get(hold);
-    DueCheck due = waiting.get(hold);
     if (earlier != null) {
       earlier.isOutdated = true;
-    } else if (due == null) {
-      addUntried(register(hold, false, Nanos.NEVER));
-    } else if (failed.remove(due)) {
-      addUntried(due);
+    } else {
+      DueCheck due = failed.remove(hold);
+      untried.add(due != null ? due : new DueCheck(hold, false, Nanos.NEVER, ++lastNumber));
     }
   }
 
-  private DueCheck register(Hold hold, boolean wasSilent, long failingSince) {
-    DueCheck due = new DueCheck(hold, wasSilent, failingSince, ++lastNumber);
-    waiting.put(hold, due);
-    return due;
-  }
-
-  private void addUntried(DueCheck due) {
-    untried.add(due);
-    untriedByAge.add(due);
-  }
-
+  /** No change announces that a node has restarted, so the first repeat is the most promising. */
   private void sendDue(int count) {
-    send(() -> failed.isEmpty() ? null : failed.iterator().next(), count - sendUntried(count));
+    int left = count - sendUntried(count);
+    left -= send(failed, DueChecks::mostPromising, Math.min(left, 1));
+    send(failed, DueChecks::oldest, left);
   }
 
   /** Returns the number of checks sent. The remaining ones do not wait long for a silent node. */
   private int sendUntried(int count) {
-    int sent = send(this::nextUntried, count);
+    int sent = send(untried, this::nextUntried, count);
     if (!untried.isEmpty() && !isPending(untriedTimer)) {
       untriedTimer = engine.timers().at(engine.now() + MIN_PAUSE, () -> sendUntried(MAX_IN_FLIGHT));
     }
@@ -161,14 +121,9 @@ final class OwnershipChecks {
   }
 
   /** Every other check is the oldest, or a flapping link would starve the unpromising ones. */
-  private @Nullable DueCheck nextUntried() {
-    if (untried.isEmpty()) {
-      return null;
-    }
+  private DueCheck nextUntried(DueChecks checks) {
     prefersOldest = !prefersOldest;
-    return prefersOldest && hasRoomFor(untriedByAge.first())
-        ? untriedByAge.first()
-        : untried.first();
+    return prefersOldest && hasRoomFor(checks.oldest()) ? checks.oldest() : checks.mostPromising();
   }
 
   /** Checks for a silent node leave room for the others. */
@@ -176,18 +131,15 @@ final class OwnershipChecks {
     return inFlight.size() < MAX_IN_FLIGHT - (due.wasSilent() ? BURST : 0);
   }
 
-  private int send(Supplier<@Nullable DueCheck> next, int count) {
+  private int send(DueChecks checks, Function<DueChecks, DueCheck> next, int count) {
     int sent = 0;
-    while (sent < count) {
-      DueCheck due = next.get();
-      if (due == null || !hasRoomFor(due)) {
+    while (sent < count && !checks.isEmpty()) {
+      DueCheck due = next.apply(checks);
+      if (!hasRoomFor(due)) {
         break;
       }
       Hold hold = due.hold();
-      waiting.remove(hold);
-      untried.remove(due);
-      untriedByAge.remove(due);
-      failed.remove(due);
+      checks.remove(hold);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
         Check check = new Check(hold, due.failingSince());
         inFlight.put(hold, check);
@@ -247,7 +199,7 @@ final class OwnershipChecks {
     protected void onFailure(StoreFailure failure) {
       inFlight.remove(hold);
       boolean wasSilent = engine.now() - requestedAt() >= MIN_PAUSE;
-      failed.add(register(hold, wasSilent, Math.min(failingSince, engine.now())));
+      failed.add(new DueCheck(hold, wasSilent, Math.min(failingSince, engine.now()), ++lastNumber));
       if (isOutdated) {
         makeDue(hold);
       }
