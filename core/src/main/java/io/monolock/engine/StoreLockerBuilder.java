@@ -16,11 +16,8 @@ import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
-import reactor.core.Disposable;
-import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
-import reactor.core.scheduler.Schedulers;
 
 /** The builder that {@link ReactiveLocker#builder} returns. */
 public final class StoreLockerBuilder implements ReactiveLocker.Builder {
@@ -125,30 +122,17 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   @Override
   public ReactiveLocker build() {
     Tokens.initialize();
-    Scheduler scheduler = timer != null ? timer : newTimer();
+    Scheduler scheduler = timer != null ? timer : DefaultTimer.create();
+    boolean ownsTimer = timer == null && !DefaultTimer.isShared(scheduler);
     EngineContext engine = new EngineContext(store, scheduler, publishOn, observer, commandTimeout);
     WaitQueues queues =
         new WaitQueues(
             engine, turn, approximatePermitOrder, new WaitLimits(maxWaiters, maxAwaitedKeySets));
-    Shutdown shutdown =
-        new Shutdown(engine, queues, closeTimeout, timer == null ? disposalOf(scheduler) : null);
+    Shutdown shutdown = new Shutdown(engine, queues, closeTimeout, ownsTimer ? scheduler : null);
     StoreLocker locker =
         new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes, acquisitionOperator);
     locker.watchPrimaryChanges();
     return locker;
-  }
-
-  private static Scheduler newTimer() {
-    return Schedulers.newSingle("monolock-timer", true);
-  }
-
-  /**
-   * Returns null if the scheduler is not this locker's own: the factory of virtual time gives the
-   * test's clock to everyone. The second scheduler that reveals this never starts a thread.
-   */
-  private static @Nullable Disposable disposalOf(Scheduler created) {
-    Scheduler second = newTimer();
-    return second.equals(created) ? null : Disposables.composite(created, second);
   }
 
   private static int positive(String name, int value) {

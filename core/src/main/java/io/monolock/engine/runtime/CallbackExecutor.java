@@ -46,7 +46,8 @@ public final class CallbackExecutor implements Executor {
           SECONDS,
           new LinkedBlockingQueue<>(),
           task -> {
-            Thread thread = new Thread(task, "monolock-signals");
+            Thread thread =
+                new Thread(null, task, "monolock-signals", 0, /* inheritThreadLocals= */ false);
             thread.setDaemon(true);
             return thread;
           });

@@ -132,7 +132,8 @@ final class Login {
     }
 
     private static void startThread(Runnable task) {
-      Thread thread = new Thread(task, "monolock-redis-credentials");
+      Thread thread =
+          new Thread(null, task, "monolock-redis-credentials", 0, /* inheritThreadLocals= */ false);
       thread.setDaemon(true);
       thread.start();
     }

@@ -54,7 +54,8 @@ final class RenewalSchedule implements ApplicationListener<ApplicationEvent> {
   }
 
   private static Thread newThread(Runnable task) {
-    Thread thread = new Thread(task, "monolock-redis-settings");
+    Thread thread =
+        new Thread(null, task, "monolock-redis-settings", 0, /* inheritThreadLocals= */ false);
     thread.setDaemon(true);
     return thread;
   }
