@@ -49,11 +49,6 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
-      <artifactId>monolock-quorum</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.monolock</groupId>
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>

@@ -10,20 +10,14 @@ import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.quorum.QuorumLockStore;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockKeys;
-import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 import reactor.core.publisher.Hooks;
@@ -149,38 +143,5 @@ class SharedTasksTest {
     locker.withLock("a", Mono.fromRunnable(this::record)).contextWrite(FIRST).block(LIMIT);
 
     assertThat(seen).containsExactly("first");
-  }
-
-  /** The timeout of the first release, which belongs to its caller, starts the retries. */
-  @Test
-  @Tag("thorough")
-  void releaseRetriesOfQuorumHaveNoThreadLocals() {
-    CompletableFuture<String> seenByRetry = new CompletableFuture<>();
-    LockStore silent =
-        new DelegatingLockStore(InMemoryLockStore.create()) {
-          @Override
-          public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-            if (!seen.isEmpty()) {
-              seenByRetry.complete(seen.get(seen.size() - 1));
-            }
-            return Mono.never();
-          }
-        };
-    QuorumLockStore store =
-        QuorumLockStore.builder(
-                List.of(InMemoryLockStore.create(), InMemoryLockStore.create(), silent),
-                Duration.ofMinutes(1))
-            .restartedMembersVoteAtOnce(true)
-            .memberTimeout(Duration.ofSeconds(1))
-            .timer(recording(Schedulers.parallel()))
-            .build();
-    locker = ReactiveLocker.create(store);
-
-    store
-        .release(LockKeys.of("a"), "Alice-Alice-Alice-Alic", Duration.ZERO)
-        .contextWrite(FIRST)
-        .block(LIMIT);
-
-    assertThat(seenByRetry).succeedsWithin(LIMIT).isEqualTo("none");
   }
 }

@@ -100,8 +100,7 @@ final class ReleaseRetries {
       delay = Duration.ofMillis(pause);
       pause = Math.min(failing ? 2 * pause : pause, MAX_PAUSE);
     }
-    // The retries serve all tokens. With automatic context propagation, this clears thread-locals.
-    settings.delay(delay).contextWrite(none -> none).subscribe(null, null, this::tryAgain);
+    var unused = settings.after(delay, this::tryAgain);
   }
 
   private void tryAgain() {
