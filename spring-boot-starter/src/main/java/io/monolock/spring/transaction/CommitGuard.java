@@ -18,7 +18,7 @@ final class CommitGuard implements TransactionExecutionListener {
   public void beforeCommit(TransactionExecution transaction) {
     BlockingLock.ensureNoneLost();
     // Checks again, because callbacks that run after the synchronization may be slow or take locks.
-    TransactionLocks locks = BlockingSynchronization.locks(false);
+    TransactionLocks locks = BlockingSynchronization.existingLocks();
     if (locks != null) {
       BlockingSteps.await(locks.verify());
     }

@@ -139,7 +139,8 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
 
   @Override
   public Mono<Void> afterCommit() {
-    return Mono.defer(locks::completeAndAwaitReleases);
+    return Mono.fromRunnable(locks::runCommitChecks)
+        .then(Mono.defer(locks::completeAndAwaitReleases));
   }
 
   @Override

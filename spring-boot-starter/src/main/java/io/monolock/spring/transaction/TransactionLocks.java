@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
@@ -31,6 +32,7 @@ final class TransactionLocks {
   private final boolean readOnly;
   private final CallGate gate = new CallGate();
   private final DirectLocks directLocks = new DirectLocks();
+  private final Map<String, Runnable> commitChecks = new ConcurrentHashMap<>();
 
   // Guarded by this.
   private final Set<TransactionLock> locks = new LinkedHashSet<>();
@@ -68,6 +70,15 @@ final class TransactionLocks {
 
   DirectLocks directLocks() {
     return directLocks;
+  }
+
+  /** Registers one check per method, to run when a reactive transaction has committed. */
+  void checkAtCommit(String method, Runnable check) {
+    commitChecks.putIfAbsent(method, check);
+  }
+
+  void runCommitChecks() {
+    commitChecks.values().forEach(Runnable::run);
   }
 
   /** Takes ownership of a lock, or of further keys of one. */

@@ -9,9 +9,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.annotation.BeanFactoryAnnotationUtils;
@@ -21,11 +24,15 @@ import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
+import org.springframework.util.StringUtils;
 
 /** Decides from its annotations how a locked method relates to transactions. */
 final class TransactionRules {
 
   private static final Logger LOG = LoggerFactory.getLogger(TransactionRules.class);
+
+  private static final String R2DBC_MANAGER =
+      "org.springframework.r2dbc.connection.R2dbcTransactionManager";
 
   private final BeanFactory beans;
   private final int lockOrder;
@@ -34,6 +41,7 @@ final class TransactionRules {
   private final @Nullable Boolean holdUntilCommit;
 
   private final Map<Declaration, Optional<Advice>> advices = new ConcurrentHashMap<>();
+  private final Map<Declaration, TransactionManager> managers = new ConcurrentHashMap<>();
 
   TransactionRules(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.beans = beans;
@@ -62,8 +70,21 @@ final class TransactionRules {
     return new Participation(retention, transactional, !protectsData);
   }
 
+  /** Returns the method's manager, if it joins a transaction whose commit its lock should cover. */
+  @Nullable TransactionManager joinedManager(Declaration method, LockOptions options) {
+    Advice advice = adviceOf(method);
+    return advice != null && !advice.suspends() && mayHoldUntilCommit(method, options)
+        ? managerOf(method).orElse(null)
+        : null;
+  }
+
+  boolean isReadOnly(Declaration method) {
+    Advice advice = adviceOf(method);
+    return advice != null && advice.attribute().isReadOnly();
+  }
+
   /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
-  private boolean mayHoldUntilCommit(Declaration method, LockOptions options) {
+  boolean mayHoldUntilCommit(Declaration method, LockOptions options) {
     return LockMode.of(options) != LockMode.PERMIT
         && !Boolean.FALSE.equals(explicitSetting(method));
   }
@@ -95,6 +116,22 @@ final class TransactionRules {
     }
   }
 
+  /** Returns whether the method can start a writable R2DBC transaction inside its lock. */
+  boolean mayStartR2dbcTransaction(Declaration method) {
+    Advice advice = adviceOf(method);
+    return advice != null
+        && advice.order() > lockOrder
+        && advice.mayStart()
+        && !isReadOnly(method)
+        && managerOf(method).filter(TransactionRules::isR2dbc).isPresent();
+  }
+
+  private static boolean isR2dbc(TransactionManager manager) {
+    return Stream.<Class<?>>iterate(
+            AopProxyUtils.ultimateTargetClass(manager), Objects::nonNull, Class::getSuperclass)
+        .anyMatch(type -> type.getName().equals(R2DBC_MANAGER));
+  }
+
   private @Nullable Advice adviceOf(Declaration method) {
     // Not computeIfAbsent: the lookup may create beans, which may call locked methods.
     Optional<Advice> advice = advices.get(method);
@@ -122,19 +159,35 @@ final class TransactionRules {
   }
 
   Optional<TransactionManager> managerOf(Declaration method) {
-    Advice advice = adviceOf(method);
-    if (advice == null) {
-      return Optional.empty();
+    Optional<TransactionManager> manager = Optional.ofNullable(managers.get(method));
+    if (manager.isEmpty()) {
+      manager = Optional.ofNullable(adviceOf(method)).flatMap(each -> findManager(method, each));
+      manager.ifPresent(found -> managers.put(method, found));
     }
+    return manager;
+  }
+
+  /** Follows the order of Spring's interceptor, for which a qualifier on the class is optional. */
+  private Optional<TransactionManager> findManager(Declaration method, Advice advice) {
     String qualifier = advice.attribute().getQualifier();
+    if (StringUtils.hasText(qualifier)) {
+      return lookUp(() -> qualified(qualifier));
+    }
+    return Optional.ofNullable(BeanFactoryAnnotationUtils.getQualifierValue(method.beanClass()))
+        .filter(StringUtils::hasText)
+        .flatMap(ofClass -> lookUp(() -> qualified(ofClass)))
+        .or(() -> Optional.ofNullable(advice.defaultManager()))
+        .or(() -> lookUp(() -> beans.getBean(TransactionManager.class)));
+  }
+
+  private TransactionManager qualified(String qualifier) {
+    return BeanFactoryAnnotationUtils.qualifiedBeanOfType(
+        beans, TransactionManager.class, qualifier);
+  }
+
+  private static Optional<TransactionManager> lookUp(Supplier<TransactionManager> manager) {
     try {
-      TransactionManager manager =
-          qualifier != null && !qualifier.isBlank()
-              ? BeanFactoryAnnotationUtils.qualifiedBeanOfType(
-                  beans, TransactionManager.class, qualifier)
-              : Objects.requireNonNullElseGet(
-                  advice.defaultManager(), () -> beans.getBean(TransactionManager.class));
-      return Optional.of(manager);
+      return Optional.of(manager.get());
     } catch (BeansException e) {
       // Spring reports a missing or ambiguous manager when the method is called.
       return Optional.empty();
@@ -143,6 +196,13 @@ final class TransactionRules {
 
   private record Advice(
       int order, TransactionAttribute attribute, @Nullable TransactionManager defaultManager) {
+
+    boolean mayStart() {
+      int propagation = attribute.getPropagationBehavior();
+      return propagation == TransactionDefinition.PROPAGATION_REQUIRED
+          || propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+          || propagation == TransactionDefinition.PROPAGATION_NESTED;
+    }
 
     boolean suspends() {
       int propagation = attribute.getPropagationBehavior();

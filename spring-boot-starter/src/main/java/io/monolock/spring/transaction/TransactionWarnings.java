@@ -41,6 +41,22 @@ final class TransactionWarnings {
         "The lock on {} ended before the transaction {} in which it was taken, so the next holder"
             + " can miss that transaction's writes. Start that transaction inside the lock, or use"
             + " @Locked, which holds the lock until the commit.";
+    warnOnce(message, transaction, keys);
+  }
+
+  void releasedBeforeCacheWrite(TransactionLocks transaction) {
+    Set<String> keys = transaction.heldKeys();
+    if (!keys.isEmpty()) {
+      warnOnce(
+          "The lock on {} ended before a cache write of the transaction {}, because an afterCommit"
+              + " callback took a lock or started a transaction. The next holder can read a stale"
+              + " entry. Move that callback's work to a @TransactionalEventListener.",
+          transaction,
+          keys);
+    }
+  }
+
+  private void warnOnce(String message, TransactionLocks transaction, Collection<String> keys) {
     String name = transaction.name();
     if (isFirst(new Place(message, name), kindOf(keys))) {
       LOG.warn(message, LockKeys.shown(keys), name == null ? "(unnamed)" : LockKeys.escaped(name));
@@ -65,6 +81,30 @@ final class TransactionWarnings {
             + " Otherwise set holdUntilCommit = false on the method that took the lock.",
         borrower,
         lent);
+  }
+
+  void joinsOuterTransaction(LockRequest request) {
+    warnOnce(
+        "{} joins a transaction of its own manager, but runs inside one of another manager. The lock"
+            + " on {} ends with that inner transaction, so the next holder can miss the method's"
+            + " writes. Call the method outside the inner transaction, or move the lock to the method"
+            + " that starts the outer one. If another lock covers that transaction, set"
+            + " holdUntilCommit = false.",
+        request);
+  }
+
+  void defersCacheWrite(LockRequest request) {
+    warnOnce(
+        "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
+            + " write until the caller's transaction commits. The next holder can read a stale"
+            + " entry. Call the method outside that transaction, or let it join one.",
+        request);
+  }
+
+  private void warnOnce(String message, LockRequest request) {
+    if (isFirst(new Place(message, request.callerName()), "")) {
+      LOG.warn(message, request.callerName(), LockKeys.shown(request.keys()));
+    }
   }
 
   private void warnOnce(String message, LockRequest request, TransactionLock held) {

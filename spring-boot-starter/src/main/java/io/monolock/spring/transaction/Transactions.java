@@ -8,7 +8,9 @@ import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLock;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.transaction.LockRequest.Declaration;
@@ -17,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -24,8 +27,12 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.ReactiveTransactionManager;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.reactive.AbstractReactiveTransactionManager;
+import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -39,6 +46,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private final TransactionWarnings warnings = new TransactionWarnings();
   private final ReactiveCommits commits = new ReactiveCommits(Schedulers::parallel);
   private final CommitGuard commitGuard = new CommitGuard();
+  private final NestedManagers nestedManagers = new NestedManagers();
 
   /**
    * Creates the integration without asking for any bean.
@@ -63,6 +71,11 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     }
   }
 
+  /** Returns whether the method can start a writable R2DBC transaction inside its lock. */
+  public boolean mayStartR2dbcTransaction(Declaration method) {
+    return rules.mayStartR2dbcTransaction(method);
+  }
+
   void listenTo(ConfigurableTransactionManager manager) {
     // Copied, because the application may have set an immutable collection.
     var listeners =
@@ -72,6 +85,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
         manager instanceof PlatformTransactionManager ? commitGuard : commits;
     if (!listeners.contains(own)) {
       listeners.add(own);
+      listeners.add(nestedManagers.listenerFor(manager));
       manager.setTransactionExecutionListeners(listeners);
     }
   }
@@ -81,7 +95,25 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   /** Runs a plain method on the calling thread, where every running call encloses it. */
   public <T, E extends Throwable> T run(
       LockRequest request, BlockingLocker locker, BlockingLocker.Body<T, E> body) throws E {
-    CallerTransactions caller = seenBy(request, BlockingSynchronization.ofThread());
+    CallerTransactions caller = seenBy(request, BlockingSynchronization.ofThread(warnings));
+    boolean isCovered =
+        isCovered(request, BlockingLock.current().map(BlockingLock::reactive), caller);
+    if (!isCovered
+        && joinedManager(request) instanceof PlatformTransactionManager manager
+        && caller.suspendedLocksFor(request).isEmpty()
+        && nestedManagers.isOuterOnThread(manager)) {
+      warnings.joinsOuterTransaction(request);
+    }
+    boolean endsWithMethod = !isCovered && caller.current() == null;
+    return run(request, locker, endsWithMethod ? watchCacheWrites(request, body) : body, caller);
+  }
+
+  private <T, E extends Throwable> T run(
+      LockRequest request,
+      BlockingLocker locker,
+      BlockingLocker.Body<T, E> body,
+      CallerTransactions caller)
+      throws E {
     if (caller.isEmpty()) {
       return locker.withLock(request.keys(), request.options(), body);
     }
@@ -103,8 +135,9 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     CallerTransactions caller =
         seenBy(request, ReactiveSynchronization.ofSubscriber(context, commits));
     caller.suspendedLocksFor(request).forEach(held -> requireNoDeadlock(request, held));
+    watchForOuterTransaction(request, context, caller);
     if (caller.isEmpty()) {
-      caller = BlockingSynchronization.ofThread().withoutJoining();
+      caller = BlockingSynchronization.ofThread(warnings).withoutJoining();
     }
     if (caller.isEmpty()) {
       return LockOperators.locked(request.locker(), request.keys(), request.options())
@@ -120,7 +153,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   /** Acquires the lock of a method that returns a future, which joins no transaction. */
   public Mono<Lock> acquire(LockRequest request) {
     Mono<Lock> acquisition = request.locker().acquire(request.keys(), request.options());
-    CallerTransactions caller = BlockingSynchronization.ofThread();
+    CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
     return caller.isEmpty()
         ? acquisition
         : acquisition
@@ -135,6 +168,61 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   public Publisher<Object> coverCommits(Publisher<Object> work) {
     Flux<Object> guarded = CancellationGuard.guard(work, commits, false, noFurtherLocks -> {});
     return work instanceof Mono ? guarded.singleOrEmpty() : guarded;
+  }
+
+  /** Returns whether an enclosing call has the keys, and the innermost transaction does not. */
+  private static boolean isCovered(
+      LockRequest request, Optional<Lock> enclosing, CallerTransactions caller) {
+    TransactionLocks innermost = caller.current();
+    return enclosing.filter(lock -> lock.keys().containsAll(request.keys())).isPresent()
+        && (innermost == null || innermost.locksFor(request).isEmpty());
+  }
+
+  /** The cache advice is outside the method's own transaction, so its write joins the caller's. */
+  private <T, E extends Throwable> BlockingLocker.Body<T, E> watchCacheWrites(
+      LockRequest request, BlockingLocker.Body<T, E> body) {
+    if (!TransactionSynchronizationManager.isSynchronizationActive()
+        || !rules.mayHoldUntilCommit(requireNonNull(request.declaration()), request.options())) {
+      return body;
+    }
+    return lock -> {
+      long before = CacheWrites.count();
+      T result = body.run(lock);
+      if (CacheWrites.count() > before) {
+        warnings.defersCacheWrite(request);
+      }
+      return result;
+    };
+  }
+
+  /** Returns the manager whose transaction a method joins, if the application has several. */
+  private @Nullable TransactionManager joinedManager(LockRequest request) {
+    return nestedManagers.arePossible()
+        ? rules.joinedManager(requireNonNull(request.declaration()), request.options())
+        : null;
+  }
+
+  /**
+   * The manager of the innermost reactive transaction is known only once that commits. Whether the
+   * outer one is writable is never known, so the method's own declaration decides.
+   */
+  private void watchForOuterTransaction(
+      LockRequest request, ContextView context, CallerTransactions caller) {
+    TransactionLocks innermost = caller.current();
+    if (innermost != null
+        && joinedManager(request) instanceof ReactiveTransactionManager manager
+        && !rules.isReadOnly(requireNonNull(request.declaration()))
+        && !isCovered(request, CurrentLock.of(context), caller)) {
+      Runnable check =
+          () -> {
+            if (nestedManagers.isOuterAtCommit(manager)) {
+              warnings.joinsOuterTransaction(request);
+            }
+          };
+      NestedManagers.hasTransaction(manager, context.get(TransactionContext.class))
+          .filter(joins -> joins)
+          .subscribe(joins -> innermost.checkAtCommit(request.callerName(), check));
+    }
   }
 
   private CallerTransactions seenBy(LockRequest request, CallerTransactions caller) {
@@ -171,7 +259,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
 
   @Override
   public boolean appliesTo(ReactiveLocker locker, Collection<String> keys, LockOptions options) {
-    CallerTransactions caller = BlockingSynchronization.ofThread();
+    CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
     return !caller.isEmpty()
         && !caller.withoutJoining().lendableTo(LockRequest.direct(locker, keys, options)).isEmpty();
   }
@@ -183,7 +271,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
       LockOptions options,
       BlockingLocker.Body<T, E> body)
       throws E {
-    CallerTransactions caller = BlockingSynchronization.ofThread();
+    CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
     LockRequest request = LockRequest.direct(next.reactive(), keys, options);
     caller.lendableTo(request).forEach(each -> warnings.lentAcrossTransactions(request, each));
     CallerTransactions lenders = caller.withoutJoining();
@@ -201,7 +289,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
           }
           CallerTransactions reactive = ReactiveSynchronization.ofSubscriber(context, commits);
           CallerTransactions caller =
-              reactive.isEmpty() ? BlockingSynchronization.ofThread() : reactive;
+              reactive.isEmpty() ? BlockingSynchronization.ofThread(warnings) : reactive;
           return caller.isEmpty()
               ? acquisition
               : acquisition

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.cache.Cache;
+import org.springframework.cache.concurrent.ConcurrentMapCache;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
+import org.springframework.context.PayloadApplicationEvent;
+import org.springframework.core.Ordered;
+import org.springframework.transaction.event.TransactionalApplicationListenerAdapter;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** A caller's transaction keeps its locks until a transaction-aware cache has written. */
+@ExtendWith(OutputCaptureExtension.class)
+class TransactionAwareCacheTest extends JdbcTransactionFixture {
+
+  private final List<String> events = new ArrayList<>();
+
+  private final Cache cache =
+      new TransactionAwareCacheDecorator(
+          new ConcurrentMapCache("balances") {
+            @Override
+            public void put(Object key, Object value) {
+              record("put");
+            }
+
+            @Override
+            public void evict(Object key) {
+              record("evict");
+              if (key.equals("broken")) {
+                throw new IllegalStateException("The cache is down");
+              }
+            }
+
+            @Override
+            public void clear() {
+              record("clear");
+            }
+          });
+
+  private void record(String event) {
+    events.add(event + (instances.isLocked("a") ? " locked" : " free"));
+  }
+
+  private static void afterCommit(Runnable callback) {
+    TransactionSynchronizationManager.registerSynchronization(
+        new TransactionSynchronization() {
+          @Override
+          public void afterCommit() {
+            callback.run();
+          }
+        });
+  }
+
+  /** JPA flushes at this point, and its entity listeners may write to a cache. */
+  private static void duringCommit(Runnable callback) {
+    TransactionSynchronizationManager.registerSynchronization(
+        new TransactionSynchronization() {
+          @Override
+          public void beforeCompletion() {
+            callback.run();
+          }
+        });
+  }
+
+  private void publishToListener() {
+    var listener =
+        new TransactionalApplicationListenerAdapter<PayloadApplicationEvent<String>>(
+            event -> record("listener"));
+    listener.setOrder(Ordered.HIGHEST_PRECEDENCE);
+    listener.onApplicationEvent(new PayloadApplicationEvent<>(this, "event"));
+  }
+
+  private void inCallersTransaction(Runnable lockedWork) {
+    service.inTransaction(() -> service.transactional(lockedWork));
+  }
+
+  @Test
+  void lockEndsAfterLastWrite() {
+    inCallersTransaction(
+        () -> {
+          publishToListener();
+          cache.put("n", 1);
+          afterCommit(() -> record("earlier callback"));
+          cache.evict("n");
+          cache.clear();
+          afterCommit(() -> record("later callback"));
+        });
+
+    assertThat(events)
+        .containsExactly(
+            "put locked",
+            "earlier callback locked",
+            "evict locked",
+            "clear locked",
+            "later callback free",
+            "listener free");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void callbackAfterLastWriteCanWaitForAnotherHolder(boolean writes, CapturedOutput output) {
+    inCallersTransaction(
+        () -> {
+          if (writes) {
+            cache.evict("n");
+          }
+          afterCommit(() -> CompletableFuture.runAsync(service::explicit).join());
+          afterCommit(service::separate);
+          afterCommit(() -> record("callback"));
+        });
+
+    assertThat(events).endsWith("callback free");
+    assertThat(warnings(output)).isEmpty();
+  }
+
+  @Test
+  void rollbackWritesNothing() {
+    assertThatThrownBy(
+            () ->
+                inCallersTransaction(
+                    () -> {
+                      cache.put("n", 1);
+                      throw new IllegalArgumentException("invalid");
+                    }))
+        .hasMessage("invalid");
+
+    assertThat(events).isEmpty();
+  }
+
+  @Test
+  void listenerFindsKeyFreeAfterFailedWrite() {
+    assertThatThrownBy(
+            () ->
+                inCallersTransaction(
+                    () -> {
+                      publishToListener();
+                      cache.evict("broken");
+                    }))
+        .hasMessage("The cache is down");
+
+    assertThat(events).containsExactly("evict locked", "listener free");
+  }
+
+  @Test
+  void writeThatIsRegisteredDuringCommitRunsUnderLock(CapturedOutput output) {
+    service.inTransaction(
+        () -> {
+          publishToListener();
+          service.transactional(() -> cache.put("n", 1));
+          duringCommit(() -> cache.evict("n"));
+        });
+
+    assertThat(events).containsExactly("put locked", "evict locked", "listener free");
+    assertThat(warnings(output)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void releaseAheadOfWriteIsReportedOnce(boolean startsTransaction, CapturedOutput output) {
+    Runnable callback = startsTransaction ? () -> service.inNewTransaction(NO_OP) : service::read;
+    for (int i = 0; i < 2; i++) {
+      inCallersTransaction(
+          () -> {
+            afterCommit(callback);
+            cache.evict("n");
+          });
+    }
+
+    assertThat(events).containsExactly("evict free", "evict free");
+    assertThat(warnings(output))
+        .singleElement()
+        .asString()
+        .contains("[a]", "cache write", "inTransaction", "@TransactionalEventListener");
+  }
+
+  @Test
+  void writeThatOutlastsLockOfMethodIsReportedOnce(CapturedOutput output) {
+    Runnable evict = () -> service.lock("a", () -> cache.evict("n"));
+    evict.run();
+    service.inTransaction(evict);
+    service.inTransaction(() -> service.outsideTransaction(() -> service.lock("a", NO_OP)));
+    assertThat(warnings(output)).isEmpty();
+
+    for (int i = 0; i < 2; i++) {
+      service.inTransaction(() -> service.outsideTransaction(evict));
+    }
+
+    assertThat(events).containsExactly("evict locked", "evict locked", "evict free", "evict free");
+    assertThat(warnings(output)).singleElement().asString().contains("lock(", "[a]", "defers");
+  }
+}
