@@ -71,6 +71,12 @@ class ConsumersTest {
     projects.verifyWithBoot("advice", "3.5.0", OLDEST_LETTUCE, "-Dreactor-bom.version=2024.0.0");
   }
 
+  @ParameterizedTest
+  @CsvSource({"3.5.16, batch", "4.0.10, batch-jdbc", NEWEST_BOOT + ", batch-jdbc"})
+  void batchJobRecordsItsFailureAfterLostLock(String version, String starter) throws Exception {
+    projects.verifyWithBoot("batch", version, "-Dbatch.starter=spring-boot-starter-" + starter);
+  }
+
   @Test
   void kotlinServicePassesItsTests() throws Exception {
     projects.build(projects.copy("kotlin"), "verify");

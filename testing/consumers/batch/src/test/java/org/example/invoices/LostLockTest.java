@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package org.example.invoices;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.monolock.LockLostException;
+import io.monolock.blocking.BlockingLock;
+import io.monolock.spring.Locked;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Properties;
+import java.util.concurrent.Callable;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.batch.core.configuration.support.MapJobRegistry;
+import org.springframework.batch.core.job.SimpleJob;
+import org.springframework.batch.core.job.builder.JobBuilder;
+import org.springframework.batch.core.launch.JobOperator;
+import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.batch.core.scope.context.StepSynchronizationManager;
+import org.springframework.batch.core.step.builder.StepBuilder;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
+import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** A locked method runs a job and loses its lock. This names no class that Batch 6 has moved. */
+class LostLockTest {
+
+  @EnableAutoConfiguration
+  static class Launcher {
+    @Locked(key = "invoices")
+    <T> T launch(Callable<T> work) throws Exception {
+      return work.call();
+    }
+
+    @Transactional(propagation = Propagation.NOT_SUPPORTED)
+    <T> T notSupported(Callable<T> work) throws Exception {
+      return work.call();
+    }
+
+    /** Spring Batch 5 brings its own. */
+    @Bean
+    @ConditionalOnClass(name = "org.springframework.batch.core.job.Job")
+    static MapJobRegistry jobRegistry() {
+      return new MapJobRegistry();
+    }
+  }
+
+  private final RedisServer redis = RedisServer.start();
+  private final ConfigurableApplicationContext application =
+      new SpringApplicationBuilder(Launcher.class)
+          .run("--monolock.redis.url=" + redis.uri(), "--spring.batch.job.enabled=false");
+  private final Launcher launcher = application.getBean(Launcher.class);
+  private final JobOperator operator = application.getBean(JobOperator.class);
+  private final JdbcTemplate repository = application.getBean(JdbcTemplate.class);
+
+  private JdbcTemplate invoices = repository;
+  private PlatformTransactionManager manager =
+      application.getBean(PlatformTransactionManager.class);
+  private boolean losesLock = true;
+
+  @AfterEach
+  void stop() {
+    application.close();
+    redis.close();
+  }
+
+  private void useSeparateDatabase() {
+    DataSource database =
+        new EmbeddedDatabaseBuilder()
+            .setType(EmbeddedDatabaseType.H2)
+            .generateUniqueName(true)
+            .build();
+    invoices = new JdbcTemplate(database);
+    manager = new JdbcTransactionManager(database);
+  }
+
+  private void registerJob() {
+    JobRepository jobs = application.getBean(JobRepository.class);
+    var step =
+        new StepBuilder("write", jobs)
+            .<Integer, Integer>chunk(2)
+            .transactionManager(manager)
+            .reader(LostLockTest::read)
+            .writer(chunk -> chunk.getItems().forEach(this::write))
+            .build();
+    var job = new JobBuilder("invoices", jobs).start(step).build();
+    ((GenericApplicationContext) application)
+        .registerBean("invoices", SimpleJob.class, () -> (SimpleJob) job);
+    // The registry collects the job beans in this callback.
+    application.getBeanProvider(SmartInitializingSingleton.class).stream()
+        .filter(bean -> bean.getClass().getName().contains("JobRegistry"))
+        .forEach(SmartInitializingSingleton::afterSingletonsInstantiated);
+  }
+
+  /** Keeps its position in the execution context, as a restartable reader does. */
+  private static Integer read() {
+    var state = StepSynchronizationManager.getContext().getStepExecution().getExecutionContext();
+    int next = state.getInt("position", 0) + 1;
+    state.putInt("position", next);
+    return next <= 6 ? next : null;
+  }
+
+  private void write(int invoice) {
+    invoices.update("INSERT INTO invoice VALUES (?)", invoice);
+    if (invoice == 3 && losesLock) {
+      loseLock();
+    }
+  }
+
+  /** The extension finds the key missing, as the next refresh would. */
+  private void loseLock() {
+    redis.command("FLUSHALL");
+    var lock = BlockingLock.current().orElseThrow().reactive();
+    lock.extend(Duration.ofMinutes(1)).onErrorComplete().block();
+  }
+
+  private List<String> statuses() {
+    return repository.queryForList(
+        "SELECT status FROM batch_job_execution ORDER BY job_execution_id", String.class);
+  }
+
+  private List<Integer> written() {
+    return invoices.queryForList("SELECT id FROM invoice ORDER BY id", Integer.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, false", "true, false", "false, true", "true, true"})
+  void failedJobCanBeRestarted(boolean hasSeparateDatabase, boolean suspends) throws Exception {
+    if (hasSeparateDatabase) {
+      useSeparateDatabase();
+    }
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    registerJob();
+    Callable<Long> start = () -> operator.start("invoices", new Properties());
+
+    assertThatThrownBy(() -> launcher.launch(suspends ? () -> launcher.notSupported(start) : start))
+        .isInstanceOf(LockLostException.class);
+    assertThat(statuses()).containsExactly("FAILED");
+    assertThat(written()).containsExactly(1, 2);
+
+    losesLock = false;
+    long failed =
+        repository.queryForObject("SELECT job_execution_id FROM batch_job_execution", Long.class);
+    launcher.launch(() -> operator.restart(failed));
+
+    assertThat(statuses()).containsExactly("FAILED", "COMPLETED");
+    assertThat(written()).containsExactly(1, 2, 3, 4, 5, 6);
+  }
+
+  @Test
+  void otherCommitsAreVetoedEachTime() {
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    Runnable commit = () -> new TransactionTemplate(manager).executeWithoutResult(any -> write(1));
+    Callable<Void> work =
+        () -> {
+          loseLock();
+          for (int i = 0; i < 3; i++) {
+            assertThatThrownBy(commit::run).isInstanceOf(LockLostException.class);
+          }
+          return null;
+        };
+
+    assertThatThrownBy(() -> launcher.launch(work)).isInstanceOf(LockLostException.class);
+    assertThat(written()).isEmpty();
+  }
+}
