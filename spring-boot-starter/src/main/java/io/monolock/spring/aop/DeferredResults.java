@@ -41,7 +41,7 @@ final class DeferredResults {
     }
   }
 
-  private static boolean isDeferred(Class<?> type) {
+  static boolean isDeferred(Class<?> type) {
     return isListed(type) || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
   }
 

@@ -23,15 +23,18 @@ final class LockSettings {
 
   private final List<UnaryOperator<LockOptions>> settings;
   private final boolean asksForFencing;
+  private final boolean setsFinishOnCancel;
   private final @Nullable Boolean holdUntilCommit;
 
   private LockSettings(
       List<UnaryOperator<LockOptions>> settings,
       boolean asksForFencing,
+      boolean setsFinishOnCancel,
       @Nullable Boolean holdUntilCommit) {
     this.holdUntilCommit = holdUntilCommit;
     this.settings = List.copyOf(settings);
     this.asksForFencing = asksForFencing;
+    this.setsFinishOnCancel = setsFinishOnCancel;
   }
 
   /**
@@ -47,6 +50,10 @@ final class LockSettings {
     return asksForFencing || !options.fenced() || canBeFenced(options, keys)
         ? options
         : options.fenced(false);
+  }
+
+  boolean setsFinishOnCancel() {
+    return setsFinishOnCancel;
   }
 
   @Nullable Boolean holdUntilCommit() {
@@ -84,6 +91,7 @@ final class LockSettings {
         new LockSettings(
             parser.settings,
             locked.getBooleanArray("fenced").length == 1,
+            locked.getBooleanArray("finishOnCancel").length == 1,
             parser.flag("holdUntilCommit"));
     // what breaks a rule fails the start; each expression gives one key or more
     int keys = Math.max(1, locked.getStringArray("keys").length);

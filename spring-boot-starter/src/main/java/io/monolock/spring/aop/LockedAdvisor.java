@@ -25,13 +25,16 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
   private final LockedMethods methods;
   private final ObjectProvider<SkipObserver> skipObservers;
   private final @Nullable Transactions transactions;
+  private final UnsafeDeclarations unsafe;
   private final LockedInterceptor interceptor;
   private final Pointcut pointcut;
 
   LockedAdvisor(
       LockedMethods methods,
       ObjectProvider<SkipObserver> skipObservers,
-      @Nullable Transactions transactions) {
+      @Nullable Transactions transactions,
+      UnsafeDeclarations unsafe) {
+    this.unsafe = unsafe;
     this.methods = methods;
     this.skipObservers = skipObservers;
     this.transactions = transactions;
@@ -79,6 +82,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
                 locked.options(LockSettings.ANY_DEFAULTS, 1),
                 locked.result().blocks());
           }
+          unsafe.warnAbout(locked);
           if (locked.mayBeSkipped()) {
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));
           }

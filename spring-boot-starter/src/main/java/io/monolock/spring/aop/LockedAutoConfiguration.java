@@ -19,6 +19,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.annotation.Bean;
@@ -98,10 +99,17 @@ public final class LockedAutoConfiguration {
     LockedAdvisor monolockLockedAdvisor() {
       var beans = (ConfigurableBeanFactory) requireNonNull(context).getAutowireCapableBeanFactory();
       AttributeResolver attributes = new AttributeResolver(beans, context.getEnvironment());
+      LockedMethods methods = new LockedMethods(new LockedMethod.Reader(beans, attributes));
+      Transactions transactions = transactionsOf(beans);
+      boolean setsFinishOnCancel =
+          Binder.get(context.getEnvironment())
+              .bind("monolock.finish-on-cancel", String.class)
+              .isBound();
       return new LockedAdvisor(
-          new LockedMethods(new LockedMethod.Reader(beans, attributes)),
+          methods,
           beans.getBeanProvider(SkipObserver.class),
-          transactionsOf(beans));
+          transactions,
+          new UnsafeDeclarations(methods, transactions, setsFinishOnCancel));
     }
   }
 

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import io.monolock.LockMode;
+import io.monolock.LockOptions;
+import io.monolock.spring.transaction.Transactions;
+import java.lang.reflect.AnnotatedElement;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.BeansException;
+import org.springframework.core.MethodParameter;
+import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.scheduling.annotation.Async;
+
+/**
+ * Warns at startup about methods whose lock does not cover their work. Each warning has a logger of
+ * its own, so that an application can silence one. Optional libraries are recognized by name.
+ *
+ * @param setsFinishOnCancel whether the application sets the property, to any value
+ */
+record UnsafeDeclarations(
+    LockedMethods methods, @Nullable Transactions transactions, boolean setsFinishOnCancel) {
+
+  private static final Logger CANCELLED_TRANSACTION = logger("cancelled-transaction");
+  private static final Logger STREAMED_RESPONSE = logger("streamed-response");
+  private static final Logger ASYNC_LISTENER = logger("async-listener");
+
+  private static final String KAFKA = "org.springframework.kafka.annotation.";
+
+  private static Logger logger(String name) {
+    return LoggerFactory.getLogger("io.monolock.spring.warnings." + name);
+  }
+
+  void warnAbout(LockedMethod method) {
+    if (mayCancelStatements(method)) {
+      CANCELLED_TRANSACTION.warn(
+          "{}: a cancelled R2DBC statement can run after the lock is released, and overwrite the"
+              + " next holder's update. Set finishOnCancel = true if this method starts the"
+              + " transaction, and false if it is called inside another.",
+          method);
+    }
+    if (streamsResponseBody(method)) {
+      STREAMED_RESPONSE.warn(
+          "{}: the body of the ResponseEntity is written after the lock is released. Return the"
+              + " Flux or a plain body, or lock the method that creates the body.",
+          method);
+    }
+    if (isAsynchronous(method) && isKafkaListener(method) && !hasRetryTopic(method)) {
+      ASYNC_LISTENER.warn(
+          "{}: when a key stays busy or Redis is unavailable, an asynchronous Kafka listener loses"
+              + " or repeats records, or stalls its partition. Use a plain method, and an error"
+              + " handler that retries a LockException.",
+          method);
+    }
+  }
+
+  private boolean mayCancelStatements(LockedMethod method) {
+    return !method.result().blocks()
+        && method.result() != ResultType.FUTURE
+        && LockMode.of(method.options(LockSettings.ANY_DEFAULTS, 1)) != LockMode.PERMIT
+        && !setsFinishOnCancel
+        && !method.settings().setsFinishOnCancel()
+        && transactions != null
+        && transactions.mayStartR2dbcTransaction(method.declaration())
+        && cancelsByDefault(method);
+  }
+
+  private boolean cancelsByDefault(LockedMethod method) {
+    try {
+      LockOptions defaults = methods.lockerOf(method).defaults();
+      return defaults != null && !defaults.finishOnCancel(); // A mock has none.
+    } catch (BeansException e) {
+      return false; // The locker has a scope that is not active at startup.
+    }
+  }
+
+  private static boolean streamsResponseBody(LockedMethod method) {
+    ResolvableType result =
+        ResolvableType.forMethodParameter(
+            new MethodParameter(method.method(), -1).withContainingClass(method.beanClass()));
+    return switch (method.result()) {
+      case SUSPENDED -> hasDeferredBody(result);
+      case MONO, FUTURE, ASYNC_FUTURE -> hasDeferredBody(result.getGeneric(0));
+      case FLUX, BLOCKING -> false;
+    };
+  }
+
+  private static boolean hasDeferredBody(ResolvableType value) {
+    for (ResolvableType type = value; type.resolve() != null; type = type.getSuperType()) {
+      if (type.toClass().getName().equals("org.springframework.http.HttpEntity")) {
+        return DeferredResults.isDeferred(type.getGeneric(0).toClass());
+      }
+    }
+    return false;
+  }
+
+  private static boolean isAsynchronous(LockedMethod method) {
+    return method.result() != ResultType.BLOCKING
+        || has(method.method(), Async.class.getName())
+        || has(method.beanClass(), Async.class.getName());
+  }
+
+  private static boolean isKafkaListener(LockedMethod method) {
+    return has(method.method(), KAFKA + "KafkaListener")
+        || (has(method.method(), KAFKA + "KafkaHandler")
+            && has(method.beanClass(), KAFKA + "KafkaListener"));
+  }
+
+  /** Spring forwards the failed record of an asynchronous listener to such a topic. */
+  private static boolean hasRetryTopic(LockedMethod method) {
+    return has(method.method(), KAFKA + "RetryableTopic")
+        || has(method.beanClass(), KAFKA + "RetryableTopic");
+  }
+
+  private static boolean has(AnnotatedElement element, String annotation) {
+    return MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY).isPresent(annotation);
+  }
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop
+
+import io.monolock.LockOptions
+import io.monolock.spring.Instances
+import io.monolock.spring.Locked
+import io.monolock.spring.LockerBuilderCustomizer
+import io.r2dbc.spi.ConnectionFactories
+import kotlinx.coroutines.flow.Flow
+import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.AfterEach
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.extension.ExtendWith
+import org.junit.jupiter.params.ParameterizedTest
+import org.junit.jupiter.params.provider.ValueSource
+import org.springframework.boot.test.system.CapturedOutput
+import org.springframework.boot.test.system.OutputCaptureExtension
+import org.springframework.context.annotation.Bean
+import org.springframework.http.ResponseEntity
+import org.springframework.r2dbc.connection.R2dbcTransactionManager
+import org.springframework.transaction.annotation.EnableTransactionManagement
+import org.springframework.transaction.annotation.Propagation
+import org.springframework.transaction.annotation.Transactional
+import reactor.core.publisher.Flux
+import reactor.core.publisher.Mono
+import java.time.Duration
+import java.util.concurrent.CompletableFuture
+
+/** Declarations that start with a warning, and safe ones that resemble them. */
+@ExtendWith(OutputCaptureExtension::class)
+class UnsafeDeclarationsTest {
+  @EnableTransactionManagement
+  open class Database {
+    @Bean
+    open fun manager() =
+      object : R2dbcTransactionManager(ConnectionFactories.get("r2dbc:h2:mem:///shop")) {}
+  }
+
+  open class Payments {
+    @Locked(key = "a")
+    @Transactional
+    open fun mono(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    open fun flux(): Flux<Int> = Flux.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.NESTED)
+    open suspend fun suspending() = 1
+
+    @Locked(key = "a", finishOnCancel = [true])
+    @Transactional
+    open fun finishing(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a", finishOnCancel = [false])
+    @Transactional
+    open fun inner(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(readOnly = true)
+    open fun reading(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.MANDATORY)
+    open fun mandatory(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.SUPPORTS)
+    open fun supports(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.NOT_SUPPORTED)
+    open fun notSupported(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.NEVER)
+    open fun never(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a", permits = [5])
+    @Transactional
+    open fun throttled(): Mono<Int> = Mono.empty()
+
+    @Locked(key = "a")
+    open fun withoutTransaction(): Mono<Int> = Mono.empty()
+  }
+
+  open class Exports<T : Any> {
+    @Locked(key = "a")
+    open fun inherited(): Mono<ResponseEntity<T>> = Mono.empty()
+  }
+
+  open class Reports : Exports<Flux<String>>() {
+    @Locked(key = "a")
+    open fun mono(): Mono<ResponseEntity<Mono<String>>> = Mono.empty()
+
+    @Locked(key = "a")
+    open fun future(): CompletableFuture<ResponseEntity<Flux<String>>> = CompletableFuture()
+
+    @Locked(key = "a")
+    open suspend fun suspending(): ResponseEntity<Flow<String>> = ResponseEntity.ok().build()
+
+    @Locked(key = "a")
+    open fun list(): Mono<ResponseEntity<List<String>>> = Mono.empty()
+
+    @Locked(key = "a")
+    open fun unknown(): Mono<ResponseEntity<*>> = Mono.empty()
+
+    @Locked(key = "a")
+    open suspend fun plain(): ResponseEntity<String> = ResponseEntity.ok().build()
+
+    @Locked(key = "a")
+    open suspend fun nothing() {}
+
+    @Locked(key = "a")
+    open fun rows(): Flux<String> = Flux.empty()
+  }
+
+  private val instances = Instances()
+
+  @AfterEach
+  fun stop() = instances.close()
+
+  private fun CapturedOutput.warnedMethods(): List<String> =
+    all
+      .lines()
+      .filter {
+        "WARN" in it
+      }.mapNotNull { Regex("""@Locked on \S+\.(\w+)\(""").find(it)?.groupValues?.get(1) }
+
+  @Test
+  fun methodThatCanStartR2dbcTransactionNeedsFinishOnCancel(output: CapturedOutput) {
+    instances.start({ it.register(Database::class.java, Payments::class.java) })
+
+    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
+    assertThat(
+      output.all,
+    ).contains(
+      "cancelled-transaction",
+      "true if this method starts",
+      "false if it is called inside",
+    )
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = [false, true])
+  fun propertySilencesThatWarning(
+    value: Boolean,
+    output: CapturedOutput,
+  ) {
+    instances.start({
+      it.register(Database::class.java, Payments::class.java)
+    }, "monolock.finishOnCancel=$value")
+
+    assertThat(output.warnedMethods()).isEmpty()
+  }
+
+  open class FinishingLocker {
+    @Bean
+    open fun customizer() =
+      LockerBuilderCustomizer {
+        it.defaults(LockOptions.of(Duration.ofSeconds(30)).finishOnCancel(true))
+      }
+  }
+
+  @Test
+  fun defaultOfLockerSilencesThatWarning(output: CapturedOutput) {
+    instances.start({
+      it.register(Database::class.java, Payments::class.java, FinishingLocker::class.java)
+    })
+
+    assertThat(output.warnedMethods()).isEmpty()
+  }
+
+  @Test
+  fun responseBodyMustNotBeLazy(output: CapturedOutput) {
+    instances.start({ it.register(Reports::class.java) })
+
+    assertThat(
+      output.warnedMethods(),
+    ).containsExactlyInAnyOrder("inherited", "mono", "future", "suspending")
+    assertThat(output.all).contains("streamed-response")
+  }
+}
