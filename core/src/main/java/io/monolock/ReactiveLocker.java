@@ -1167,8 +1167,8 @@ public interface ReactiveLocker {
   /**
    * Waits for the running bodies that {@link #close} would wait for, but leaves the locker open.
    * Call it at shutdown before closing the clients that those bodies use, as the Spring Boot
-   * starter does. It waits for at most the {@link Builder#closeTimeout}, and {@link #close} then
-   * has that time again.
+   * starter does. It waits for at most the {@link Builder#closeTimeout}, and then logs a warning
+   * with the keys of the remaining work. {@link #close} has that time again.
    *
    * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended,
    * is idle in its pool or is the subscribing thread; an adapter names that thread in the

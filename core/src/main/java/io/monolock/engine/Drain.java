@@ -28,20 +28,37 @@ final class Drain {
   private final EngineContext engine;
   private final Queue<Hold> holds;
   private final Thread caller = Thread.currentThread();
+  private final Duration timeout;
   private final long deadline;
 
   Drain(EngineContext engine, List<Hold> holds, Duration timeout) {
     this.engine = engine;
     this.holds = new ArrayDeque<>(holds);
-
+    this.timeout = timeout;
     this.deadline = Nanos.after(engine.now(), timeout);
   }
 
   /** Completes when the work has ended or the time is up. Subscribe once. */
   Mono<Void> await() {
-    return isOver()
-        ? Mono.empty()
-        : engine.timers().delay(POLL_INTERVAL).repeat(() -> !isOver()).then();
+    Mono<Void> end =
+        isOver()
+            ? Mono.empty()
+            : engine.timers().delay(POLL_INTERVAL).repeat(() -> !isOver()).then();
+    return end.doOnSuccess(none -> warnAboutRemainingWork());
+  }
+
+  /** The work's own error would blame the client that is closed under it. */
+  private void warnAboutRemainingWork() {
+    List<String> keys =
+        holds.stream()
+            .filter(this::isWorking)
+            .flatMap(hold -> engine.lock().call(hold::keys).asList().stream())
+            .distinct()
+            .sorted()
+            .toList();
+    if (!keys.isEmpty()) {
+      engine.lock().run(() -> engine.warnings().drainTimedOut(keys, timeout));
+    }
   }
 
   private boolean isOver() {

@@ -40,6 +40,9 @@ final class StoreLocker implements ReactiveLocker {
 
   private static final Logger LOG = LoggerFactory.getLogger(StoreLocker.class);
 
+  /** The Redis store's signal among its primary changes, which every wrapping store forwards. */
+  private static final String CLIENT_SHUT_DOWN = "the client was shut down";
+
   private final EngineContext engine;
   private final WaitQueues queues;
   private final LeaseRegistry leases;
@@ -74,12 +77,20 @@ final class StoreLocker implements ReactiveLocker {
     Flux.defer(engine.store()::primaryChanges)
         .takeUntilOther(shutdown.finished())
         .subscribe(
-            primary -> engine.lock().run(leases::onPrimaryChanged),
+            this::onStoreChange,
             error ->
                 LOG.warn(
                     "LockStore.primaryChanges failed. A lock that is lost in a failover is now"
                         + " detected only at its next refresh.",
                     error));
+  }
+
+  private void onStoreChange(String change) {
+    if (change.equals(CLIENT_SHUT_DOWN)) {
+      leases.warnAboutKeysAtClientShutdown();
+    } else {
+      engine.lock().run(leases::onPrimaryChanged);
+    }
   }
 
   EngineContext engine() {

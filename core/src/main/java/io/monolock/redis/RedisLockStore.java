@@ -516,6 +516,11 @@ public final class RedisLockStore implements LockStore {
         .onErrorStop();
   }
 
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Also emits when the client shuts down before this store is closed.
+   */
   @Override
   public Flux<String> primaryChanges() {
     return topology.primaryChanges();

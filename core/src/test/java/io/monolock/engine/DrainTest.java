@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
+import io.monolock.test.CapturedLog;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -47,6 +48,39 @@ class DrainTest {
 
     assertThat(body.error).isInstanceOf(LockerClosedException.class);
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
+  }
+
+  @Test
+  void timeoutIsReportedOnceWithKeysOfRemainingWork() {
+    env.run(env.locker.withLock("slow", finishing, Mono.never()));
+    env.run(env.locker.withLock("quick", finishing, work.asMono()));
+    env.run(env.locker.withLock("cancellable", Mono.never()));
+
+    try (CapturedLog log = new CapturedLog()) {
+      env.run(env.locker.drain().then(env.locker.drain()));
+      work.tryEmitEmpty();
+      env.advanceTime(Duration.ofSeconds(11));
+
+      assertThat(log.lines("WARN"))
+          .singleElement()
+          .asString()
+          .contains("[slow]", "5000 ms", "closeTimeout", "monolock.close-timeout");
+    }
+  }
+
+  @Test
+  void workThatEndsInTimeIsNotReported() {
+    env.run(env.locker.withLock("a", finishing, work.asMono()));
+
+    try (CapturedLog log = new CapturedLog()) {
+      var closed = env.run(env.locker.drain().then(env.locker.close()));
+      env.advanceTime(Duration.ofMillis(4_990));
+      work.tryEmitEmpty();
+      env.advanceTime(Duration.ofSeconds(10));
+
+      assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
+      assertThat(log.lines("WARN")).isEmpty();
+    }
   }
 
   @Test

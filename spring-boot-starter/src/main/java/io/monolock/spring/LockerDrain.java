@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import io.monolock.LockActivity;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.LockKeys;
 import java.util.Collection;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 
 /**
@@ -28,6 +33,8 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
 
   /** A context that is merely stopped or paused does not wait for its work. */
   private volatile boolean closing;
+
+  private volatile Disposable drain = Disposables.disposed();
 
   LockerDrain(ApplicationContext context) {
     this.context = context;
@@ -59,9 +66,10 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
   @Override
   public void stop(Runnable callback) {
     running = false;
-    (closing ? LockerShutdown.each(lockers, ReactiveLocker::drain) : Mono.empty())
-        .doFinally(signal -> callback.run())
-        .subscribe(null, error -> LOG.warn("Failed to wait for the work of a locker", error));
+    drain =
+        (closing ? LockerShutdown.each(lockers, ReactiveLocker::drain) : Mono.empty())
+            .doFinally(signal -> callback.run())
+            .subscribe(null, error -> LOG.warn("Failed to wait for the work of a locker", error));
   }
 
   @Override
@@ -72,5 +80,54 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
   @Override
   public int getPhase() {
     return PHASE;
+  }
+
+  /** Returns a bean for the next phase, which notices if Spring has given up on this one. */
+  SmartLifecycle nextPhase() {
+    return new SmartLifecycle() {
+      private volatile boolean started;
+
+      @Override
+      public void start() {
+        started = true;
+      }
+
+      @Override
+      public void stop() {
+        started = false;
+        if (!drain.isDisposed()) {
+          drain.dispose(); // Its own timeout would repeat the warning.
+          warnAboutRemainingWork();
+        }
+      }
+
+      @Override
+      public boolean isRunning() {
+        return started;
+      }
+
+      @Override
+      public int getPhase() {
+        return PHASE - 1;
+      }
+    };
+  }
+
+  private void warnAboutRemainingWork() {
+    List<String> keys =
+        lockers.stream()
+            .flatMap(locker -> locker.activity().stream())
+            .filter(each -> each.state() == LockActivity.State.HELD)
+            .flatMap(each -> each.keys().stream())
+            .distinct()
+            .sorted()
+            .toList();
+    if (!keys.isEmpty()) {
+      LOG.warn(
+          "Work is still running, but Spring has stopped waiting and may close the clients that it"
+              + " uses. The lockers hold {}. Raise spring.lifecycle.timeout-per-shutdown-phase above"
+              + " monolock.close-timeout.",
+          LockKeys.shown(keys));
+    }
   }
 }

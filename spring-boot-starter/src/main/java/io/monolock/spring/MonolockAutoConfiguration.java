@@ -17,6 +17,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
@@ -99,6 +100,12 @@ public final class MonolockAutoConfiguration {
   @Bean
   LockerDrain monolockDrain(ConfigurableApplicationContext context) {
     return new LockerDrain(context);
+  }
+
+  /** Injecting the drain would make it a dependency, which Spring stops after this bean. */
+  @Bean
+  SmartLifecycle monolockDrainCheck(ConfigurableApplicationContext context) {
+    return context.getBean("monolockDrain", LockerDrain.class).nextPhase();
   }
 
   @Bean(name = LockerShutdown.BEAN_NAME, destroyMethod = "close")

@@ -91,7 +91,8 @@ class DrainAtShutdownTest {
   }
 
   /** The timeouts are so long that any unnecessary wait times out the test. */
-  private static ConfigurableApplicationContext start(RedisServer redis, Class<?> bean) {
+  private static ConfigurableApplicationContext start(
+      RedisServer redis, Class<?> bean, String... arguments) {
     return new SpringApplicationBuilder(Application.class, bean)
         .properties(
             "spring.main.web-application-type=none",
@@ -100,7 +101,7 @@ class DrainAtShutdownTest {
             "spring.lifecycle.timeout-per-shutdown-phase=1h",
             "monolock.command-timeout=20s",
             "monolock.close-timeout=1h")
-        .run();
+        .run(arguments);
   }
 
   @ParameterizedTest
@@ -135,6 +136,29 @@ class DrainAtShutdownTest {
 
     CompletableFuture.allOf(call, closed).join();
     assertThat(redis.commandAsString("GET", kind)).isEqualTo("written");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"monolock.close-timeout", "spring.lifecycle.timeout-per-shutdown-phase"})
+  @ExtendWith(OutputCaptureExtension.class)
+  void workThatOutlastsTimeoutIsReported(String limit, RedisServer redis, CapturedOutput output) {
+    var application = start(redis, Transfers.class, "--" + limit + "=100ms");
+    Sinks.Empty<Void> work = Sinks.empty();
+    application.getBean(Transfers.class).one(work.asMono()).onErrorComplete().subscribe();
+    await().until(() -> work.currentSubscriberCount() == 1);
+
+    var closed = CompletableFuture.runAsync(application::close, NEW_THREAD);
+    try {
+      await().until(() -> output.getAll().contains("is still running"));
+    } finally {
+      work.tryEmitEmpty();
+    }
+
+    closed.join();
+    assertThat(output.getAll().lines().filter(line -> line.contains("is still running")))
+        .singleElement()
+        .asString()
+        .contains("WARN", "[a]", limit);
   }
 
   @Test

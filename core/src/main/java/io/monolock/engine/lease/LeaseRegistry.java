@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -200,6 +201,20 @@ public final class LeaseRegistry {
   /** Returns the holds that have {@linkplain Hold#hasFinishingWork finishing work}. */
   public List<Hold> holdsWithFinishingWork() {
     return collect(lease -> lease.holds().stream().filter(Hold::hasFinishingWork).toList());
+  }
+
+  /** Reports the keys that are still held when the store's client shuts down. */
+  public void warnAboutKeysAtClientShutdown() {
+    Set<String> keys = new TreeSet<>();
+    forEachHold(
+        hold -> {
+          if (hold.isValid()) {
+            keys.addAll(hold.keys().asSet());
+          }
+        });
+    if (!keys.isEmpty()) {
+      engine.lock().run(() -> engine.warnings().clientShutDown(keys));
+    }
   }
 
   void forEachHold(Consumer<Hold> action) {

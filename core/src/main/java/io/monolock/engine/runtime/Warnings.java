@@ -6,6 +6,9 @@ import io.monolock.ReactiveLocker;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +28,9 @@ public final class Warnings {
   private final RateLimitedLog forceReleases = new RateLimitedLog("force releases");
   private final RateLimitedLog failedReleases = new RateLimitedLog("failed releases");
   private final RateLimitedLog cancelledJobs = new RateLimitedLog("work cancelled at shutdown");
+
+  /** The warnings that are logged once per locker. */
+  private final Set<String> loggedOnce = new HashSet<>();
 
   Warnings(EngineLock lock, TimerWheel timers) {
     this.lock = lock;
@@ -62,6 +68,29 @@ public final class Warnings {
             + " closeTimeout that covers it. To allow a run now, force-release the key.",
         keys,
         keptFor.toMillis());
+  }
+
+  public void drainTimedOut(Collection<String> keys, Duration timeout) {
+    warnOnce(
+        "The work under lock {} is still running after the close timeout of {} ms. Shutdown"
+            + " continues, and may close the clients that it uses. Raise closeTimeout"
+            + " (monolock.close-timeout) above the duration of that work.",
+        LockKeys.shown(keys),
+        timeout.toMillis());
+  }
+
+  public void clientShutDown(Collection<String> keys) {
+    warnOnce(
+        "The Redis client was shut down while a locker holds {}. Running work may be cut off, and"
+            + " the keys may remain until their TTL expires. Subscribe to the Mono that"
+            + " ReactiveLocker.close() returns, and wait for it before shutting the client down.",
+        LockKeys.shown(keys));
+  }
+
+  private void warnOnce(String format, Object... arguments) {
+    if (loggedOnce.add(format)) {
+      lock.afterUnlock(() -> LOG.warn(format, arguments));
+    }
   }
 
   private static String explain(LockLostException.Reason reason) {

@@ -19,6 +19,6 @@ public interface ConnectionEvents {
   /** The server replied that it is a replica. */
   default void onReadOnly() {}
 
-  /** The Lettuce connection was closed directly, as it is when its client shuts down. */
+  /** The connection was closed directly, as it is when its client or event loop shuts down. */
   default void onClosedExternally() {}
 }

@@ -14,6 +14,7 @@ import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.SharedTimer;
+import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -314,6 +315,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
       }
       ended.complete(null);
     } else {
+      // A client of our own, as for a cluster, ends only with the application's event loops.
+      if (link.loop instanceof EventExecutor loop && loop.isShuttingDown()) {
+        observers.forEach(ConnectionEvents::onClosedExternally);
+      }
       closeAsDead();
     }
   }

@@ -7,11 +7,15 @@ import reactor.core.publisher.Sinks;
 
 /**
  * Publishes changes of primary and lost connections, one at a time and never on the thread that
- * detected them.
+ * detected them. It also publishes the shutdown of the client.
  */
 public final class PrimaryChanges {
 
+  /** The locker recognizes this text. */
+  private static final String CLIENT_SHUT_DOWN = "the client was shut down";
+
   private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
+  private final Sinks.Many<String> shutdowns = Sinks.many().multicast().directBestEffort();
 
   public void publish(String primary) {
     SharedTimer.execute(
@@ -20,8 +24,13 @@ public final class PrimaryChanges {
         });
   }
 
+  /** Emits on the calling thread, for which the shutdown waits. The process may end right after. */
+  void publishClientShutdown() {
+    Sinks.EmitResult unused = shutdowns.tryEmitNext(CLIENT_SHUT_DOWN);
+  }
+
   /** A slow subscriber receives only the latest change. */
   public Flux<String> asFlux() {
-    return sink.asFlux().onBackpressureLatest();
+    return sink.asFlux().mergeWith(shutdowns.asFlux()).onBackpressureLatest();
   }
 }

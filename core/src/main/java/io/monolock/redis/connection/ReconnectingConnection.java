@@ -63,6 +63,9 @@ public final class ReconnectingConnection implements Route {
     /** See {@link ConnectionEvents#onLost}. */
     default void onLost() {}
 
+    /** See {@link ConnectionEvents#onClosedExternally}. */
+    default void onClosedExternally() {}
+
     /** See {@link ConnectionEvents#onDead}. */
     default void onDead(long silentSince) {}
   }
@@ -343,6 +346,11 @@ public final class ReconnectingConnection implements Route {
       if (connection.equals(future.value())) {
         initializer.onLost();
       }
+    }
+
+    @Override
+    public void onClosedExternally() {
+      initializer.onClosedExternally();
     }
 
     @Override

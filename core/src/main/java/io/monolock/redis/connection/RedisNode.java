@@ -101,6 +101,11 @@ public final class RedisNode implements Topology {
           }
 
           @Override
+          public void onClosedExternally() {
+            changes.publishClientShutdown();
+          }
+
+          @Override
           public void onDead(long silentSince) {
             // A firewall that dropped one idle connection has probably dropped the others,
             // and the retry of the failed call must not run into one of them.

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.Lockers.get;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.cluster.RedisClusterClient;
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.LockStore;
+import io.monolock.test.CapturedLog;
+import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisSentinels;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import reactor.core.publisher.Mono;
+
+/** The warning must be logged when the shutdown returns, because the process may then end. */
+class ClientShutdownTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1));
+
+  @RegisterExtension final Lockers lockers = new Lockers();
+
+  private RedisClient clientOfNewServer() {
+    return RedisClient.create(lockers.closing(RedisServer.start()).uri());
+  }
+
+  private static ReactiveLocker lockerOver(LockStore store) {
+    return ReactiveLocker.builder(store).closeTimeout(Duration.ZERO).build();
+  }
+
+  private static List<String> warningsAtShutdownOf(AbstractRedisClient client) {
+    try (CapturedLog log = new CapturedLog()) {
+      client.shutdown();
+      return log.lines("WARN").stream().filter(line -> line.contains("io.monolock")).toList();
+    }
+  }
+
+  private static void assertHeldKeyIsReported(AbstractRedisClient client, LockStore store) {
+    ReactiveLocker locker = lockerOver(store);
+    Lock unused = get(locker.acquire("order:42", OPTIONS));
+    Mono<Void> close = locker.close();
+
+    List<String> warnings = warningsAtShutdownOf(client);
+
+    get(close);
+    assertThat(warnings).singleElement().asString().contains("[order:42]", "close()", "Subscribe");
+  }
+
+  @Test
+  void heldKeyIsReported() {
+    RedisClient client = clientOfNewServer();
+
+    assertHeldKeyIsReported(client, RedisLockStore.create(client));
+  }
+
+  @Test
+  @Tag("thorough")
+  void heldKeyIsReportedWithSentinels() {
+    RedisClient client = RedisClient.create(lockers.closing(RedisSentinels.start()).uri());
+
+    assertHeldKeyIsReported(client, RedisLockStore.create(client));
+  }
+
+  @Test
+  @Tag("thorough")
+  void heldKeyIsReportedInCluster() {
+    RedisCluster cluster = lockers.closing(RedisCluster.start());
+    RedisClusterClient client =
+        RedisClusterClient.create(cluster.uris().stream().map(RedisURI::create).toList());
+
+    assertHeldKeyIsReported(client, RedisLockStore.create(client));
+  }
+
+  @Test
+  void closedLockerIsNotReported() {
+    RedisClient client = clientOfNewServer();
+    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client));
+    Lock unused = get(locker.acquire("order:42", OPTIONS));
+    get(locker.close());
+
+    assertThat(warningsAtShutdownOf(client)).isEmpty();
+  }
+
+  @Test
+  void lockerWithoutKeysIsNotReported() {
+    RedisClient client = clientOfNewServer();
+    ReactiveLocker locker = lockerOver(RedisLockStore.create(client));
+    get(locker.withLock("order:42", Mono.just(1)));
+
+    assertThat(warningsAtShutdownOf(client)).isEmpty();
+    get(locker.close());
+  }
+}
