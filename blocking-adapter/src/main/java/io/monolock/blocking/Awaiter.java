@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import io.monolock.store.LockKeys;
+import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import reactor.core.Exceptions;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Mono;
@@ -18,6 +23,9 @@ import reactor.core.scheduler.Schedulers;
  */
 final class Awaiter<T> extends BaseSubscriber<T> {
 
+  private static final Logger LOG = LoggerFactory.getLogger(BlockingLocker.class);
+  private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
+
   private final CompletableFuture<Optional<T>> result = new CompletableFuture<>();
 
   private Awaiter() {}
@@ -26,14 +34,25 @@ final class Awaiter<T> extends BaseSubscriber<T> {
     return source.subscribeWith(new Awaiter<>());
   }
 
-  /** Lettuce does not mark its threads as non-blocking, yet the awaited reply may need one. */
-  static void requireBlockingThread() {
+  /**
+   * Lettuce does not mark its threads as non-blocking, yet the awaited reply may need one. A call
+   * on an event loop of Vert.x can work, so it is not refused.
+   */
+  static void requireBlockingThread(Collection<String> keys) {
     String thread = Thread.currentThread().getName();
     if (Schedulers.isInNonBlockingThread() || thread.startsWith("lettuce-")) {
       throw new IllegalStateException(
           "Cannot use a blocking lock on the non-blocking thread "
               + thread
               + ". Use ReactiveLocker, or make the call on Schedulers.boundedElastic().");
+    }
+    if (thread.startsWith("vert.x-eventloop-") && !HAS_WARNED.getAndSet(true)) {
+      LOG.warn(
+          "The blocking lock on {} blocks the event loop {}, and with it all its other requests."
+              + " Use ReactiveLocker, or make the call on a worker thread, as with executeBlocking"
+              + " or @Blocking.",
+          LockKeys.shown(keys),
+          thread);
     }
   }
 

@@ -215,7 +215,7 @@ public final class BlockingLock implements AutoCloseable {
    */
   private void endScope() {
     Awaiter<Void> outcome = Awaiter.subscribeTo(scope.close());
-    Awaiter.requireBlockingThread();
+    Awaiter.requireBlockingThread(keys());
     try {
       outcome.awaitUninterruptibly();
     } catch (LockLostException e) {

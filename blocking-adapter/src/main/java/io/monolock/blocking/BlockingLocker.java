@@ -507,7 +507,7 @@ public final class BlockingLocker {
 
   private Optional<BlockingLock> await(
       Collection<String> keys, Mono<Lock> acquisition, Consumer<Lock> onUndelivered) {
-    Awaiter.requireBlockingThread();
+    Awaiter.requireBlockingThread(keys);
     if (Thread.currentThread().isInterrupted()) {
       throw new LockInterruptedException(keys);
     }
