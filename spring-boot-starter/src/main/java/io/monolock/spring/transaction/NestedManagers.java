@@ -89,8 +89,7 @@ final class NestedManagers {
         .doOnNext(copy -> copy.getResources().putAll(context.getResources()))
         .then(Mono.defer(() -> manager.getReactiveTransaction(JOIN)))
         .map(TransactionExecution::hasTransaction)
-        .contextWrite(TransactionContextManager.createTransactionContext())
-        .onErrorReturn(false);
+        .contextWrite(TransactionContextManager.createTransactionContext());
   }
 
   /**

@@ -221,7 +221,9 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
           };
       NestedManagers.hasTransaction(manager, context.get(TransactionContext.class))
           .filter(joins -> joins)
-          .subscribe(joins -> innermost.checkAtCommit(request.callerName(), check));
+          .subscribe(
+              joins -> innermost.checkAtCommit(request.callerName(), check),
+              reportedByTheMethodsOwnAdvice -> {});
     }
   }
 
