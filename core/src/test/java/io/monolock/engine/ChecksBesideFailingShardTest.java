@@ -38,6 +38,8 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     int failureMillis;
     boolean isLeaderShardDown;
     boolean areOthersSlow;
+    boolean doFailuresNameShard;
+    int leaderFailureMillis = 1;
     int failedChecks;
 
     Shards() {
@@ -52,18 +54,21 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     @Override
     public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
       if (keys.asSet().contains("leader")) {
-        return isLeaderShardDown ? failAfter(1) : store.extend(keys, token, ttl);
+        return isLeaderShardDown
+            ? failAfter(leaderFailureMillis, "a")
+            : store.extend(keys, token, ttl);
       }
       if (areOthersSlow) {
         return store.extend(keys, token, ttl).delayElement(ofMillis(failureMillis), time);
       }
       failedChecks++;
-      return failAfter(failureMillis);
+      return failAfter(failureMillis, "b");
     }
 
-    private Mono<Boolean> failAfter(int millis) {
+    private Mono<Boolean> failAfter(int millis, String shard) {
+      String message = doFailuresNameShard ? shard + " is down" : "down";
       return Mono.delay(ofMillis(millis), time)
-          .then(Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null)));
+          .then(Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, message, null)));
     }
   }
 
@@ -81,9 +86,14 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     time.advanceTime();
   }
 
-  private void failOver() {
+  /** The store signals a lost connection, but not the server's return. */
+  private void finishRestart() {
     memory.forceRelease("leader").block();
     shards.isLeaderShardDown = false;
+  }
+
+  private void failOver() {
+    finishRestart();
     signalChange();
   }
 
@@ -134,7 +144,6 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     assertThat(leader.isValid()).isFalse();
   }
 
-  /** The store signals the lost connection, but not the server's return. */
   @ParameterizedTest
   @CsvSource({"600, 100", "5000, 100", "600, " + SILENT, "5000, " + SILENT})
   void restartIsNoticedBesideShardThatFailedEarlier(int others, int failureMillis) {
@@ -145,8 +154,63 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     signalChange();
     advanceTime(ofSeconds(15));
 
-    memory.forceRelease("leader").block();
-    shards.isLeaderShardDown = false;
+    finishRestart();
+    advanceTime(ofMillis(2_100));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"600, 100", "5000, 100", "600, " + SILENT, "5000, " + SILENT})
+  void restartIsNoticedBesideShardThatFailedLater(int others, int failureMillis) {
+    shards.areOthersSlow = true;
+    shards.isLeaderShardDown = true;
+    Lock leader = leaderBeside(others, 1);
+    signalChange();
+    advanceTime(ofSeconds(15));
+    shards.areOthersSlow = false;
+    shards.failureMillis = failureMillis;
+    signalChange();
+    advanceTime(ofSeconds(15));
+
+    finishRestart();
+    advanceTime(ofMillis(2_100));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  /** A shard's failures may later stop naming it, as when the whole cluster reports being down. */
+  @ParameterizedTest
+  @CsvSource({"600, 100", "5000, 100", "600, 400", "600, " + SILENT})
+  void restartIsNoticedBesideShardThatFailedAtTheSameTime(int others, int failureMillis) {
+    shards.doFailuresNameShard = true;
+    shards.isLeaderShardDown = true;
+    Lock leader = leaderBeside(others, failureMillis);
+    signalChange();
+    advanceTime(ofSeconds(5));
+    shards.doFailuresNameShard = false;
+    advanceTime(ofSeconds(20));
+
+    finishRestart();
+    advanceTime(ofMillis(2_100));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  /** A cluster's calls fail at once after the first ones have timed out. */
+  @Test
+  void restartIsNoticedAfterBothShardsWereSilent() {
+    shards.doFailuresNameShard = true;
+    shards.isLeaderShardDown = true;
+    shards.leaderFailureMillis = SILENT;
+    Lock leader = leaderBeside(1_000, SILENT);
+    signalChange();
+    advanceTime(ofSeconds(3));
+    shards.leaderFailureMillis = 1;
+    shards.failureMillis = 1;
+    advanceTime(ofSeconds(10));
+
+    finishRestart();
     advanceTime(ofMillis(2_100));
 
     assertThat(leader.isValid()).isFalse();

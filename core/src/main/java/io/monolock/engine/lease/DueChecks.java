@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
-import io.monolock.engine.runtime.Nanos;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,10 +15,10 @@ final class DueChecks {
    * A hold that waits for a check.
    *
    * @param wasSilent whether its last check took long to fail
-   * @param failingSince when its first check failed, or {@link Nanos#NEVER}
+   * @param outage why its checks have failed, or {@link Outage#NONE}
    * @param number its position among all that are due
    */
-  record DueCheck(Hold hold, boolean wasSilent, long failingSince, long number) {}
+  record DueCheck(Hold hold, boolean wasSilent, Outage outage, long number) {}
 
   private static final Comparator<DueCheck> OLDEST_FIRST =
       Comparator.comparingLong(DueCheck::number);
@@ -30,7 +29,8 @@ final class DueChecks {
    */
   private static final Comparator<DueCheck> MOST_PROMISING_FIRST =
       Comparator.comparing(DueCheck::wasSilent)
-          .thenComparing(Comparator.comparingLong(DueCheck::failingSince).reversed())
+          .thenComparing(
+              Comparator.comparingLong((DueCheck due) -> due.outage().since()).reversed())
           .thenComparing(OLDEST_FIRST);
 
   private final Map<Hold, DueCheck> byHold = new HashMap<>();

@@ -12,7 +12,7 @@ import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,8 +27,9 @@ import org.jspecify.annotations.Nullable;
  * small burst and grows with each response, or after a pause if none arrives.
  *
  * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Failed checks
- * are therefore repeated in small bursts, of which only a response sends further ones. Sweeps,
- * which make all holds due again, are spaced out too.
+ * are therefore repeated in small bursts, which include each {@link Outage} because no change
+ * announces that a node has restarted. A response sends further checks. Sweeps, which make all
+ * holds due again, are spaced out too.
  */
 final class OwnershipChecks {
   private static final int BURST = 32;
@@ -43,7 +44,7 @@ final class OwnershipChecks {
   private final DueChecks untried = new DueChecks();
 
   /** Tried since the last change. */
-  private final DueChecks failed = new DueChecks();
+  private final FailedChecks failed = new FailedChecks();
 
   private final Map<Hold, Check> inFlight = new HashMap<>();
 
@@ -100,20 +101,21 @@ final class OwnershipChecks {
       earlier.isOutdated = true;
     } else {
       DueCheck due = failed.remove(hold);
-      untried.add(due != null ? due : new DueCheck(hold, false, Nanos.NEVER, ++lastNumber));
+      untried.add(due != null ? due : new DueCheck(hold, false, Outage.NONE, ++lastNumber));
     }
   }
 
-  /** No change announces that a node has restarted, so the first repeat is the most promising. */
   private void sendDue(int count) {
-    int left = count - sendUntried(count);
-    left -= send(failed, DueChecks::mostPromising, Math.min(left, 1));
-    send(failed, DueChecks::oldest, left);
+    send(failed::next, count - sendUntried(count));
+  }
+
+  private int repeat(Outage outage, int count) {
+    return send(() -> failed.oldestOf(outage), count);
   }
 
   /** Returns the number of checks sent. The remaining ones do not wait long for a silent node. */
   private int sendUntried(int count) {
-    int sent = send(untried, this::nextUntried, count);
+    int sent = send(this::nextUntried, count);
     if (!untried.isEmpty() && !isPending(untriedTimer)) {
       untriedTimer = engine.timers().at(engine.now() + MIN_PAUSE, () -> sendUntried(MAX_IN_FLIGHT));
     }
@@ -121,9 +123,14 @@ final class OwnershipChecks {
   }
 
   /** Every other check is the oldest, or a flapping link would starve the unpromising ones. */
-  private DueCheck nextUntried(DueChecks checks) {
+  private @Nullable DueCheck nextUntried() {
+    if (untried.isEmpty()) {
+      return null;
+    }
     prefersOldest = !prefersOldest;
-    return prefersOldest && hasRoomFor(checks.oldest()) ? checks.oldest() : checks.mostPromising();
+    return prefersOldest && hasRoomFor(untried.oldest())
+        ? untried.oldest()
+        : untried.mostPromising();
   }
 
   /** Checks for a silent node leave room for the others. */
@@ -131,17 +138,18 @@ final class OwnershipChecks {
     return inFlight.size() < MAX_IN_FLIGHT - (due.wasSilent() ? BURST : 0);
   }
 
-  private int send(DueChecks checks, Function<DueChecks, DueCheck> next, int count) {
+  private int send(Supplier<@Nullable DueCheck> next, int count) {
     int sent = 0;
-    while (sent < count && !checks.isEmpty()) {
-      DueCheck due = next.apply(checks);
-      if (!hasRoomFor(due)) {
+    while (sent < count) {
+      DueCheck due = next.get();
+      if (due == null || !hasRoomFor(due)) {
         break;
       }
       Hold hold = due.hold();
-      checks.remove(hold);
+      untried.remove(hold);
+      failed.remove(hold);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
-        Check check = new Check(hold, due.failingSince());
+        Check check = new Check(hold, due.outage());
         inFlight.put(hold, check);
         check.startTimeout();
         hold.lease().submit(check);
@@ -171,15 +179,15 @@ final class OwnershipChecks {
 
   private final class Check extends ExtendCommand {
     private final Hold hold;
-    private final long failingSince;
+    private final Outage outage;
 
     /** Whether the primary may have changed again since this check was sent. */
     private boolean isOutdated;
 
-    Check(Hold hold, long failingSince) {
+    Check(Hold hold, Outage outage) {
       super(hold.lease(), hold.keys(), ttlCovering(hold.remaining()), hold.context());
       this.hold = hold;
-      this.failingSince = failingSince;
+      this.outage = outage;
     }
 
     @Override
@@ -191,7 +199,7 @@ final class OwnershipChecks {
         if (isOutdated) {
           makeDue(hold);
         }
-        sendDue(2);
+        sendDue(2 - repeat(outage, 2));
       }
     }
 
@@ -199,11 +207,15 @@ final class OwnershipChecks {
     protected void onFailure(StoreFailure failure) {
       inFlight.remove(hold);
       boolean wasSilent = engine.now() - requestedAt() >= MIN_PAUSE;
-      failed.add(new DueCheck(hold, wasSilent, Math.min(failingSince, engine.now()), ++lastNumber));
+      Outage current = outage.after(failure, changedAt);
+      failed.add(new DueCheck(hold, wasSilent, current, ++lastNumber));
       if (isOutdated) {
         makeDue(hold);
       }
-      sendUntried(1);
+      if (sendUntried(1) == 0 && !current.equals(outage)) {
+        // The failures can now tell apart the nodes that were silent.
+        repeat(outage, 1);
+      }
       scheduleBurst();
     }
   }

@@ -8,6 +8,7 @@ import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.store.StoreFailure;
@@ -83,8 +84,15 @@ final class SlotRoute implements Route {
     if (connection.isOverdue()) {
       call.onResult(null, new RedisException("Connection not open yet"));
     } else {
-      connection.open(since, call);
+      connection.open(since, (open, e) -> call.onResult(open, namingNode(e, primary)));
     }
+  }
+
+  /** Any other error leads to {@link #afterConnectFailure}. */
+  private static @Nullable Throwable namingNode(@Nullable Throwable error, Primary primary) {
+    return error instanceof StoreFailure
+        ? ErrorMapping.ofConnecting(error, primary.address())
+        : error;
   }
 
   @Override
@@ -102,7 +110,7 @@ final class SlotRoute implements Route {
                 Comparator.comparing(
                     primary -> primary.node().connectionFor(purpose).usable() == null))
             .orElse(null);
-    return new FallbackRoute(target, other, failure);
+    return new FallbackRoute(target, other, ErrorMapping.ofConnecting(failure, target.address()));
   }
 
   @Override
