@@ -35,6 +35,11 @@ record LockedMethod(
     boolean interruptOnLoss,
     Supplier<Attributes> attributes) {
 
+  static boolean isAsync(Method method, Class<?> beanClass) {
+    return AnnotatedElementUtils.hasAnnotation(method, Async.class)
+        || AnnotatedElementUtils.hasAnnotation(beanClass, Async.class);
+  }
+
   /**
    * The attributes that can contain expressions.
    *
@@ -110,9 +115,7 @@ record LockedMethod(
             checkAlone(annotated);
             boolean mayBeSkipped = locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP;
             boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
-            boolean async =
-                AnnotatedElementUtils.hasAnnotation(method, Async.class)
-                    || AnnotatedElementUtils.hasAnnotation(type, Async.class);
+            boolean async = isAsync(method, type);
             ResultType result = ResultType.of(method, mayBeSkipped, async);
             if (!result.blocks()) {
               checkThread(interruptOnLoss, async);

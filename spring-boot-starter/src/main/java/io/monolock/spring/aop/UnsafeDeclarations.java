@@ -13,7 +13,6 @@ import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
-import org.springframework.scheduling.annotation.Async;
 
 /**
  * Warns at startup about methods whose lock does not cover their work. Each warning has a logger of
@@ -99,8 +98,7 @@ record UnsafeDeclarations(
 
   private static boolean isAsynchronous(LockedMethod method) {
     return method.result() != ResultType.BLOCKING
-        || has(method.method(), Async.class.getName())
-        || has(method.beanClass(), Async.class.getName());
+        || LockedMethod.isAsync(method.method(), method.beanClass());
   }
 
   private static boolean isKafkaListener(LockedMethod method) {

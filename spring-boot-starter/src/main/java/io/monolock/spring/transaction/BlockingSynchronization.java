@@ -5,6 +5,7 @@ import static io.monolock.spring.transaction.SuspendedTransactions.KEY;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -34,11 +35,10 @@ final class BlockingSynchronization implements TransactionSynchronization {
 
   /** Returns the locks of the current transaction, or null if there is none or it has ended. */
   static @Nullable TransactionLocks existingLocks() {
-    return locks(null);
+    return locksOr(() -> null);
   }
 
-  /** Creates the locks if the transaction has none, unless the argument is null. */
-  private static @Nullable TransactionLocks locks(@Nullable TransactionWarnings warnings) {
+  private static @Nullable TransactionLocks locksOr(Supplier<@Nullable TransactionLocks> ifNone) {
     if (!TransactionSynchronizationManager.isActualTransactionActive()
         || !TransactionSynchronizationManager.isSynchronizationActive()) {
       return null;
@@ -54,9 +54,10 @@ final class BlockingSynchronization implements TransactionSynchronization {
         return own.locks.isCompleted() ? null : own.locks;
       }
     }
-    if (warnings == null) {
-      return null;
-    }
+    return ifNone.get();
+  }
+
+  private static TransactionLocks register(TransactionWarnings warnings) {
     BlockingSynchronization created = new BlockingSynchronization(warnings);
     TransactionSynchronizationManager.registerSynchronization(created);
     created.bind();
@@ -65,7 +66,7 @@ final class BlockingSynchronization implements TransactionSynchronization {
 
   static CallerTransactions ofThread(TransactionWarnings warnings) {
     return new CallerTransactions(
-        locks(warnings),
+        locksOr(() -> register(warnings)),
         SuspendedTransactions.toList(TransactionSynchronizationManager.getResource(KEY)));
   }
 

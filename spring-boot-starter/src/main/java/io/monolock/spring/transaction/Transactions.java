@@ -8,9 +8,7 @@ import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.blocking.BlockingLock;
 import io.monolock.blocking.BlockingLocker;
-import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.transaction.LockRequest.Declaration;
@@ -19,7 +17,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -27,12 +24,8 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.ReactiveTransactionManager;
 import org.springframework.transaction.TransactionExecutionListener;
-import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.reactive.AbstractReactiveTransactionManager;
-import org.springframework.transaction.reactive.TransactionContext;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -47,6 +40,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private final ReactiveCommits commits = new ReactiveCommits(Schedulers::parallel);
   private final CommitGuard commitGuard = new CommitGuard();
   private final NestedManagers nestedManagers = new NestedManagers();
+  private final EarlyReleases earlyReleases;
 
   /**
    * Creates the integration without asking for any bean.
@@ -56,6 +50,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
    */
   Transactions(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.rules = new TransactionRules(beans, lockOrder, holdUntilCommit);
+    this.earlyReleases = new EarlyReleases(rules, nestedManagers, warnings);
   }
 
   // Startup
@@ -96,16 +91,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   public <T, E extends Throwable> T run(
       LockRequest request, BlockingLocker locker, BlockingLocker.Body<T, E> body) throws E {
     CallerTransactions caller = seenBy(request, BlockingSynchronization.ofThread(warnings));
-    boolean isCovered =
-        isCovered(request, BlockingLock.current().map(BlockingLock::reactive), caller);
-    if (!isCovered
-        && joinedManager(request) instanceof PlatformTransactionManager manager
-        && caller.suspendedLocksFor(request).isEmpty()
-        && nestedManagers.isOuterOnThread(manager)) {
-      warnings.joinsOuterTransaction(request);
-    }
-    boolean endsWithMethod = !isCovered && caller.current() == null;
-    return run(request, locker, endsWithMethod ? watchCacheWrites(request, body) : body, caller);
+    return run(request, locker, earlyReleases.watch(request, caller, body), caller);
   }
 
   private <T, E extends Throwable> T run(
@@ -135,7 +121,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     CallerTransactions caller =
         seenBy(request, ReactiveSynchronization.ofSubscriber(context, commits));
     caller.suspendedLocksFor(request).forEach(held -> requireNoDeadlock(request, held));
-    watchForOuterTransaction(request, context, caller);
+    earlyReleases.watch(request, caller, context);
     if (caller.isEmpty()) {
       caller = BlockingSynchronization.ofThread(warnings).withoutJoining();
     }
@@ -168,63 +154,6 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   public Publisher<Object> coverCommits(Publisher<Object> work) {
     Flux<Object> guarded = CancellationGuard.guard(work, commits, false, noFurtherLocks -> {});
     return work instanceof Mono ? guarded.singleOrEmpty() : guarded;
-  }
-
-  /** Returns whether an enclosing call has the keys, and the innermost transaction does not. */
-  private static boolean isCovered(
-      LockRequest request, Optional<Lock> enclosing, CallerTransactions caller) {
-    TransactionLocks innermost = caller.current();
-    return enclosing.filter(lock -> lock.keys().containsAll(request.keys())).isPresent()
-        && (innermost == null || innermost.locksFor(request).isEmpty());
-  }
-
-  /** The cache advice is outside the method's own transaction, so its write joins the caller's. */
-  private <T, E extends Throwable> BlockingLocker.Body<T, E> watchCacheWrites(
-      LockRequest request, BlockingLocker.Body<T, E> body) {
-    if (!TransactionSynchronizationManager.isSynchronizationActive()
-        || !rules.mayHoldUntilCommit(requireNonNull(request.declaration()), request.options())) {
-      return body;
-    }
-    return lock -> {
-      long before = CacheWrites.count();
-      T result = body.run(lock);
-      if (CacheWrites.count() > before) {
-        warnings.defersCacheWrite(request);
-      }
-      return result;
-    };
-  }
-
-  /** Returns the manager whose transaction a method joins, if the application has several. */
-  private @Nullable TransactionManager joinedManager(LockRequest request) {
-    return nestedManagers.arePossible()
-        ? rules.joinedManager(requireNonNull(request.declaration()), request.options())
-        : null;
-  }
-
-  /**
-   * The manager of the innermost reactive transaction is known only once that commits. Whether the
-   * outer one is writable is never known, so the method's own declaration decides.
-   */
-  private void watchForOuterTransaction(
-      LockRequest request, ContextView context, CallerTransactions caller) {
-    TransactionLocks innermost = caller.current();
-    if (innermost != null
-        && joinedManager(request) instanceof ReactiveTransactionManager manager
-        && !rules.isReadOnly(requireNonNull(request.declaration()))
-        && !isCovered(request, CurrentLock.of(context), caller)) {
-      Runnable check =
-          () -> {
-            if (nestedManagers.isOuterAtCommit(manager)) {
-              warnings.joinsOuterTransaction(request);
-            }
-          };
-      NestedManagers.hasTransaction(manager, context.get(TransactionContext.class))
-          .filter(joins -> joins)
-          .subscribe(
-              joins -> innermost.checkAtCommit(request.callerName(), check),
-              reportedByTheMethodsOwnAdvice -> {});
-    }
   }
 
   private CallerTransactions seenBy(LockRequest request, CallerTransactions caller) {

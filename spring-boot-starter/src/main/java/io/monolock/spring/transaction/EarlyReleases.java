@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import static java.util.Objects.requireNonNull;
+
+import io.monolock.Lock;
+import io.monolock.blocking.BlockingLock;
+import io.monolock.blocking.BlockingLocker;
+import io.monolock.reactor.CurrentLock;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.ReactiveTransactionManager;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import reactor.util.context.ContextView;
+
+/** Warns about calls whose lock will end before their transaction or their cache write. */
+record EarlyReleases(
+    TransactionRules rules, NestedManagers nestedManagers, TransactionWarnings warnings) {
+
+  /** Checks a blocking call, and returns the body to run in its place. */
+  <T, E extends Throwable> BlockingLocker.Body<T, E> watch(
+      LockRequest request, CallerTransactions caller, BlockingLocker.Body<T, E> body) {
+    if (isCovered(request, BlockingLock.current().map(BlockingLock::reactive), caller)) {
+      return body;
+    }
+    if (joinedManager(request) instanceof PlatformTransactionManager manager
+        && caller.suspendedLocksFor(request).isEmpty()
+        && nestedManagers.isOuterOnThread(manager)) {
+      warnings.joinsOuterTransaction(request);
+    }
+    return caller.current() == null ? watchCacheWrites(request, body) : body;
+  }
+
+  /**
+   * The manager of the innermost reactive transaction is known only once that commits. Whether the
+   * outer one is writable is never known, so the method's own declaration decides.
+   */
+  void watch(LockRequest request, CallerTransactions caller, ContextView context) {
+    TransactionLocks innermost = caller.current();
+    if (innermost != null
+        && joinedManager(request) instanceof ReactiveTransactionManager manager
+        && !rules.isReadOnly(requireNonNull(request.declaration()))
+        && !isCovered(request, CurrentLock.of(context), caller)) {
+      Runnable check =
+          () -> {
+            if (nestedManagers.isOuterAtCommit(manager)) {
+              warnings.joinsOuterTransaction(request);
+            }
+          };
+      NestedManagers.hasTransaction(manager, context.get(TransactionContext.class))
+          .filter(joins -> joins)
+          .subscribe(
+              joins -> innermost.checkAtCommit(request.callerName(), check),
+              reportedByTheMethodsOwnAdvice -> {});
+    }
+  }
+
+  /** Returns whether an enclosing call has the keys, and the innermost transaction does not. */
+  private static boolean isCovered(
+      LockRequest request, Optional<Lock> enclosing, CallerTransactions caller) {
+    TransactionLocks innermost = caller.current();
+    return enclosing.filter(lock -> lock.keys().containsAll(request.keys())).isPresent()
+        && (innermost == null || innermost.locksFor(request).isEmpty());
+  }
+
+  /** The cache advice is outside the method's own transaction, so its write joins the caller's. */
+  private <T, E extends Throwable> BlockingLocker.Body<T, E> watchCacheWrites(
+      LockRequest request, BlockingLocker.Body<T, E> body) {
+    if (!TransactionSynchronizationManager.isSynchronizationActive()
+        || !rules.mayHoldUntilCommit(requireNonNull(request.declaration()), request.options())) {
+      return body;
+    }
+    return lock -> {
+      long before = CacheWrites.count();
+      T result = body.run(lock);
+      if (CacheWrites.count() > before) {
+        warnings.defersCacheWrite(request);
+      }
+      return result;
+    };
+  }
+
+  /** Returns the manager whose transaction a method joins, if the application has several. */
+  private @Nullable TransactionManager joinedManager(LockRequest request) {
+    return nestedManagers.arePossible()
+        ? rules.joinedManager(requireNonNull(request.declaration()), request.options())
+        : null;
+  }
+}
