@@ -39,6 +39,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     boolean isLeaderShardDown;
     boolean areOthersSlow;
     boolean doFailuresNameShard;
+    boolean doMessagesVary;
     int leaderFailureMillis = 1;
     int failedChecks;
 
@@ -62,7 +63,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
         return store.extend(keys, token, ttl).delayElement(ofMillis(failureMillis), time);
       }
       failedChecks++;
-      return failAfter(failureMillis, "b");
+      return failAfter(failureMillis, doMessagesVary ? keys.toString() : "b");
     }
 
     private Mono<Boolean> failAfter(int millis, String shard) {
@@ -193,6 +194,35 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
 
     finishRestart();
     advanceTime(ofMillis(2_100));
+
+    assertThat(leader.isValid()).isFalse();
+  }
+
+  @Test
+  void messagesThatVaryDoNotHideShardThatFailedLater() {
+    shards.doFailuresNameShard = true;
+    shards.doMessagesVary = true;
+
+    restartIsNoticedBesideShardThatFailedEarlier(3_000, 100);
+  }
+
+  /** The other shard's first checks are still being sent when the leader's shard fails. */
+  @Test
+  void silentShardsThatFailedAtDifferentTimesAreCheckedSeparately() {
+    shards.leaderFailureMillis = SILENT;
+    Lock leader = run(locker.acquire("leader", OPTIONS)).value();
+    for (int i = 0; i < 5_000; i++) {
+      run(locker.acquire("order:" + i, OPTIONS)).value();
+    }
+    shards.failureMillis = SILENT;
+    signalChange();
+    advanceTime(ofSeconds(3));
+    shards.isLeaderShardDown = true;
+    signalChange();
+    advanceTime(ofSeconds(30));
+
+    finishRestart();
+    advanceTime(ofMillis(4_100));
 
     assertThat(leader.isValid()).isFalse();
   }

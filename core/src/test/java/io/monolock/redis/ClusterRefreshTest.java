@@ -133,7 +133,7 @@ class ClusterRefreshTest {
     assertThat(
             RedisStoreTestBase.failure(
                 acquire(lockers.store(RedisLockStore.create(client)), "job")))
-        .hasMessageContaining("no node serves slot");
+        .hasMessageContaining("no node serves the key's slot");
   }
 
   private static RedisServer.Builder clusterNode() {

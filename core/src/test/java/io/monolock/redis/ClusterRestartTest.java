@@ -7,16 +7,22 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisServer;
 import io.monolock.test.ServerNode;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 /** A primary without a replica restarts, which no change of the topology announces. */
 @Tag("thorough")
@@ -29,8 +35,28 @@ class ClusterRestartTest {
 
   @RegisterExtension final Lockers lockers = new Lockers();
 
-  @Test
-  void holderLearnsOfRestartWhileAnotherShardStaysDown() {
+  private final AtomicInteger failedChecks = new AtomicInteger();
+
+  private LockStore countingFailedChecks(LockStore redis) {
+    return new DelegatingLockStore(redis) {
+      @Override
+      public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+        return redis.extend(keys, token, ttl).doOnError(e -> failedChecks.incrementAndGet());
+      }
+    };
+  }
+
+  private static List<Lock> acquireMany(ReactiveLocker locker, String prefix) {
+    return Flux.range(0, 1_500)
+        .flatMap(i -> locker.acquire(prefix + i, OPTIONS))
+        .collectList()
+        .block(LIMIT);
+  }
+
+  /** If they hang first, all checks fail with the healthy node's CLUSTERDOWN. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void holderLearnsOfRestartWhileAnotherShardStaysDown(boolean hangsFirst) {
     RedisCluster cluster =
         lockers.closing(
             RedisCluster.start(
@@ -40,24 +66,28 @@ class ClusterRestartTest {
     ServerNode healthy = cluster.ownerOf("c");
     assertThat(List.of(restarting, dead, healthy)).doesNotHaveDuplicates();
     ReactiveLocker locker =
-        lockers.over(RedisLockStore.create(lockers.client(cluster)), Duration.ofSeconds(2));
+        lockers.over(
+            countingFailedChecks(RedisLockStore.create(lockers.client(cluster))),
+            Duration.ofSeconds(2));
+    List<Lock> others = new ArrayList<>(acquireMany(locker, "{b}:older:"));
     Lock leader = locker.acquire("{a}:leader", OPTIONS).block(LIMIT);
-    List<Lock> others =
-        Flux.range(0, 3_000)
-            .flatMap(i -> locker.acquire("{b}:" + i, OPTIONS))
-            .collectList()
-            .block(LIMIT);
+    others.addAll(acquireMany(locker, "{b}:younger:"));
 
-    Stream.concat(
-            Stream.of(restarting, dead).flatMap(node -> cluster.replicasOf(node).stream()),
-            Stream.of(restarting, dead))
+    List<ServerNode> failing = List.of(restarting, dead);
+    failing.stream()
+        .flatMap(node -> cluster.replicasOf(node).stream())
         .toList()
-        .forEach(node -> node.server().kill());
+        .forEach(replica -> replica.server().kill());
+    failing.stream()
+        .map(ServerNode::server)
+        .forEach(hangsFirst ? RedisServer::pause : RedisServer::kill);
     await()
         .atMost(LIMIT)
         .until(
             () ->
                 healthy.server().commandAsString("CLUSTER", "INFO").contains("cluster_state:fail"));
+    failing.forEach(node -> node.server().kill());
+    await().atMost(LIMIT).until(() -> failedChecks.get() > others.size());
     restarting.server().restart();
 
     await().atMost(LIMIT).until(() -> !leader.isValid());

@@ -14,11 +14,12 @@ final class DueChecks {
   /**
    * A hold that waits for a check.
    *
+   * @param changedAt the time of the change that made it due
    * @param wasSilent whether its last check took long to fail
    * @param outage why its checks have failed, or {@link Outage#NONE}
    * @param number its position among all that are due
    */
-  record DueCheck(Hold hold, boolean wasSilent, Outage outage, long number) {}
+  record DueCheck(Hold hold, long changedAt, boolean wasSilent, Outage outage, long number) {}
 
   private static final Comparator<DueCheck> OLDEST_FIRST =
       Comparator.comparingLong(DueCheck::number);

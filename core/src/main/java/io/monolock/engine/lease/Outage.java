@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Why a hold's checks fail. The engine knows no nodes, but checks that began to fail after the same
- * change and with the same message are probably for the same one.
+ * change and with the same message are probably for the same node.
  *
- * @param since the time of the change after which the first check failed
- * @param message that of the first failure that was not a missing reply, which names no node
+ * @param since the time of the change that made the first failed check due
+ * @param message the message of the first failure that was not in doubt, as a timeout is, or null
  */
 record Outage(long since, @Nullable String message) {
 

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * small burst and grows with each response, or after a pause if none arrives.
  *
  * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Failed checks
- * are therefore repeated in small bursts, which include each {@link Outage} because no change
+ * are therefore repeated in small bursts, which rotate over the {@link Outage}s because no change
  * announces that a node has restarted. A response sends further checks. Sweeps, which make all
  * holds due again, are spaced out too.
  */
@@ -101,7 +101,8 @@ final class OwnershipChecks {
       earlier.isOutdated = true;
     } else {
       DueCheck due = failed.remove(hold);
-      untried.add(due != null ? due : new DueCheck(hold, false, Outage.NONE, ++lastNumber));
+      untried.add(
+          due != null ? due : new DueCheck(hold, changedAt, false, Outage.NONE, ++lastNumber));
     }
   }
 
@@ -149,7 +150,7 @@ final class OwnershipChecks {
       untried.remove(hold);
       failed.remove(hold);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
-        Check check = new Check(hold, due.outage());
+        Check check = new Check(hold, due.outage(), due.changedAt());
         inFlight.put(hold, check);
         check.startTimeout();
         hold.lease().submit(check);
@@ -180,14 +181,16 @@ final class OwnershipChecks {
   private final class Check extends ExtendCommand {
     private final Hold hold;
     private final Outage outage;
+    private final long dueSince;
 
     /** Whether the primary may have changed again since this check was sent. */
     private boolean isOutdated;
 
-    Check(Hold hold, Outage outage) {
+    Check(Hold hold, Outage outage, long dueSince) {
       super(hold.lease(), hold.keys(), ttlCovering(hold.remaining()), hold.context());
       this.hold = hold;
       this.outage = outage;
+      this.dueSince = dueSince;
     }
 
     @Override
@@ -207,13 +210,13 @@ final class OwnershipChecks {
     protected void onFailure(StoreFailure failure) {
       inFlight.remove(hold);
       boolean wasSilent = engine.now() - requestedAt() >= MIN_PAUSE;
-      Outage current = outage.after(failure, changedAt);
-      failed.add(new DueCheck(hold, wasSilent, current, ++lastNumber));
+      Outage current = outage.after(failure, dueSince);
+      failed.add(new DueCheck(hold, dueSince, wasSilent, current, ++lastNumber));
       if (isOutdated) {
         makeDue(hold);
       }
       if (sendUntried(1) == 0 && !current.equals(outage)) {
-        // The failures can now tell apart the nodes that were silent.
+        // This failure identified the hold's node, so try the next hold whose node is unknown.
         repeat(outage, 1);
       }
       scheduleBurst();

@@ -8,7 +8,6 @@ import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology.Purpose;
-import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.store.StoreFailure;
@@ -76,7 +75,7 @@ final class SlotRoute implements Route {
     Primary primary = monitor.owner(slot);
     target = primary;
     if (primary == null) {
-      call.onResult(null, clusterUnstable("no node serves slot " + slot));
+      call.onResult(null, clusterUnstable("no node serves the key's slot"));
       return;
     }
     ReconnectingConnection connection = primary.node().connectionFor(purpose);
@@ -84,15 +83,8 @@ final class SlotRoute implements Route {
     if (connection.isOverdue()) {
       call.onResult(null, new RedisException("Connection not open yet"));
     } else {
-      connection.open(since, (open, e) -> call.onResult(open, namingNode(e, primary)));
+      connection.open(since, call);
     }
-  }
-
-  /** Any other error leads to {@link #afterConnectFailure}. */
-  private static @Nullable Throwable namingNode(@Nullable Throwable error, Primary primary) {
-    return error instanceof StoreFailure
-        ? ErrorMapping.ofConnecting(error, primary.address())
-        : error;
   }
 
   @Override
@@ -110,7 +102,7 @@ final class SlotRoute implements Route {
                 Comparator.comparing(
                     primary -> primary.node().connectionFor(purpose).usable() == null))
             .orElse(null);
-    return new FallbackRoute(target, other, ErrorMapping.ofConnecting(failure, target.address()));
+    return new FallbackRoute(target, other, failure);
   }
 
   @Override
@@ -132,7 +124,7 @@ final class SlotRoute implements Route {
     }
     if (!redirection.hasAddress()) {
       return new FallbackRoute(
-          target, null, clusterUnstable("the owner of slot " + slot + " has no known address"));
+          target, null, clusterUnstable("the owner of the key's slot has no known address"));
     }
     Primary other = monitor.primary(redirection.target(target.address()));
     if (other.equals(target)) {
@@ -145,6 +137,19 @@ final class SlotRoute implements Route {
     }
     monitor.onMoved(slot, other);
     return next;
+  }
+
+  /** Names the primary, which lets the locker tell apart the outages of several shards. */
+  @Override
+  public StoreFailure describe(StoreFailure failure) {
+    Primary target = this.target;
+    return target == null || !failure.isTransient() || failure.isInDoubt()
+        ? failure
+        : new StoreFailure(
+            failure.reason(),
+            true,
+            failure.getMessage() + "; the key's primary is " + target.address(),
+            failure.getCause());
   }
 
   private static StoreFailure clusterUnstable(String what) {
@@ -204,6 +209,11 @@ final class SlotRoute implements Route {
       return redirection != null && redirection.target(other.address()).equals(target.address())
           ? new FallbackRoute(target, null, this.failure)
           : SlotRoute.this.afterCallFailure(other, connection, failure);
+    }
+
+    @Override
+    public StoreFailure describe(StoreFailure failure) {
+      return SlotRoute.this.describe(failure);
     }
   }
 

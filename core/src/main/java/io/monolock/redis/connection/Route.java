@@ -2,6 +2,7 @@
 package io.monolock.redis.connection;
 
 import io.monolock.redis.support.OrderedFuture;
+import io.monolock.store.StoreFailure;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,11 @@ public interface Route {
    * @param call receives the connection or the failure
    */
   void open(long since, OrderedFuture.Listener<PipelinedConnection> call);
+
+  /** Adds what this route knows about the server to the final failure of a call. */
+  default StoreFailure describe(StoreFailure failure) {
+    return failure;
+  }
 
   /** Sends the commands that must directly precede the call. */
   default void sendPrecedingCommands(PipelinedConnection connection) {}

@@ -252,7 +252,7 @@ public final class ScriptCall<T> extends Mono<T> {
 
     private void fail(StoreFailure failure) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        subscriber.onError(failure);
+        subscriber.onError(route.describe(failure));
       }
     }
   }

@@ -152,18 +152,6 @@ public final class ErrorMapping {
         : unavailable(true, "Could not connect to Redis", redacted);
   }
 
-  /** Maps the error of a connection attempt to one of several nodes, and names that node. */
-  public static StoreFailure ofConnecting(Throwable thrown, Address node) {
-    StoreFailure failure = ofConnecting(thrown);
-    return failure.reason() == Reason.UNAVAILABLE && failure.isTransient()
-        ? new StoreFailure(
-            Reason.UNAVAILABLE,
-            true,
-            failure.getMessage() + "; the node is " + node,
-            failure.getCause())
-        : failure;
-  }
-
   /** Whether a class or method was missing, which no retry can change. */
   public static boolean isLinkageError(Throwable error) {
     for (Throwable t = error; t != null; t = t.getCause()) {
