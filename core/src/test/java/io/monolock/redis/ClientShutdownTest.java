@@ -3,6 +3,7 @@ package io.monolock.redis;
 
 import static io.monolock.redis.Lockers.get;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
@@ -13,6 +14,7 @@ import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockStore;
 import io.monolock.test.CapturedLog;
+import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
@@ -79,6 +81,27 @@ class ClientShutdownTest {
         RedisClusterClient.create(cluster.uris().stream().map(RedisURI::create).toList());
 
     assertHeldKeyIsReported(client, RedisLockStore.create(client));
+  }
+
+  @Test
+  void keyWhoseGrantIsInFlightIsReported() {
+    RedisServer server = lockers.closing(RedisServer.start());
+    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+    RedisClient client = RedisClient.create(proxy.uri());
+    ReactiveLocker locker =
+        ReactiveLocker.builder(RedisLockStore.create(client))
+            .commandTimeout(Duration.ofMinutes(1))
+            .closeTimeout(Duration.ZERO)
+            .build();
+    get(locker.withLock("loads the script", Mono.just(1)));
+    proxy.dropReplies(true);
+    locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
+    await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
+
+    List<String> warnings = warningsAtShutdownOf(client);
+
+    get(locker.close());
+    assertThat(warnings).singleElement().asString().contains("[order:42]", "close()");
   }
 
   @Test

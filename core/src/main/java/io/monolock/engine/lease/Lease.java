@@ -138,6 +138,14 @@ public final class Lease {
     return everHeld;
   }
 
+  /** Returns whether the store may have granted keys that no caller has received yet. */
+  boolean mayHaveUndeliveredGrant() {
+    return !everHeld
+        && (inDoubt
+            || !acquiredKeys.isEmpty()
+            || commands.hasAcquisitionInFlight(lastAcquisition.keys()));
+  }
+
   /**
    * Returns whether the locker must respect the store's queue after this lease, whatever is left of
    * its time slice. A lease with several parts knows the time slice only of the first.

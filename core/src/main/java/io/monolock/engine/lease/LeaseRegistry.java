@@ -203,18 +203,19 @@ public final class LeaseRegistry {
     return collect(lease -> lease.holds().stream().filter(Hold::hasFinishingWork).toList());
   }
 
-  /** Reports the keys that are still held when the store's client shuts down. */
+  /** Reports the keys that may remain locked when the store's client shuts down. */
   public void warnAboutKeysAtClientShutdown() {
     Set<String> keys = new TreeSet<>();
-    forEachHold(
-        hold -> {
-          if (hold.isValid()) {
-            keys.addAll(hold.keys().asSet());
-          }
-        });
+    collect(LeaseRegistry::keysInUse).forEach(each -> keys.addAll(each.asSet()));
     if (!keys.isEmpty()) {
       engine.lock().run(() -> engine.warnings().clientShutDown(keys));
     }
+  }
+
+  private static List<LockKeys> keysInUse(Lease lease) {
+    return lease.mayHaveUndeliveredGrant()
+        ? List.of(lease.lastAcquisition().keys())
+        : lease.holds().stream().filter(Hold::isValid).map(Hold::keys).toList();
   }
 
   void forEachHold(Consumer<Hold> action) {
