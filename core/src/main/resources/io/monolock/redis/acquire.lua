@@ -7,14 +7,22 @@
 -- arg fenced    '1' to issue a fencing token (optional)
 -- arg style     '1' if tracked, '2' for a tracked dry run that takes nothing (optional)
 -- Returns  a code; see reply.lua
-local TRACKED, DRY_RUN, GRANTED = '1', '2', 2
+local TRACKED, DRY_RUN = '1', '2'
 local token, ttl, fenced = ARGV[ARG.token], ARGV[ARG.ttl], ARGV[ARG.fenced] == '1'
 local value, style = token .. ARGV[ARG.metadata], ARGV[ARG.style]
 local count = fenced and #KEYS / 2 or #KEYS
 
--- A tracked attempt is a retry. It usually finds the key held, so it skips this shortcut.
-if #KEYS == 1 and style ~= TRACKED and style ~= DRY_RUN and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
-  return GRANTED
+-- A tracked attempt is a retry. It usually finds the key held, so it skips the short path.
+local isFirst = style ~= TRACKED and style ~= DRY_RUN
+if #KEYS == 1 and isFirst and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
+  return Reply.GRANTED
+elseif fenced and count == 1 and isFirst and redis.pcall('SETRANGE', KEYS[1], '0', '') == 0 then
+  -- SETRANGE has checked for memory (see Lock.requireMemory), and found the key free or empty.
+  -- include shortcut
+  local fencingToken = Shortcut.fence(token, value, ttl)
+  if fencingToken then
+    return fencingToken * Reply.FENCING_UNIT
+  end
 end
 
 -- include lock clock reply
@@ -40,7 +48,7 @@ end
 if wait then
   return Reply.busy(wait, 0, shared)
 elseif style == DRY_RUN then
-  return GRANTED
+  return Reply.GRANTED
 end
 
 local fencingToken, failure

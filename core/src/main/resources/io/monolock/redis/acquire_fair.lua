@@ -3,14 +3,14 @@
 -- KEYS     see request.lua
 -- ARGV     see request.lua
 -- Returns  a list; see attempt.lua
--- include request
-local GRANTED = 2
-local token, count, from = Request.token, Request.count, Request.from
-if Request.isUncontended and redis.call('SET', KEYS[1], token .. Request.metadata, 'NX', 'PX', Request.ttl) then
-  return {GRANTED}
+-- include shortcut
+local token = ARGV[ARG.token]
+if Shortcut.isUncontended() and redis.call('SET', KEYS[1], token .. ARGV[ARG.metadata], 'NX', 'PX', ARGV[ARG.ttl]) then
+  return {Reply.GRANTED}
 end
 
--- include lock clock reply share overflow queue ticket attempt
+-- include request lock clock reply share overflow queue ticket attempt
+local count, from = Request.count, Request.from
 if from and not Lock.ownsAll(count, from) then
   return {Reply.NOT_HELD}
 end

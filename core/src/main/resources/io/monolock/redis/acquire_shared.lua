@@ -4,39 +4,23 @@
 -- KEYS     see request.lua
 -- ARGV     see request.lua
 -- Returns  a list; see attempt.lua
--- include request lock clock reply share holders
-local LOCK = 1
-local token, count, from = Request.token, Request.count, Request.from
-
--- Returns the ms until the key has room for another holder; see Holders.waitForPermit.
-local function waitForHolders(lock, set)
-  if not set then
-    return Lock.ttl(lock)
-  end
-  return Holders.waitForPermit(set, Request.permits, Request.weight)
+-- include shortcut
+local token, weight = ARGV[ARG.token], ARGV[ARG.weight] and tonumber(ARGV[ARG.weight]) or 1
+local expiry, last
+if Shortcut.isUncontended() then
+  expiry, last = Shortcut.insert(token, ARGV[ARG.ttl], ARGV[ARG.permits], weight)
+end
+if expiry and weight == 1 then
+  return Shortcut.complete(token, ARGV[ARG.metadata], expiry, last)
+end
+-- include lock clock share holders
+if expiry then
+  Holders.setExtras(Shortcut.HOLDERS, token, weight, expiry)
+  return Shortcut.complete(token, ARGV[ARG.metadata], expiry, last)
 end
 
--- A token that reenters keeps the weight that it has.
-local function add(set, heldWeight)
-  Holders.add(set, {{token = token, metadata = Request.metadata, ttl = Request.ttl, weight = heldWeight or Request.weight}})
-end
-
-if Request.isUncontended and Clock.isTtl(Request.ttl) then
-  Lock.requireMemory()
-  local value = Lock.read(LOCK)
-  local set = (not value or Lock.isShared(value)) and Holders.of(LOCK, 1, value, Clock.now())
-  local held = set and Holders.weight(set, token)
-  if set and (held and held >= Request.weight or not held and not waitForHolders(LOCK, set)) then
-    local failure = Holders.clear(set)
-    if failure then
-      return failure
-    end
-    add(set, held)
-    return {Reply.granted(held)}
-  end
-end
-
--- include overflow queue ticket attempt
+-- include request reply overflow queue ticket attempt
+local count, from = Request.count, Request.from
 local attempt, failure = Attempt.open()
 if failure then
   return failure
@@ -69,7 +53,10 @@ for lock, set in ipairs(sets) do
 end
 
 local refusal = Attempt.decide(attempt, needed, shared, function(lock)
-  return waitForHolders(lock, sets[lock])
+  if not sets[lock] then
+    return Lock.ttl(lock)
+  end
+  return Holders.waitForPermit(sets[lock], Request.permits, Request.weight)
 end)
 if refusal or Request.isDryRun then
   return refusal or Attempt.grant(attempt)
@@ -88,6 +75,7 @@ if failure then
   return failure
 end
 for lock, set in ipairs(sets) do
-  add(set, held[lock])
+  -- A token that reenters keeps the weight that it has.
+  Holders.add(set, {{token = token, metadata = Request.metadata, ttl = Request.ttl, weight = held[lock] or Request.weight}})
 end
 return Attempt.grant(attempt, #needed < count, fencingToken)

@@ -1,9 +1,14 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Clock: server time and durations.
-local Clock = {INVALID_TTL = 'ERR a TTL must be a positive number of milliseconds of at most 15 digits'}
+local Clock = {
+  TTL_PATTERN = '^[1-9]%d*$', MAX_TTL_DIGITS = 15,
+  INVALID_TTL = 'ERR a TTL must be a positive number of milliseconds of at most 15 digits',
+  -- The format of a large integer, which Lua would print with an exponent.
+  INTEGER = '%.0f',
+}
 
 function Clock.isTtl(text)
-  return #text <= 15 and string.find(text, '^[1-9]%d*$') ~= nil
+  return #text <= Clock.MAX_TTL_DIGITS and string.find(text, Clock.TTL_PATTERN) ~= nil
 end
 
 -- Returns the time in milliseconds and in microseconds.
@@ -13,7 +18,6 @@ function Clock.now()
   return math.floor(micros / 1000), micros
 end
 
--- Formats a large integer, which Lua would print with an exponent.
 function Clock.format(time)
-  return string.format('%.0f', time)
+  return string.format(Clock.INTEGER, time)
 end

@@ -32,7 +32,8 @@ for lock = 1, count do
   end
   if heldUntil[lock] < now + ttl then
     redis.call('ZADD', KEYS[holders], expiry, token)
-    if redis.call('PTTL', KEYS[lock]) <= tonumber(ttl) then
+    -- In a batch, only the first holder of a key has to extend it.
+    if redis.call('PTTL', KEYS[lock]) < ttl + 0 then
       redis.call('PEXPIREAT', KEYS[lock], expiry)
       redis.call('PEXPIREAT', KEYS[holders], expiry)
       redis.call('PEXPIREAT', KEYS[about], expiry)

@@ -1,11 +1,11 @@
 -- SPDX-License-Identifier: Apache-2.0
 -- Module Fence: fencing tokens. A fence key holds '<last fencing token> <owner>'.
 -- Requires: clock
-local Fence = {LIMIT = 4503599627370496, TTL = 24 * 60 * 60 * 1000}
+local Fence = {FORMAT = '^(%d+) (.*)$', LIMIT = 4503599627370496, TTL = 24 * 60 * 60 * 1000}
 
 -- Returns the last fencing token and its owner, or nil if the key holds other data.
 function Fence.read(key)
-  local last, owner = string.match(redis.call('GETEX', KEYS[key]) or '0 ', '^(%d+) (.*)$')
+  local last, owner = string.match(redis.call('GETEX', KEYS[key]) or '0 ', Fence.FORMAT)
   return last and tonumber(last), owner
 end
 

@@ -113,10 +113,10 @@ end
 -- Gives the extra members of a holder the expiry that its token has.
 function Holders.setExtras(key, token, weight, expiry)
   for first = 2, weight, Holders.MAX_MEMBERS do
-    local prefix, scores = Share.extraPrefix(token), {}
+    local hash, scores = redis.sha1hex(token), {}
     for index = first, math.min(weight, first + Holders.MAX_MEMBERS - 1) do
       scores[#scores + 1] = expiry
-      scores[#scores + 1] = Share.extra(prefix, index)
+      scores[#scores + 1] = string.format(Share.EXTRA_FORMAT, hash, index)
     end
     redis.call('ZADD', KEYS[key], unpack(scores))
   end
@@ -124,9 +124,9 @@ end
 
 function Holders.removeExtras(key, token, weight)
   for first = 2, weight, Holders.MAX_MEMBERS do
-    local prefix, members = Share.extraPrefix(token), {}
+    local hash, members = redis.sha1hex(token), {}
     for index = first, math.min(weight, first + Holders.MAX_MEMBERS - 1) do
-      members[#members + 1] = Share.extra(prefix, index)
+      members[#members + 1] = string.format(Share.EXTRA_FORMAT, hash, index)
     end
     redis.call('ZREM', KEYS[key], unpack(members))
   end

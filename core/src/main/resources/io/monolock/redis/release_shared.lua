@@ -6,6 +6,11 @@
 -- arg keepFor  ms for which it stays a holder; '0' to leave now
 -- Returns  for each holder 1, or 0 with nothing changed if it does not hold all keys,
 --          or 2 with nothing changed if it does not fit in the batch
+-- include shortcut
+if #KEYS == 3 and #ARGV == #ARG and ARGV[ARG.keepFor] == '0' and Shortcut.remove(ARGV[ARG.token]) then
+  return {1}
+end
+
 -- include lock clock share holders
 local count, now = #KEYS / 3, Clock.now()
 

@@ -10,10 +10,10 @@
 --                       bits 36-45  the number of waiters ahead
 --                       bit 46      a key is held in shared mode
 --                       bit 47      the token holds some of the keys (FIFO attempts only)
-local Reply = {NOT_HELD = 0}
+local Reply = {NOT_HELD = 0, GRANTED = 2, FENCING_UNIT = 2}
 
 function Reply.granted(reentered, fencingToken, othersQueued)
-  return 2 * (fencingToken or othersQueued and 2 or 1) + (reentered and 1 or 0)
+  return Reply.FENCING_UNIT * (fencingToken or othersQueued and 2 or 1) + (reentered and 1 or 0)
 end
 
 function Reply.busy(millis, ahead, shared, holdsSome)

@@ -14,8 +14,8 @@
 -- arg weight    the number of permits to take (optional)
 -- arg from      owner token of a holder to release first (optional)
 local Request = {
-  -- The order of the groups in KEYS, and the index of the :queue key if there is one lock key.
-  QUEUES = 3, OVERFLOWS = 4, TICKETS = 5, ONLY_QUEUE = 4,
+  -- The order of the groups in KEYS.
+  QUEUES = 3, OVERFLOWS = 4, TICKETS = 5,
   token = ARGV[ARG.token], metadata = ARGV[ARG.metadata], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
   isTracked = ARGV[ARG.style] == '1' or ARGV[ARG.style] == '2', isDryRun = ARGV[ARG.style] == '2',
   permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
@@ -24,9 +24,3 @@ local Request = {
   weight = tonumber(ARGV[ARG.weight] or '') or 1,
 }
 Request.count = #KEYS / (Request.TICKETS + (Request.isWaiter and 1 or 0) + (Request.fenced and 1 or 0))
-
--- A first attempt on one key without fencing or waiters needs none of the queue modules, which would
--- double its cost.
-Request.isUncontended = Request.count == 1
-    and not (Request.fenced or Request.isTracked or Request.keepsEntry or Request.from)
-    and #redis.call('HGETALL', KEYS[Request.ONLY_QUEUE]) == 0

@@ -8,22 +8,15 @@
 local Share = {
   -- The member that stands in for the holders of a :shared key that was lost. It is not a valid token.
   UNKNOWN = 'monolock:unknown-owner',
-  EXTRA = '#',
+  -- The first character of an extra member, and its format for the SHA-1 and the number.
+  EXTRA = '#', EXTRA_FORMAT = '#%.17s%04x',
 }
 
 -- Returns the token's expiry, or nil if it is absent or has expired.
 function Share.expiry(key, token, now)
   -- Equivalent to ZSCORE, but is not tracked and needs no further ACL permission.
-  local expiry = tonumber(redis.call('ZADD', KEYS[key], 'XX', 'INCR', '0', token) or 0)
+  local expiry = (redis.call('ZADD', KEYS[key], 'XX', 'INCR', '0', token) or 0) + 0
   return expiry > now and expiry or nil
-end
-
-function Share.extraPrefix(token)
-  return Share.EXTRA .. string.sub(redis.sha1hex(token), 1, 17)
-end
-
-function Share.extra(prefix, index)
-  return string.format('%s%04x', prefix, index)
 end
 
 function Share.isExtra(member)
@@ -32,13 +25,13 @@ end
 
 -- Returns the weight of a holder, by a binary search for its last extra member.
 function Share.weight(key, token, now)
-  local prefix, present, absent = Share.extraPrefix(token), 1, 2
-  while Share.expiry(key, Share.extra(prefix, absent), now) do
+  local hash, present, absent = redis.sha1hex(token), 1, 2
+  while Share.expiry(key, string.format(Share.EXTRA_FORMAT, hash, absent), now) do
     present, absent = absent, 2 * absent
   end
   while absent - present > 1 do
     local middle = math.floor((present + absent) / 2)
-    if Share.expiry(key, Share.extra(prefix, middle), now) then
+    if Share.expiry(key, string.format(Share.EXTRA_FORMAT, hash, middle), now) then
       present = middle
     else
       absent = middle
