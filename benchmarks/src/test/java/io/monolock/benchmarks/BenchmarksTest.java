@@ -45,7 +45,10 @@ class BenchmarksTest {
         .doesNotContain("Not measured", "unknown version")
         .contains(
             "| 2 of 20 keys, 4 x 16 |",
+            "| fenced, 16 x 1 |",
             "| Monolock shared |",
+            "| Monolock permit |",
+            "| Redisson permit |",
             "| Monolock, quorum of 3 |",
             "| All cores busy |");
     assertThat(names(charts(folder))).containsExactly("contention.svg", "overhead.svg");

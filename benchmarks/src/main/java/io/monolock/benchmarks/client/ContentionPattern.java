@@ -10,6 +10,8 @@ import java.util.concurrent.ThreadLocalRandom;
 public enum ContentionPattern {
   EXCLUSIVE_4X16("exclusive", LockType.EXCLUSIVE, 4, 16),
   EXCLUSIVE_16X1("exclusive", LockType.EXCLUSIVE, 16, 1),
+  FENCED_4X16("fenced", LockType.FENCED, 4, 16),
+  FENCED_16X1("fenced", LockType.FENCED, 16, 1),
   FAIR_4X16("fair", LockType.FAIR, 4, 16),
   FAIR_16X1("fair", LockType.FAIR, 16, 1),
   PERMITS_4X16("8 permits", LockType.PERMIT, 4, 16),

@@ -31,6 +31,11 @@ public enum Contenders {
       uri -> MonolockContender.of(uri, MonolockContender.Style.SHARED)),
   /** FIFO order across processes. */
   FAIR("Monolock fair", "#a04fb0", uri -> MonolockContender.of(uri, MonolockContender.Style.FAIR)),
+  /** Permits of a semaphore. */
+  PERMIT(
+      "Monolock permit",
+      "#4f8f2f",
+      uri -> MonolockContender.of(uri, MonolockContender.Style.PERMIT)),
   /** On the server that Sentinels name. */
   SENTINEL(
       "Monolock, Sentinel",
@@ -43,7 +48,15 @@ public enum Contenders {
   /** On several servers, all of which are named. */
   QUORUM("Monolock, quorum of 3", "#946d4f", MonolockContender::quorum),
   /** Redisson's reactive API. */
-  REDISSON("Redisson", "#e0533f", RedissonContender::new),
+  REDISSON("Redisson", "#e0533f", uri -> new RedissonContender(uri, LockType.EXCLUSIVE)),
+  /** Its fenced lock. */
+  REDISSON_FENCED("Redisson fenced", "#e0533f", uri -> new RedissonContender(uri, LockType.FENCED)),
+  /** Its fair lock. */
+  REDISSON_FAIR("Redisson fair", "#e0533f", uri -> new RedissonContender(uri, LockType.FAIR)),
+  /** The read lock of its read-write lock. */
+  REDISSON_READ("Redisson read", "#e0533f", uri -> new RedissonContender(uri, LockType.READ)),
+  /** Its semaphore with expiring permits. */
+  REDISSON_PERMIT("Redisson permit", "#e0533f", uri -> new RedissonContender(uri, LockType.PERMIT)),
   /** No lock, a round trip. */
   PING("PING", "#5f87a8", PingContender::new);
 

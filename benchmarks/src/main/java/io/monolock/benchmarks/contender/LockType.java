@@ -4,6 +4,7 @@ package io.monolock.benchmarks.contender;
 /** The lock types that both Monolock and Redisson offer. */
 public enum LockType {
   EXCLUSIVE(1),
+  FENCED(1),
   FAIR(1),
   PERMIT(8),
   /** With {@code approximatePermitOrder}. Redisson's semaphore has no order in any case. */

@@ -29,7 +29,8 @@ final class MonolockContender implements Contender {
     SCOPE,
     FENCED,
     SHARED,
-    FAIR
+    FAIR,
+    PERMIT
   }
 
   private static final int ATTEMPTS = 20;
@@ -116,6 +117,7 @@ final class MonolockContender implements Contender {
       case FENCED -> new MonolockCaller(locker, keys, OPTIONS.fenced(true));
       case SHARED -> new MonolockCaller(locker, keys, OPTIONS.shared(true));
       case FAIR -> new MonolockCaller(locker, keys, OPTIONS.fair(true));
+      case PERMIT -> new MonolockCaller(locker, keys, OPTIONS.permits(LockType.PERMIT.permits()));
       case SCOPE -> new ScopeCaller(new MonolockCaller(locker, keys, OPTIONS));
     };
   }
@@ -125,6 +127,7 @@ final class MonolockContender implements Contender {
     LockOptions options =
         switch (type) {
           case EXCLUSIVE, WRITE -> OPTIONS;
+          case FENCED -> OPTIONS.fenced(true);
           case FAIR -> OPTIONS.fair(true);
           case PERMIT, APPROXIMATE_PERMIT, JOB_PERMIT -> OPTIONS.permits(type.permits());
           case READ -> OPTIONS.shared(true);

@@ -21,6 +21,7 @@ final class RedissonContender implements Contender {
 
   private static final long PERMIT_TTL_SECONDS = 30;
 
+  private final LockType callerType;
   private final RedissonClient client;
   private final RedissonReactiveClient reactive;
   private final Map<String, Mono<RPermitExpirableSemaphoreReactive>> semaphores =
@@ -28,7 +29,11 @@ final class RedissonContender implements Contender {
   // Each lookup creates a dynamic proxy, so applications keep the objects of their hot keys.
   private final Map<String, RLockReactive> cachedLocks = new ConcurrentHashMap<>();
 
-  RedissonContender(String uri) {
+  /**
+   * @param callerType the type of the locks that {@link #caller} uses
+   */
+  RedissonContender(String uri, LockType callerType) {
+    this.callerType = callerType;
     Config config = new Config().setUseScriptCache(true);
     config.useSingleServer().setAddress(uri);
     client = Redisson.create(config);
@@ -37,7 +42,11 @@ final class RedissonContender implements Contender {
 
   @Override
   public Caller caller(List<String> keys, long owner) {
-    RLockReactive[] locks = keys.stream().map(reactive::getLock).toArray(RLockReactive[]::new);
+    if (callerType.isPermit()) {
+      return new PermitCaller(createSemaphore(keys.get(0), callerType.permits()));
+    }
+    RLockReactive[] locks =
+        keys.stream().map(key -> lock(callerType, key)).toArray(RLockReactive[]::new);
     return new RedissonCaller(locks.length == 1 ? locks[0] : reactive.getMultiLock(locks), owner);
   }
 
@@ -50,7 +59,9 @@ final class RedissonContender implements Contender {
     String key = keys.get(0);
     Mono<?> inner = withLock(type, keys.subList(1, keys.size()), owner, body);
     if (type.isPermit()) {
-      return withPermit(key, type.permits(), inner);
+      return new PermitCaller(
+              semaphores.computeIfAbsent(key, name -> createSemaphore(name, type.permits())))
+          .around(inner);
     }
     RLockReactive lock = cachedLocks.computeIfAbsent(type + key, name -> lock(type, key));
     return Mono.usingWhen(lock.lock(owner).thenReturn(owner), held -> inner, lock::unlock);
@@ -58,22 +69,12 @@ final class RedissonContender implements Contender {
 
   private RLockReactive lock(LockType type, String key) {
     return switch (type) {
+      case FENCED -> reactive.getFencedLock(key);
       case FAIR -> reactive.getFairLock(key);
       case READ -> reactive.getReadWriteLock(key).readLock();
       case WRITE -> reactive.getReadWriteLock(key).writeLock();
       default -> reactive.getLock(key);
     };
-  }
-
-  private Mono<?> withPermit(String key, int permits, Mono<?> body) {
-    return semaphores
-        .computeIfAbsent(key, name -> createSemaphore(name, permits))
-        .flatMap(
-            semaphore ->
-                Mono.usingWhen(
-                    semaphore.acquire(PERMIT_TTL_SECONDS, TimeUnit.SECONDS),
-                    permit -> body,
-                    semaphore::release));
   }
 
   private Mono<RPermitExpirableSemaphoreReactive> createSemaphore(String key, int permits) {
@@ -84,6 +85,34 @@ final class RedissonContender implements Contender {
   @Override
   public void close() {
     client.shutdown();
+  }
+
+  private record PermitCaller(Mono<RPermitExpirableSemaphoreReactive> semaphore) implements Caller {
+
+    Mono<?> around(Mono<?> body) {
+      return semaphore.flatMap(
+          permits ->
+              Mono.usingWhen(
+                  permits.acquire(PERMIT_TTL_SECONDS, TimeUnit.SECONDS),
+                  permit -> body,
+                  permits::release));
+    }
+
+    @Override
+    public Mono<?> acquireAndRelease(Runnable whileHeld) {
+      return around(Mono.fromRunnable(whileHeld));
+    }
+
+    @Override
+    public Mono<Mono<?>> acquire() {
+      return semaphore.flatMap(
+          permits -> permits.acquire(PERMIT_TTL_SECONDS, TimeUnit.SECONDS).map(permits::release));
+    }
+
+    @Override
+    public Mono<?> hold(Runnable whenHeld) {
+      throw new UnsupportedOperationException("Redisson does not refresh permits");
+    }
   }
 
   private record RedissonCaller(RLockReactive lock, long owner) implements Caller {

@@ -2,10 +2,16 @@
 package io.monolock.benchmarks.scenario;
 
 import static io.monolock.benchmarks.contender.Contenders.ACQUIRE;
+import static io.monolock.benchmarks.contender.Contenders.FAIR;
 import static io.monolock.benchmarks.contender.Contenders.FENCED;
 import static io.monolock.benchmarks.contender.Contenders.IMMEDIATE;
+import static io.monolock.benchmarks.contender.Contenders.PERMIT;
 import static io.monolock.benchmarks.contender.Contenders.RAW;
 import static io.monolock.benchmarks.contender.Contenders.REDISSON;
+import static io.monolock.benchmarks.contender.Contenders.REDISSON_FAIR;
+import static io.monolock.benchmarks.contender.Contenders.REDISSON_FENCED;
+import static io.monolock.benchmarks.contender.Contenders.REDISSON_PERMIT;
+import static io.monolock.benchmarks.contender.Contenders.REDISSON_READ;
 import static io.monolock.benchmarks.contender.Contenders.SHARED;
 import static io.monolock.benchmarks.contender.Contenders.WITH_LOCK;
 
@@ -31,9 +37,22 @@ final class Overhead implements Scenario {
   public void run(Bench bench) {
     List<Client> all =
         bench.clients(
-            bench.server().uri(), RAW, ACQUIRE, WITH_LOCK, IMMEDIATE, FENCED, SHARED, REDISSON);
+            bench.server().uri(),
+            RAW,
+            ACQUIRE,
+            WITH_LOCK,
+            IMMEDIATE,
+            REDISSON,
+            FENCED,
+            REDISSON_FENCED,
+            FAIR,
+            REDISSON_FAIR,
+            SHARED,
+            REDISSON_READ,
+            PERMIT,
+            REDISSON_PERMIT);
     bench.warmUpAndMeasure(
-        only(all, RAW, ACQUIRE, WITH_LOCK, FENCED, SHARED, REDISSON),
+        all.stream().filter(client -> client.contender() != IMMEDIATE).toList(),
         FREE_KEYS,
         WINDOW,
         Workloads.FREE_KEYS,
