@@ -37,7 +37,7 @@ for key = 1, count do
   local current = Lock.read(key)
   if Lock.isOwnedBy(current, token) then
     owned = owned + 1
-    ttls[key] = Clock.format(math.max(redis.call('PTTL', KEYS[key]), ttl))
+    ttls[key] = Clock.format(math.max(redis.call('PTTL', KEYS[key]), ttl + 0))
   elseif current then
     wait, shared = math.max(wait or 0, Lock.ttl(key)), shared or Lock.isShared(current)
   elseif style == DRY_RUN then

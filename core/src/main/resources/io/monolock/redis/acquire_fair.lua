@@ -4,8 +4,8 @@
 -- ARGV     see request.lua
 -- Returns  a list; see attempt.lua
 -- include shortcut
-local token = ARGV[ARG.token]
-if Shortcut.isUncontended() and redis.call('SET', KEYS[1], token .. ARGV[ARG.metadata], 'NX', 'PX', ARGV[ARG.ttl]) then
+local token, metadata, ttl = ARGV[ARG.token], ARGV[ARG.metadata], ARGV[ARG.ttl]
+if Shortcut.isUncontended() and redis.call('SET', KEYS[1], token .. metadata, 'NX', 'PX', ttl) then
   return {Reply.GRANTED}
 end
 
@@ -24,7 +24,7 @@ for lock = 1, count do
   local value = not from and Lock.read(lock)
   values[lock], shared = value, shared or Lock.isShared(value)
   if Lock.isOwnedBy(value, token) then
-    ttls[lock] = Clock.format(math.max(redis.call('PTTL', KEYS[lock]), Request.ttl))
+    ttls[lock] = Clock.format(math.max(redis.call('PTTL', KEYS[lock]), ttl + 0))
   elseif Lock.isShared(value) and Share.expiry(count + lock, token, attempt.now) then
     return redis.error_reply('MODE the token already holds the key in shared mode: ' .. KEYS[lock])
   else
@@ -57,6 +57,6 @@ if Request.fenced then
   end
 end
 for lock = 1, count do
-  redis.call('SET', KEYS[lock], token .. Request.metadata, 'PX', ttls[lock] or Request.ttl)
+  redis.call('SET', KEYS[lock], token .. metadata, 'PX', ttls[lock] or ttl)
 end
 return Attempt.grant(attempt, #needed < count, fencingToken)

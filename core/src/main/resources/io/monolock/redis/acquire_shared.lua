@@ -5,18 +5,20 @@
 -- ARGV     see request.lua
 -- Returns  a list; see attempt.lua
 -- include shortcut
-local token, weight = ARGV[ARG.token], ARGV[ARG.weight] and tonumber(ARGV[ARG.weight]) or 1
-local expiry, last
+local token, metadata, ttl = ARGV[ARG.token], ARGV[ARG.metadata], ARGV[ARG.ttl]
+local weight, isAdded, admission = ARGV[ARG.weight] and tonumber(ARGV[ARG.weight]) or 1, false, nil
 if Shortcut.isUncontended() then
-  expiry, last = Shortcut.insert(token, ARGV[ARG.ttl], ARGV[ARG.permits], weight)
+  isAdded, admission = Shortcut.add(token, metadata, ttl, ARGV[ARG.permits], weight)
 end
-if expiry and weight == 1 then
-  return Shortcut.complete(token, ARGV[ARG.metadata], expiry, last)
+if isAdded then
+  return {Reply.GRANTED}
 end
+
 -- include lock clock share holders
-if expiry then
-  Holders.setExtras(Shortcut.HOLDERS, token, weight, expiry)
-  return Shortcut.complete(token, ARGV[ARG.metadata], expiry, last)
+if admission then
+  Holders.add(Holders.of(Shortcut.LOCK, 1, admission.value, admission.now, admission.micros),
+    {{token = token, metadata = metadata, ttl = ttl, weight = weight}})
+  return {Reply.GRANTED}
 end
 
 -- include request reply overflow queue ticket attempt
@@ -35,7 +37,7 @@ for lock = 1, count do
     return {Reply.NOT_HELD}
   elseif Lock.isOwnedBy(value, token) then
     return redis.error_reply('MODE the token already holds the key exclusively: ' .. KEYS[lock])
-  elseif held[lock] and held[lock] < Request.weight then
+  elseif held[lock] and held[lock] < weight then
     return redis.error_reply('WEIGHT the token holds ' .. held[lock] .. ' of the permits of ' .. KEYS[lock])
   end
 end
@@ -56,7 +58,7 @@ local refusal = Attempt.decide(attempt, needed, shared, function(lock)
   if not sets[lock] then
     return Lock.ttl(lock)
   end
-  return Holders.waitForPermit(sets[lock], Request.permits, Request.weight)
+  return Holders.waitForPermit(sets[lock], Request.permits, weight)
 end)
 if refusal or Request.isDryRun then
   return refusal or Attempt.grant(attempt)
@@ -76,6 +78,6 @@ if failure then
 end
 for lock, set in ipairs(sets) do
   -- A token that reenters keeps the weight that it has.
-  Holders.add(set, {{token = token, metadata = Request.metadata, ttl = Request.ttl, weight = held[lock] or Request.weight}})
+  Holders.add(set, {{token = token, metadata = metadata, ttl = ttl, weight = held[lock] or weight}})
 end
 return Attempt.grant(attempt, #needed < count, fencingToken)

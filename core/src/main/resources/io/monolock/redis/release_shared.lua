@@ -7,13 +7,22 @@
 -- Returns  for each holder 1, or 0 with nothing changed if it does not hold all keys,
 --          or 2 with nothing changed if it does not fit in the batch
 -- include shortcut
-if #KEYS == 3 and #ARGV == #ARG and ARGV[ARG.keepFor] == '0' and Shortcut.remove(ARGV[ARG.token]) then
+local isRemoved, weightedAt = false, nil
+if #KEYS == 3 and #ARGV == #ARG and ARGV[ARG.keepFor] == '0' then
+  isRemoved, weightedAt = Shortcut.remove(ARGV[ARG.token])
+end
+if isRemoved then
   return {1}
 end
 
 -- include lock clock share holders
-local count, now = #KEYS / 3, Clock.now()
+if weightedAt then
+  local token, set = ARGV[ARG.token], Holders.of(Shortcut.LOCK, 1, Lock.SHARED_PREFIX, weightedAt)
+  Holders.remove(set, {[token] = Share.weight(set.key, token, set.now, 2)})
+  return {1}
+end
 
+local count, now = #KEYS / 3, Clock.now()
 local sets = {}
 for lock = 1, count do
   local value = Lock.read(lock)

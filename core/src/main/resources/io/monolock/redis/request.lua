@@ -16,7 +16,7 @@
 local Request = {
   -- The order of the groups in KEYS.
   QUEUES = 3, OVERFLOWS = 4, TICKETS = 5,
-  token = ARGV[ARG.token], metadata = ARGV[ARG.metadata], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
+  token = ARGV[ARG.token], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
   isTracked = ARGV[ARG.style] == '1' or ARGV[ARG.style] == '2', isDryRun = ARGV[ARG.style] == '2',
   permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
   isWaiter = ARGV[ARG.entry] ~= '0', isParked = ARGV[ARG.entry] == '3',

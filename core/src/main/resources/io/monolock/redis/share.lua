@@ -23,9 +23,9 @@ function Share.isExtra(member)
   return string.sub(member, 1, 1) == Share.EXTRA
 end
 
--- Returns the weight of a holder, by a binary search for its last extra member.
-function Share.weight(key, token, now)
-  local hash, present, absent = redis.sha1hex(token), 1, 2
+-- Returns the weight of a holder, by a binary search for its last extra member. least is a known minimum.
+function Share.weight(key, token, now, least)
+  local hash, present, absent = redis.sha1hex(token), least or 1, 2 * (least or 1)
   while Share.expiry(key, string.format(Share.EXTRA_FORMAT, hash, absent), now) do
     present, absent = absent, 2 * absent
   end

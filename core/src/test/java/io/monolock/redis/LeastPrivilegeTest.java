@@ -220,6 +220,17 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
     await().until(() -> server.commandAsLong("EXISTS", "lock:a", "lock:a:shared") == 0);
   }
 
+  @Test
+  void userWithoutZaddTakesNoLockThatItCouldNotRelease() {
+    LockStore readers =
+        storeOf(DocumentedUser.named("shared").without("+zadd"))
+            .in(new Mode(Mode.UNLIMITED, false));
+
+    assertRefused(readers.acquire(A, ALICE, "", LONG, false));
+
+    assertThat(server.commandAsLong("DBSIZE")).isZero();
+  }
+
   /** The user cannot take a shared lock itself, so another user holds it. */
   @Test
   void userWithoutSharedLockPermissionsWaitsForReaders() {

@@ -243,4 +243,23 @@ class ScriptsTest extends RedisStoreTestBase {
   void grantingScriptsComputeNoPowers(String script) {
     assertThat(text(script).replaceAll("'[^']*'", "")).doesNotContain("^");
   }
+
+  /** In Lua 5.4, math.max compares its arguments without converting strings to numbers. */
+  @ParameterizedTest
+  @ValueSource(strings = {"acquire", "acquire_fair"})
+  void reentryComparesOnlyNumbers(String script) {
+    String strictMax =
+        "local math = setmetatable({max = function(a, b) return a < b and b or a end}, {__index = math}) ";
+    List<String> keys =
+        script.equals("acquire")
+            ? List.of("a")
+            : List.of("a", "shared", "about", "queue", "overflow");
+    List<String> words =
+        new ArrayList<>(List.of("EVAL", strictMax + text(script), "" + keys.size()));
+    words.addAll(keys);
+    words.addAll(List.of(ALICE, "", "60000", "0", "0", "1", "0", "0"));
+    server.command("SET", "a", ALICE, "PX", "30000");
+
+    assertThat(server.command(words.toArray(String[]::new))).isIn(3L, List.of(3L));
+  }
 }

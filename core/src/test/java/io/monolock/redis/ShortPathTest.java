@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * same waiters with and without its short path (shortcut.lua).
  */
 @ExtendWith(RedisExtension.class)
+@Tag("thorough")
 class ShortPathTest {
 
   private static final int SEEDS = 3_000;
@@ -77,7 +79,7 @@ class ShortPathTest {
       """
           .replace("SECONDS", Long.toString(NOW / 1_000));
 
-  private static final String SHORT_PATH = "(function Shortcut_(insert|remove|fence)\\(.*\\))";
+  private static final String SHORT_PATH = "(function Shortcut_(add|remove|fence)\\(.*\\))";
 
   private record Call(List<String> keys, ScriptArgs args) {}
 

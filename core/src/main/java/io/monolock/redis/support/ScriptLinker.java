@@ -13,7 +13,8 @@ import java.util.regex.Pattern;
  *
  * <p>Redis keeps nothing between calls, so every call would build each module's table and all its
  * functions again. The linker drops unused functions, turns the others into local variables, and
- * replaces constants by their values. It relies on the layout that all modules have:
+ * replaces constants by their values, even above the line that includes their module. It relies on
+ * the layout that all modules have:
  *
  * <ul>
  *   <li>a module is declared as {@code local Name = {...}};
