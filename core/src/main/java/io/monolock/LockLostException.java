@@ -21,10 +21,10 @@ public final class LockLostException extends LockException {
         "it expired before it was refreshed; check for long pauses, increase the TTL or keep the lock alive"),
     /**
      * The store reported that the holder no longer owns a key. The key was deleted, evicted, lost
-     * in a failover or acquired by another holder.
+     * in a failover or restart, or acquired by another holder.
      */
     TAKEN(
-        "a key was deleted or acquired by another holder; check for a force release, eviction or failover"),
+        "a key was deleted or acquired by another holder; check for a force release, eviction, failover or Redis restart"),
     /** The deadline passed while the store was unreachable. */
     UNREACHABLE(
         "it expired while the store was unreachable; check the connection or increase the TTL"),

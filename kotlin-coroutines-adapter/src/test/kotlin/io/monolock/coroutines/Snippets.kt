@@ -3,6 +3,7 @@ package io.monolock.coroutines
 
 import io.lettuce.core.RedisClient
 import io.lettuce.core.RedisURI
+import io.monolock.LockLostException
 import io.monolock.ReactiveLocker
 import io.monolock.coroutines.test.asReactorScheduler
 import io.monolock.coroutines.test.virtualLocker
@@ -15,11 +16,14 @@ import io.monolock.test.RedisServer
 import kotlinx.coroutines.ExperimentalCoroutinesApi
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
+import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.asFlow
 import kotlinx.coroutines.flow.flowOf
 import kotlinx.coroutines.flow.map
+import kotlinx.coroutines.flow.onEach
+import kotlinx.coroutines.flow.retry
 import kotlinx.coroutines.flow.toList
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
@@ -252,6 +256,24 @@ class Snippets(
       val exported: Flow<String> = rows.withLock(locker, "export", 30.seconds)
 
       assertThat(exported.toList()).containsExactly("1", "2")
+    }
+
+  @Test
+  fun retrySeesLossDuringUpstreamWork() =
+    runBlocking<Unit> {
+      var isFirst = true
+      val work =
+        rows.onEach {
+          if (isFirst) {
+            isFirst = false
+            reactive.forceRelease("export").awaitSingle()
+            awaitCancellation()
+          }
+        }
+
+      val retried = work.withLock(locker, "export", 3.seconds).retry { it is LockLostException }
+
+      assertThat(retried.toList()).containsExactly("1", "2")
     }
 
   @Test

@@ -18,11 +18,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -47,15 +48,15 @@ class Snippets {
 
   /** Like a remote service, it carries out every charge, even if the caller has left. */
   static class Payments {
-    final AtomicInteger charges = new AtomicInteger();
+    final List<String> charges = new CopyOnWriteArrayList<>();
     final Set<Long> paid = ConcurrentHashMap.newKeySet();
     final CompletableFuture<String> reply = new CompletableFuture<>();
 
-    Mono<String> chargeIfUnpaid(long id) {
+    Mono<String> chargeIfUnpaid(long id, String idempotencyKey) {
       if (paid.contains(id)) {
         return Mono.just("paid");
       }
-      charges.incrementAndGet();
+      charges.add(idempotencyKey);
       return Mono.fromFuture(reply, true).doOnNext(receipt -> paid.add(id));
     }
   }
@@ -72,7 +73,8 @@ class Snippets {
     @TimeLimiter(name = "pay")
     @Locked(keys = "'order:' + #id", waitAtMost = "0s", finishOnCancel = true)
     public Mono<String> pay(long id) {
-      return payments.chargeIfUnpaid(id).timeout(Duration.ofSeconds(15));
+      String idempotencyKey = "order-" + id;
+      return payments.chargeIfUnpaid(id, idempotencyKey).timeout(Duration.ofSeconds(15));
     }
 
     Mono<String> payLater(long id, LockNotAcquiredException busy) {
@@ -148,7 +150,7 @@ class Snippets {
     payments.reply.complete("paid");
 
     assertThat(pay(second).block(TIMEOUT)).isEqualTo("paid");
-    assertThat(payments.charges).hasValue(1);
+    assertThat(payments.charges).containsExactly("order-42");
   }
 
   @Test
