@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Every example in the manual and the Javadoc is code that a {@code Snippets} class runs. */
+/**
+ * Every example in the manual and the Javadoc is code that a {@code Snippets} class or {@code
+ * FrameworksTest} runs.
+ */
 class SnippetsTest {
 
   private static final Path README = ROOT.resolve("README.md");
@@ -32,7 +35,9 @@ class SnippetsTest {
       "java\\.(time|util)\\.\\w+|reactor\\.core\\.publisher\\.(Mono|Flux)";
 
   private static final List<SnippetFile> SNIPPETS =
-      files(".*/src/test/.*/Snippets\\.(java|kt)").map(SnippetFile::of).toList();
+      files(".*/(src/test/.*/Snippets|consumers/\\w+/src/main/.*/payments/\\w+)\\.(java|kt)")
+          .map(SnippetFile::of)
+          .toList();
 
   static Stream<String> documentedExamples() {
     List<String> comments =

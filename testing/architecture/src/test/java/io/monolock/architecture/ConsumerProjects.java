@@ -36,9 +36,9 @@ final class ConsumerProjects {
   }
 
   /** The projects get the jars and poms that this build has packaged. */
-  static ConsumerProjects ofThisBuild() throws IOException {
+  static ConsumerProjects ofThisBuild(String folder) throws IOException {
     String version = Pom.of(Pom.ROOT.resolve("core/.flattened-pom.xml")).text("/project/version");
-    ConsumerProjects projects = new ConsumerProjects("consumers-of-jars", version);
+    ConsumerProjects projects = new ConsumerProjects(folder, version);
     for (String module : Pom.publishedModules()) {
       projects.install(module);
     }

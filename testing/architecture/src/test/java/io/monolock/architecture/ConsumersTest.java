@@ -93,11 +93,6 @@ class ConsumersTest {
         "-Djunit.version=5.12.2");
   }
 
-  @Test
-  void ktorServicePassesItsTests() throws Exception {
-    projects.build(projects.copy("ktor"), "verify");
-  }
-
   @ParameterizedTest
   @CsvSource({
     "7.9.0, 3.9.1, 1.18.1",

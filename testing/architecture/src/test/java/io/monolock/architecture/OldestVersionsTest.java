@@ -13,7 +13,7 @@ class OldestVersionsTest {
   /** Spring Boot 3.5.0 brings Spring Integration 6.5.0 and Micrometer 1.15.0. */
   @Test
   void springBootServicePassesItsTests() throws Exception {
-    ConsumerProjects.ofThisBuild()
+    ConsumerProjects.ofThisBuild("consumers-of-jars")
         .verifyWithBoot(
             "spring",
             "3.5.0",

@@ -2,27 +2,21 @@
 package org.example.projection
 
 import io.ktor.server.application.Application
-import io.ktor.server.application.ApplicationStopping
 import io.ktor.server.cio.CIO
 import io.ktor.server.engine.embeddedServer
-import io.lettuce.core.RedisClient
 import io.lettuce.core.RedisURI
 import io.monolock.LockerClosedException
-import io.monolock.ReactiveLocker
 import io.monolock.coroutines.SuspendingLocker
-import io.monolock.coroutines.suspending
-import io.monolock.redis.RedisLockStore
 import io.monolock.test.RedisServer
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.awaitCancellation
-import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import org.awaitility.Awaitility.await
+import org.example.payments.locker
 import org.junit.jupiter.api.Test
 import org.slf4j.LoggerFactory
 import java.util.concurrent.LinkedBlockingQueue
@@ -48,16 +42,8 @@ suspend fun SuspendingLocker.lead(work: suspend () -> Unit) {
 }
 
 fun Application.projection(uri: RedisURI) {
-  val client = RedisClient.create()
-  val locker = ReactiveLocker.create(RedisLockStore.create(client, uri)).suspending()
-  val leader = launch { locker.lead { project() } }
-  monitor.subscribe(ApplicationStopping) {
-    runBlocking {
-      leader.cancelAndJoin()
-      locker.close()
-    }
-    client.shutdown()
-  }
+  val locker = locker(uri)
+  launch { locker.lead { project() } }
 }
 
 private val events = LinkedBlockingQueue<Pair<String, Application>>()
@@ -72,7 +58,7 @@ private suspend fun Application.project() {
   }
 }
 
-/** Runs the Ktor recipe of the manual on two servers. */
+/** Runs the manual's leader election in Ktor on two servers. */
 class Snippets {
   private fun nextEvent() = events.poll(60, TimeUnit.SECONDS)
 
@@ -94,7 +80,7 @@ class Snippets {
       assertEquals("starts" to successor, nextEvent())
       follower.stop()
       assertEquals("ends" to successor, nextEvent())
-      assertEquals(0, redis.commandAsLong("EXISTS", "projection"))
+      assertEquals(0, redis.commandAsLong("EXISTS", "lock:projection"))
     }
   }
 

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.architecture;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import io.monolock.test.RedisServer;
+import java.io.File;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Runs each setup of the page "Without Spring" as two processes. */
+@Tag("thorough")
+@Tag("full")
+@ParameterizedClass
+@CsvSource({"ktor, netty", "ktor, cio", "micronaut, netty", "quarkus, vertx"})
+class FrameworksTest {
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final List<String> ONE_PAYMENT = List.of("/charge/42", "/receipt/42");
+  private static final Map<String, Path> PROJECTS = new HashMap<>();
+
+  private final String framework;
+  private final String engine;
+
+  @AutoClose private final RedisServer redis = RedisServer.start();
+  @AutoClose private final StubGateway gateway = new StubGateway();
+  @AutoClose private PaymentService first;
+  @AutoClose private PaymentService second;
+
+  FrameworksTest(String framework, String engine) throws IOException {
+    this.framework = framework;
+    this.engine = engine;
+  }
+
+  /** This also runs the tests that a project has. */
+  @BeforeAll
+  static void build() throws Exception {
+    ConsumerProjects projects = ConsumerProjects.ofThisBuild("frameworks");
+    for (String name : List.of("ktor", "micronaut", "quarkus")) {
+      Path project = projects.copy(name);
+      projects.build(project, "verify");
+      PROJECTS.put(name, project);
+    }
+  }
+
+  @BeforeEach
+  void start() throws IOException {
+    Path project = PROJECTS.get(framework);
+    List<String> launch =
+        framework.equals("quarkus")
+            ? List.of("-jar", "target/quarkus-app/quarkus-run.jar")
+            : List.of("-Dengine=" + engine, "-cp", classPath(project), "org.example.payments.Main");
+    first = new PaymentService(project, launch, redis.uri(), gateway.url());
+    second = new PaymentService(project, launch, redis.uri(), gateway.url());
+    first.awaitStarted(TIMEOUT);
+    second.awaitStarted(TIMEOUT);
+    await("the warm-up of both").atMost(TIMEOUT).until(() -> connections() >= 3);
+  }
+
+  private static String classPath(Path project) throws IOException {
+    return "target/classes"
+        + File.pathSeparator
+        + Files.readString(project.resolve("target/classpath"));
+  }
+
+  private long connections() {
+    return redis.commandAsString("CLIENT", "LIST").lines().count();
+  }
+
+  @Test
+  void contendingRequestsDoNotOverlap() throws Exception {
+    List<CompletableFuture<Integer>> statuses =
+        IntStream.range(0, 10).mapToObj(i -> payWhenFree(i % 2 == 0 ? first : second)).toList();
+    awaitCharge(42);
+    gateway.answer(42);
+
+    for (CompletableFuture<Integer> status : statuses) {
+      assertThat(statusOf(status)).isEqualTo(200);
+    }
+    assertThat(gateway.calls(42))
+        .isEqualTo(Collections.nCopies(10, ONE_PAYMENT).stream().flatMap(List::stream).toList());
+  }
+
+  private static CompletableFuture<Integer> payWhenFree(PaymentService service) {
+    return service
+        .pay(42)
+        .thenCompose(
+            status ->
+                status == 423 ? payWhenFree(service) : CompletableFuture.completedFuture(status));
+  }
+
+  @Test
+  void paymentKeepsItsKeyAndFinishesAfterDisconnect() throws Exception {
+    disconnectDuring(PaymentService.paymentRoute(42));
+
+    assertKeyStaysBusyUntilPaymentFinishes();
+  }
+
+  @Test
+  void disconnectCancelsOtherWorkExceptOnMicronaut() throws Exception {
+    disconnectDuring("/quotes/42");
+
+    if (framework.equals("micronaut")) {
+      assertKeyStaysBusyUntilPaymentFinishes();
+    } else {
+      await().atMost(TIMEOUT).until(() -> redis.commandAsLong("EXISTS", "lock:order:42") == 0);
+      assertThat(gateway.calls(42)).containsExactly("/charge/42");
+    }
+  }
+
+  @Test
+  void paymentFinishesAfterSigterm() throws Exception {
+    CompletableFuture<Integer> unused = first.pay(42);
+    awaitCharge(42);
+
+    assertPaymentSurvivesSigterm();
+  }
+
+  @Test
+  void paymentThatStartsDuringDrainFinishes() throws Exception {
+    assumeFalse(
+        engine.equals("cio") || framework.equals("micronaut"),
+        "This server accepts no connection during the drain");
+    CompletableFuture<Integer> unusedEarly = first.pay(41);
+    awaitCharge(41);
+    first.terminate();
+    assertThat(statusOf(second.pay(41))).isEqualTo(423);
+    CompletableFuture<Integer> unusedLate = first.pay(42);
+    awaitCharge(42);
+
+    gateway.answer(41);
+
+    assertPaymentFinishesBeforeExit();
+  }
+
+  /** A server's graceful shutdown waits only for requests whose client is still there. */
+  @Test
+  void paymentFinishesAfterDisconnectAndSigterm() throws Exception {
+    disconnectDuring(PaymentService.paymentRoute(42));
+    assertThat(statusOf(second.pay(42))).isEqualTo(423);
+
+    assertPaymentSurvivesSigterm();
+  }
+
+  private void disconnectDuring(String route) throws IOException {
+    try (Socket unused = first.postOnOwnConnection(route)) {
+      awaitCharge(42);
+    }
+  }
+
+  private void assertPaymentSurvivesSigterm() throws Exception {
+    first.terminate();
+    assertPaymentFinishesBeforeExit();
+  }
+
+  private void assertPaymentFinishesBeforeExit() throws Exception {
+    // Each refusal takes two seconds. These and the next outlast the grace periods of the servers.
+    for (int refusal = 0; refusal < 2; refusal++) {
+      assertThat(statusOf(second.pay(42))).as(first::log).isEqualTo(423);
+    }
+    assertKeyStaysBusyUntilPaymentFinishes();
+    await().atMost(TIMEOUT).until(first::hasExited);
+    assertThat(first.log()).doesNotContain("is still running", "was shut down while");
+  }
+
+  private void assertKeyStaysBusyUntilPaymentFinishes() throws Exception {
+    assertThat(statusOf(second.pay(42))).as(first::log).isEqualTo(423);
+    gateway.answer(42);
+
+    // The key would expire after 30 seconds.
+    await()
+        .atMost(Duration.ofSeconds(15))
+        .untilAsserted(
+            () -> {
+              assertThat(gateway.calls(42)).as(first::log).isEqualTo(ONE_PAYMENT);
+              assertThat(redis.commandAsLong("EXISTS", "lock:order:42")).isZero();
+            });
+  }
+
+  private void awaitCharge(long order) {
+    await().atMost(TIMEOUT).until(() -> !gateway.calls(order).isEmpty());
+  }
+
+  private static int statusOf(CompletableFuture<Integer> response) throws Exception {
+    return response.get(TIMEOUT.toSeconds(), SECONDS);
+  }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.architecture;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** One process of a consumer project that serves the manual's locked route. */
+final class PaymentService implements AutoCloseable {
+
+  private static final String HOST = "127.0.0.1";
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  private final int port;
+  private final Path log;
+  private final Process process;
+
+  /**
+   * @param launch the JVM arguments that select the program
+   */
+  PaymentService(Path project, List<String> launch, String redis, String gateway)
+      throws IOException {
+    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {
+      port = free.getLocalPort();
+    }
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(
+        List.of("-XX:TieredStopAtLevel=1", "-Dlocks.url=" + redis, "-Dgateway.url=" + gateway));
+    for (String prefix : List.of("-Dserver.", "-Dmicronaut.server.", "-Dquarkus.http.")) {
+      command.addAll(List.of(prefix + "host=" + HOST, prefix + "port=" + port));
+    }
+    command.addAll(launch);
+    log = Files.createTempFile(project.resolve("target"), "service-", ".log");
+    process =
+        new ProcessBuilder(command)
+            .directory(project.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
+  }
+
+  void awaitStarted(Duration timeout) {
+    await("the service that logs to " + log)
+        .atMost(timeout)
+        .failFast(this::hasExited)
+        .ignoreExceptions()
+        .untilAsserted(() -> new Socket(HOST, port).close());
+  }
+
+  static String paymentRoute(long order) {
+    return "/orders/" + order + "/payment";
+  }
+
+  /** Requests a payment, and returns the status of the response. */
+  CompletableFuture<Integer> pay(long order) {
+    URI uri = URI.create("http://" + HOST + ":" + port + paymentRoute(order));
+    HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build();
+    return HTTP.sendAsync(request, BodyHandlers.discarding()).thenApply(HttpResponse::statusCode);
+  }
+
+  /** Sends a request on a connection that the caller closes. */
+  Socket postOnOwnConnection(String route) throws IOException {
+    Socket socket = new Socket(HOST, port);
+    String request =
+        "POST " + route + " HTTP/1.1\r\nHost: " + HOST + "\r\nContent-Length: 0\r\n\r\n";
+    socket.getOutputStream().write(request.getBytes(US_ASCII));
+    return socket;
+  }
+
+  /** Sends SIGTERM. */
+  void terminate() {
+    process.destroy();
+  }
+
+  boolean hasExited() {
+    return !process.isAlive();
+  }
+
+  String log() {
+    return Maven.read(log);
+  }
+
+  @Override
+  public void close() {
+    process.destroyForcibly().onExit().join();
+  }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+@file:JvmName("Main")
+
+package org.example.payments
+
+import io.ktor.server.cio.CIO
+import io.ktor.server.engine.embeddedServer
+import io.ktor.server.netty.Netty
+import io.ktor.server.response.respond
+import io.ktor.server.routing.post
+import io.ktor.server.routing.routing
+import io.lettuce.core.RedisURI
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.future.await
+import java.net.URI
+import java.net.http.HttpClient
+import java.net.http.HttpRequest
+import java.net.http.HttpResponse.BodyHandlers
+
+private val gateway = HttpClient.newHttpClient()
+
+fun main() {
+  val engine = if (System.getProperty("engine") == "cio") CIO else Netty
+  embeddedServer(
+    engine,
+    port = Integer.getInteger("server.port"),
+    host = System.getProperty("server.host"),
+  ) {
+    val locker = locker(RedisURI.create(System.getProperty("locks.url")))
+    orders(locker)
+    // A route without finishOnCancel.
+    routing { post("/quotes/42") { call.respond(locker.withLock("order:42") { chargeOnce(42) }) } }
+  }.start(wait = true)
+}
+
+suspend fun chargeOnce(id: Long): String {
+  callGateway("/charge/$id")
+  return callGateway("/receipt/$id")
+}
+
+/** Polls for the reply, because a stopped Netty event loop never resumes a `delay`. */
+private suspend fun callGateway(path: String): String {
+  val request = HttpRequest.newBuilder(URI(System.getProperty("gateway.url") + path)).build()
+  val reply = gateway.sendAsync(request, BodyHandlers.ofString())
+  while (!reply.isDone) delay(20)
+  return reply.await().body()
+}

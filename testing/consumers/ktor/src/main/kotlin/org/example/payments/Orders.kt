@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package org.example.payments
+
+import io.ktor.http.HttpStatusCode
+import io.ktor.server.application.Application
+import io.ktor.server.application.ApplicationStopPreparing
+import io.ktor.server.application.ApplicationStopping
+import io.ktor.server.application.install
+import io.ktor.server.http.HttpRequestLifecycle
+import io.ktor.server.plugins.statuspages.StatusPages
+import io.ktor.server.response.respond
+import io.ktor.server.routing.post
+import io.ktor.server.routing.routing
+import io.lettuce.core.RedisClient
+import io.lettuce.core.RedisURI
+import io.monolock.LockException
+import io.monolock.LockLostException
+import io.monolock.LockLostException.Reason.REFUSED
+import io.monolock.LockLostException.Reason.UNREACHABLE
+import io.monolock.LockNotAcquiredException
+import io.monolock.LockStoreException
+import io.monolock.ReactiveLocker
+import io.monolock.coroutines.SuspendingLocker
+import io.monolock.coroutines.suspending
+import io.monolock.redis.RedisLockStore
+import kotlinx.coroutines.withTimeout
+import java.time.Duration
+
+fun Application.locker(uri: RedisURI): SuspendingLocker {
+  val client = RedisClient.create()
+  val store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build()
+  store.warmUp().onErrorComplete().subscribe()
+  val locker = ReactiveLocker.builder(store).closeTimeout(Duration.ofSeconds(35)).build()
+  monitor.subscribe(ApplicationStopPreparing) {
+    locker.announceShutdown()
+    locker.drain().then(locker.close()).block()
+  }
+  monitor.subscribe(ApplicationStopping) {
+    locker.close().block()
+    client.shutdown()
+  }
+  return locker.suspending()
+}
+
+fun Application.orders(locker: SuspendingLocker) {
+  install(HttpRequestLifecycle) { cancelCallOnClose = true }
+  install(StatusPages) {
+    exception<LockException> { call, e -> call.respond(HttpStatusCode.fromValue(statusOf(e))) }
+  }
+  val defaults = locker.reactive.defaults()
+  val options = defaults.waitAtMost(Duration.ofSeconds(2)).finishOnCancel(true)
+  routing {
+    post("/orders/{id}/payment") {
+      val id = call.pathParameters["id"]!!.toLong()
+      call.respond(locker.withLock("order:$id", options) { withTimeout(30_000) { chargeOnce(id) } })
+    }
+  }
+}
+
+fun statusOf(e: LockException): Int =
+  when (e) {
+    is LockNotAcquiredException -> 423
+    is LockLostException -> if (e.reason() in setOf(UNREACHABLE, REFUSED)) 503 else 409
+    is LockStoreException -> if (e.isTransient) 503 else 500
+    else -> 503
+  }
