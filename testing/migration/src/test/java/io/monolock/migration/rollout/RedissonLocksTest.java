@@ -5,7 +5,9 @@ import static io.monolock.migration.rollout.Instances.eventually;
 import static io.monolock.migration.rollout.Instances.inBackground;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.blocking.BlockingLock;
@@ -23,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.client.RedisException;
@@ -98,6 +101,25 @@ class RedissonLocksTest {
     assertThat(old.isHeldByCurrentThread()).isTrue();
     old.unlock();
     assertThat(monolock.tryAcquire("order", counterpart(type))).isPresent();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void withLockRefusesNestedCallLikeNonReentrantLock(boolean fair) {
+    RLock old =
+        fair ? redisson.getNonReentrantFairLock("old") : redisson.getNonReentrantLock("old");
+    LockOptions options = defaults.fair(fair).waitAtMost(Duration.ofSeconds(1));
+
+    old.lock();
+    assertThatThrownBy(old::lock).isInstanceOf(IllegalMonitorStateException.class);
+    old.unlock();
+
+    Throwable nested =
+        monolock.withLock(
+            "new",
+            defaults.fair(fair),
+            outer -> catchThrowable(() -> monolock.withLock("new", options, inner -> "entered")));
+    assertThat(nested).isInstanceOf(LockNotAcquiredException.class);
   }
 
   @ParameterizedTest
