@@ -64,16 +64,20 @@ class FrameworksTest {
 
   @BeforeEach
   void start() throws IOException {
-    Path project = PROJECTS.get(framework);
-    List<String> launch =
-        framework.equals("quarkus")
-            ? List.of("-jar", "target/quarkus-app/quarkus-run.jar")
-            : List.of("-Dengine=" + engine, "-cp", classPath(project), "org.example.payments.Main");
-    first = new PaymentService(project, launch, redis.uri(), gateway.url());
-    second = new PaymentService(project, launch, redis.uri(), gateway.url());
+    first = launch(engine);
+    second = launch(engine);
     first.awaitStarted(TIMEOUT);
     second.awaitStarted(TIMEOUT);
     await("the warm-up of both").atMost(TIMEOUT).until(() -> connections() >= 3);
+  }
+
+  private PaymentService launch(String server) throws IOException {
+    Path project = PROJECTS.get(framework);
+    List<String> program =
+        framework.equals("quarkus")
+            ? List.of("-jar", "target/quarkus-app/quarkus-run.jar")
+            : List.of("-Dengine=" + server, "-cp", classPath(project), "org.example.payments.Main");
+    return new PaymentService(project, program, redis.uri(), gateway.url());
   }
 
   private static String classPath(Path project) throws IOException {
@@ -123,16 +127,24 @@ class FrameworksTest {
       assertKeyStaysBusyUntilPaymentFinishes();
     } else {
       await().atMost(TIMEOUT).until(() -> redis.commandAsLong("EXISTS", "lock:order:42") == 0);
-      assertThat(gateway.calls(42)).containsExactly("/charge/42");
+      gateway.answer(42);
+      assertThat(statusOf(second.pay(42))).isEqualTo(200);
+      assertThat(gateway.calls(42)).containsExactly("/charge/42", "/charge/42", "/receipt/42");
     }
   }
 
   @Test
-  void paymentFinishesAfterSigterm() throws Exception {
-    CompletableFuture<Integer> unused = first.pay(42);
+  void paymentFinishesAndIsAnsweredAfterSigterm() throws Exception {
+    if (engine.equals("cio")) {
+      first.close();
+      first = launch("cio-with-grace-period");
+      first.awaitStarted(TIMEOUT);
+    }
+    CompletableFuture<Integer> response = first.pay(42);
     awaitCharge(42);
 
     assertPaymentSurvivesSigterm();
+    assertThat(statusOf(response)).as(first::log).isEqualTo(200);
   }
 
   @Test

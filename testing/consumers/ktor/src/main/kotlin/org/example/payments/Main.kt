@@ -4,6 +4,7 @@
 package org.example.payments
 
 import io.ktor.server.cio.CIO
+import io.ktor.server.engine.connector
 import io.ktor.server.engine.embeddedServer
 import io.ktor.server.netty.Netty
 import io.ktor.server.response.respond
@@ -20,11 +21,16 @@ import java.net.http.HttpResponse.BodyHandlers
 private val gateway = HttpClient.newHttpClient()
 
 fun main() {
-  val engine = if (System.getProperty("engine") == "cio") CIO else Netty
+  val engine = System.getProperty("engine")
   embeddedServer(
-    engine,
-    port = Integer.getInteger("server.port"),
-    host = System.getProperty("server.host"),
+    if (engine == "netty") Netty else CIO,
+    configure = {
+      connector {
+        host = System.getProperty("server.host")
+        port = Integer.getInteger("server.port")
+      }
+      if (engine == "cio-with-grace-period") shutdownGracePeriod = 35_000
+    },
   ) {
     val locker = locker(RedisURI.create(System.getProperty("locks.url")))
     orders(locker)
