@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.monolock.test.RedisServer;
 import java.io.File;
@@ -161,6 +162,9 @@ class FrameworksTest {
 
     gateway.answer(41);
 
+    // Further payments would extend the shutdown beyond twice the close timeout.
+    gateway.answer(43);
+    await().atMost(TIMEOUT).until(() -> statusOf(first.pay(43)) == 503);
     assertPaymentFinishesBeforeExit();
   }
 
@@ -171,6 +175,13 @@ class FrameworksTest {
     assertThat(statusOf(second.pay(42))).isEqualTo(423);
 
     assertPaymentSurvivesSigterm();
+  }
+
+  @Test
+  void mutinyBridgeWorksWithoutVertxContext() throws Exception {
+    assumeTrue(framework.equals("quarkus"), "Only Quarkus has this bridge");
+
+    assertThat(statusOf(first.post("/quotes/on-own-thread"))).isEqualTo(200);
   }
 
   private void disconnectDuring(String route) throws IOException {

@@ -5,8 +5,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -20,32 +18,32 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** One process of a consumer project that serves the manual's locked route. */
 final class PaymentService implements AutoCloseable {
 
   private static final String HOST = "127.0.0.1";
+  private static final Pattern ADDRESS = Pattern.compile("http://" + HOST + ":(\\d+)\\s");
   private static final HttpClient HTTP =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
-  private final int port;
   private final Path log;
   private final Process process;
+  private int port;
 
   /**
    * @param launch the JVM arguments that select the program
    */
   PaymentService(Path project, List<String> launch, String redis, String gateway)
       throws IOException {
-    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {
-      port = free.getLocalPort();
-    }
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(
         List.of("-XX:TieredStopAtLevel=1", "-Dlocks.url=" + redis, "-Dgateway.url=" + gateway));
     for (String prefix : List.of("-Dserver.", "-Dmicronaut.server.", "-Dquarkus.http.")) {
-      command.addAll(List.of(prefix + "host=" + HOST, prefix + "port=" + port));
+      command.addAll(List.of(prefix + "host=" + HOST, prefix + "port=0"));
     }
     command.addAll(launch);
     log = Files.createTempFile(project.resolve("target"), "service-", ".log");
@@ -57,12 +55,14 @@ final class PaymentService implements AutoCloseable {
             .start();
   }
 
+  /** Each server logs its address once it is listening. */
   void awaitStarted(Duration timeout) {
-    await("the service that logs to " + log)
-        .atMost(timeout)
-        .failFast(this::hasExited)
-        .ignoreExceptions()
-        .untilAsserted(() -> new Socket(HOST, port).close());
+    Matcher address =
+        await("the service that logs to " + log)
+            .atMost(timeout)
+            .failFast(this::hasExited)
+            .until(() -> ADDRESS.matcher(log()), Matcher::find);
+    port = Integer.parseInt(address.group(1));
   }
 
   static String paymentRoute(long order) {
@@ -71,7 +71,11 @@ final class PaymentService implements AutoCloseable {
 
   /** Requests a payment, and returns the status of the response. */
   CompletableFuture<Integer> pay(long order) {
-    URI uri = URI.create("http://" + HOST + ":" + port + paymentRoute(order));
+    return post(paymentRoute(order));
+  }
+
+  CompletableFuture<Integer> post(String route) {
+    URI uri = URI.create("http://" + HOST + ":" + port + route);
     HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build();
     return HTTP.sendAsync(request, BodyHandlers.discarding()).thenApply(HttpResponse::statusCode);
   }

@@ -35,7 +35,8 @@ class Locks {
 
   <T> Uni<T> withLock(String key, LockOptions options, Supplier<Uni<? extends T>> body) {
     Context context = Vertx.currentContext();
-    Executor onContext = task -> context.runOnContext(ignored -> task.run());
+    Executor onContext =
+        context == null ? Runnable::run : task -> context.runOnContext(ignored -> task.run());
     Uni<T> work = Uni.createFrom().<T>deferred(body).runSubscriptionOn(onContext);
     Mono<T> locked =
         locker.withLock(key, options, Mono.fromFuture(work::subscribeAsCompletionStage));
@@ -44,7 +45,7 @@ class Locks {
 
   void drain(@Observes ShutdownDelayInitiatedEvent event) {
     locker.announceShutdown();
-    locker.drain().block();
+    locker.drain().then(locker.close()).block();
   }
 
   void close(@Observes ShutdownEvent event) {
