@@ -83,6 +83,6 @@ class RestartDuringJobTest {
         .havingCause()
         .isInstanceOf(LockLostException.class)
         .withMessageContaining("restart");
-    assertThat(report.currentSubscriberCount()).isZero();
+    await("the cancellation").atMost(TIMEOUT).until(() -> report.currentSubscriberCount() == 0);
   }
 }
