@@ -185,8 +185,11 @@ class FrameworksTest {
   }
 
   private void disconnectDuring(String route) throws IOException {
-    try (Socket unused = first.postOnOwnConnection(route)) {
+    Socket connection = first.postOnOwnConnection(route);
+    try {
       awaitCharge(42);
+    } finally {
+      connection.close();
     }
   }
 

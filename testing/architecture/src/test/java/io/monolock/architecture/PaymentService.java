@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -82,7 +83,7 @@ final class PaymentService implements AutoCloseable {
 
   /** Sends a request on a connection that the caller closes. */
   Socket postOnOwnConnection(String route) throws IOException {
-    Socket socket = new Socket(HOST, port);
+    Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
     String request =
         "POST " + route + " HTTP/1.1\r\nHost: " + HOST + "\r\nContent-Length: 0\r\n\r\n";
     socket.getOutputStream().write(request.getBytes(US_ASCII));

@@ -25,7 +25,7 @@ final class StubGateway implements AutoCloseable {
   private final HttpServer server;
 
   StubGateway() throws IOException {
-    server = HttpServer.create(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), 0);
+    server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext("/", this::handle);
     server.setExecutor(threads);
     server.start();
@@ -54,7 +54,7 @@ final class StubGateway implements AutoCloseable {
     return "http://127.0.0.1:" + server.getAddress().getPort();
   }
 
-  /** Returns the paths of an order's calls so far, in the order of their arrival. */
+  /** Returns the paths of an order's calls so far, oldest first. */
   List<String> calls(long order) {
     return calls.stream().filter(path -> orderOf(path) == order).toList();
   }

@@ -111,8 +111,11 @@ class RedissonLocksTest {
     LockOptions options = defaults.fair(fair).waitAtMost(Duration.ofSeconds(1));
 
     old.lock();
-    assertThatThrownBy(old::lock).isInstanceOf(IllegalMonitorStateException.class);
-    old.unlock();
+    try {
+      assertThatThrownBy(old::lock).isInstanceOf(IllegalMonitorStateException.class);
+    } finally {
+      old.unlock();
+    }
 
     Throwable nested =
         monolock.withLock(
