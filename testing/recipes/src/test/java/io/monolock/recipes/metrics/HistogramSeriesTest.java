@@ -2,6 +2,7 @@
 package io.monolock.recipes.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.monolock.ReactiveLocker;
@@ -36,7 +37,11 @@ class HistogramSeriesTest {
       ReactiveLocker locker = context.getBean(ReactiveLocker.class);
       locker.withLock("order:42", Mono.empty()).then(locker.close()).block(Duration.ofSeconds(30));
 
-      Stream<String> series = context.getBean(PrometheusMeterRegistry.class).scrape().lines();
+      // Events reach the observer asynchronously, and this timer is the last that they create.
+      PrometheusMeterRegistry registry = context.getBean(PrometheusMeterRegistry.class);
+      await().until(() -> registry.find("monolock.holding").timer() != null);
+
+      Stream<String> series = registry.scrape().lines();
       assertThat(series.filter(line -> line.startsWith("monolock_")).count())
           .isBetween(least, most);
     }
