@@ -123,6 +123,8 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     assertThat(served).succeedsWithin(TIMEOUT).isEqualTo(100L);
   }
 
+  // Windows widen with the round trip, so other JVMs on the same cores would raise the count.
+  @Tag("alone")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void scriptsPerGrantDoNotGrowWithBacklog(boolean suppliesTokens) {
