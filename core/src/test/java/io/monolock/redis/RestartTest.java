@@ -133,7 +133,9 @@ class RestartTest {
     assertThat(signals).isEmpty();
   }
 
+  /** Releasing this many locks within the command timeout needs the processors for itself. */
   @Test
+  @Tag("alone")
   void manyLocksSurviveOutageAndFlappingLink() {
     long connections = connectionsOpenedInOutage(OPTIONS, lock -> {}, 20, Duration.ofMinutes(3));
 
