@@ -26,7 +26,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs each setup of the page "Without Spring" as two processes. */
 @Tag("thorough")
@@ -65,20 +67,20 @@ class FrameworksTest {
 
   @BeforeEach
   void start() throws IOException {
-    first = launch(engine);
-    second = launch(engine);
+    first = launch(engine, Duration.ZERO);
+    second = launch(engine, Duration.ZERO);
     first.awaitStarted(TIMEOUT);
     second.awaitStarted(TIMEOUT);
     await("the warm-up of both").atMost(TIMEOUT).until(() -> connections() >= 3);
   }
 
-  private PaymentService launch(String server) throws IOException {
+  private PaymentService launch(String server, Duration responseDelay) throws IOException {
     Path project = PROJECTS.get(framework);
     List<String> program =
         framework.equals("quarkus")
             ? List.of("-jar", "target/quarkus-app/quarkus-run.jar")
             : List.of("-Dengine=" + server, "-cp", classPath(project), "org.example.payments.Main");
-    return new PaymentService(project, program, redis.uri(), gateway.url());
+    return new PaymentService(project, program, redis.uri(), gateway.url(), responseDelay);
   }
 
   private static String classPath(Path project) throws IOException {
@@ -134,13 +136,14 @@ class FrameworksTest {
     }
   }
 
-  @Test
-  void paymentFinishesAndIsAnsweredAfterSigterm() throws Exception {
-    if (engine.equals("cio")) {
-      first.close();
-      first = launch("cio-with-grace-period");
-      first.awaitStarted(TIMEOUT);
-    }
+  /** The drain ends at the release, which a response can follow at once or after further work. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 3})
+  void paymentFinishesAndIsAnsweredAfterSigterm(int secondsAfterRelease) throws Exception {
+    first.close();
+    String server = engine.equals("cio") ? "cio-with-grace-period" : engine;
+    first = launch(server, Duration.ofSeconds(secondsAfterRelease));
+    first.awaitStarted(TIMEOUT);
     CompletableFuture<Integer> response = first.pay(42);
     awaitCharge(42);
 

@@ -37,12 +37,14 @@ final class PaymentService implements AutoCloseable {
   /**
    * @param launch the JVM arguments that select the program
    */
-  PaymentService(Path project, List<String> launch, String redis, String gateway)
+  PaymentService(
+      Path project, List<String> launch, String redis, String gateway, Duration responseDelay)
       throws IOException {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(
         List.of("-XX:TieredStopAtLevel=1", "-Dlocks.url=" + redis, "-Dgateway.url=" + gateway));
+    command.add("-Dresponse.delay=" + responseDelay.toMillis());
     for (String prefix : List.of("-Dserver.", "-Dmicronaut.server.", "-Dquarkus.http.")) {
       command.addAll(List.of(prefix + "host=" + HOST, prefix + "port=0"));
     }

@@ -3,6 +3,8 @@
 
 package org.example.payments
 
+import io.ktor.server.application.createApplicationPlugin
+import io.ktor.server.application.install
 import io.ktor.server.cio.CIO
 import io.ktor.server.engine.connector
 import io.ktor.server.engine.embeddedServer
@@ -20,6 +22,12 @@ import java.net.http.HttpResponse.BodyHandlers
 
 private val gateway = HttpClient.newHttpClient()
 
+/** Delays each response, as work after the release of a lock does. */
+private val SlowResponses =
+  createApplicationPlugin("SlowResponses") {
+    onCallRespond { _ -> delay(System.getProperty("response.delay").toLong()) }
+  }
+
 fun main() {
   val engine = System.getProperty("engine")
   embeddedServer(
@@ -34,6 +42,7 @@ fun main() {
   ) {
     val locker = locker(RedisURI.create(System.getProperty("locks.url")))
     orders(locker)
+    install(SlowResponses)
     // A route without finishOnCancel.
     routing { post("/quotes/42") { call.respond(locker.withLock("order:42") { chargeOnce(42) }) } }
   }.start(wait = true)

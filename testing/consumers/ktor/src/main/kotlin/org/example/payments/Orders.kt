@@ -23,7 +23,11 @@ import io.monolock.ReactiveLocker
 import io.monolock.coroutines.SuspendingLocker
 import io.monolock.coroutines.suspending
 import io.monolock.redis.RedisLockStore
+import kotlinx.coroutines.job
+import kotlinx.coroutines.joinAll
+import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withTimeout
+import kotlinx.coroutines.withTimeoutOrNull
 import java.time.Duration
 
 fun Application.locker(uri: RedisURI): SuspendingLocker {
@@ -34,6 +38,8 @@ fun Application.locker(uri: RedisURI): SuspendingLocker {
   monitor.subscribe(ApplicationStopPreparing) {
     locker.announceShutdown()
     locker.drain().then(locker.close()).block()
+    val calls = coroutineContext.job.children.toList()
+    runBlocking { withTimeoutOrNull(5_000) { calls.joinAll() } }
   }
   monitor.subscribe(ApplicationStopping) {
     locker.close().block()
