@@ -168,6 +168,7 @@ class FrameworksTest {
     // Further payments would extend the shutdown beyond twice the close timeout.
     gateway.answer(43);
     await().atMost(TIMEOUT).until(() -> statusOf(first.pay(43)) == 503);
+    assertThat(statusOf(first.post("/quotes/42"))).as("the status of another route").isEqualTo(503);
     assertPaymentFinishesBeforeExit();
   }
 

@@ -38,8 +38,8 @@ fun Application.locker(uri: RedisURI): SuspendingLocker {
   monitor.subscribe(ApplicationStopPreparing) {
     locker.announceShutdown()
     locker.drain().then(locker.close()).block()
-    val calls = coroutineContext.job.children.toList()
-    runBlocking { withTimeoutOrNull(5_000) { calls.joinAll() } }
+    val running = coroutineContext.job.children.toList()
+    runBlocking { withTimeoutOrNull(5_000) { running.joinAll() } }
   }
   monitor.subscribe(ApplicationStopping) {
     locker.close().block()

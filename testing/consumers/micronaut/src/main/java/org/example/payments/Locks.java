@@ -8,9 +8,12 @@ import io.micronaut.context.annotation.Factory;
 import io.micronaut.context.annotation.Value;
 import io.micronaut.context.event.ShutdownEvent;
 import io.micronaut.runtime.event.annotation.EventListener;
+import io.micronaut.runtime.graceful.GracefulShutdownCapable;
+import io.micronaut.runtime.server.EmbeddedServer;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
 import java.time.Duration;
+import reactor.core.publisher.Mono;
 
 @Factory
 class Locks {
@@ -32,7 +35,13 @@ class Locks {
   @EventListener
   void stop(ShutdownEvent event) {
     locker.announceShutdown();
-    locker.drain().then(locker.close()).block();
+    var server = (GracefulShutdownCapable) event.getSource().getBean(EmbeddedServer.class);
+    Mono<?> responses = Mono.fromCompletionStage(server.shutdownGracefully());
+    locker
+        .drain()
+        .and(responses.timeout(Duration.ofSeconds(35)).onErrorComplete())
+        .then(locker.close())
+        .block();
     client.shutdown();
   }
 }

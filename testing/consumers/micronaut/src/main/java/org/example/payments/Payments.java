@@ -3,10 +3,12 @@ package org.example.payments;
 
 import io.micronaut.http.client.HttpClient;
 import io.micronaut.http.client.annotation.Client;
+import io.micronaut.scheduling.annotation.Async;
 import jakarta.inject.Singleton;
+import java.util.concurrent.CompletableFuture;
 import reactor.core.publisher.Mono;
 
-/** Calls the gateway twice with Micronaut's client, which a shutdown also closes. */
+/** Calls the gateway twice with Micronaut's client and executor, which a shutdown also closes. */
 @Singleton
 class Payments {
   private final HttpClient gateway;
@@ -16,10 +18,12 @@ class Payments {
   }
 
   Mono<String> chargeOnce(long id) {
-    return call("/charge/" + id).then(call("/receipt/" + id));
+    return Mono.fromFuture(() -> call("/charge/" + id))
+        .then(Mono.fromFuture(() -> call("/receipt/" + id)));
   }
 
-  private Mono<String> call(String path) {
-    return Mono.defer(() -> Mono.from(gateway.retrieve(path)));
+  @Async
+  CompletableFuture<String> call(String path) {
+    return Mono.from(gateway.retrieve(path)).toFuture();
   }
 }

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package org.example.payments;
 
-import io.monolock.LockException;
 import io.monolock.LockOptions;
 import io.smallrye.mutiny.Uni;
 import jakarta.inject.Inject;
 import jakarta.ws.rs.POST;
 import jakarta.ws.rs.Path;
-import jakarta.ws.rs.core.Response;
 import java.time.Duration;
-import org.jboss.resteasy.reactive.server.ServerExceptionMapper;
 
 @Path("/orders")
 public class Orders {
@@ -25,10 +22,5 @@ public class Orders {
         "order:" + id,
         options,
         () -> payments.chargeOnce(id).ifNoItem().after(Duration.ofSeconds(30)).fail());
-  }
-
-  @ServerExceptionMapper
-  public Response onLockError(LockException error) {
-    return Response.status(LockStatus.of(error)).build();
   }
 }

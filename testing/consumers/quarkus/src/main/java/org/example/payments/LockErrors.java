@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+package org.example.payments;
+
+import io.monolock.LockException;
+import jakarta.ws.rs.core.Response;
+import org.jboss.resteasy.reactive.server.ServerExceptionMapper;
+
+public class LockErrors {
+  @ServerExceptionMapper
+  public Response onLockError(LockException error) {
+    return Response.status(LockStatus.of(error)).build();
+  }
+}
