@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Every example in the manual and the Javadoc is code that a {@code Snippets} class or {@code
@@ -79,6 +80,16 @@ class SnippetsTest {
           .as("missing imports in %s:%n%s", page, code)
           .isEmpty();
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"micronaut", "quarkus"})
+  void frameworkSetupListsPropertiesOfItsProject(String framework) {
+    Path project = ROOT.resolve("testing/consumers").resolve(framework);
+    String properties = read(project.resolve("src/main/resources/application.properties"));
+
+    assertThat(read(ROOT.resolve("docs/without-spring.md")))
+        .contains("```properties\n" + properties + "```");
   }
 
   @Test
