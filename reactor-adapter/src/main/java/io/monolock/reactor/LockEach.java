@@ -6,7 +6,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -47,6 +46,13 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
   /** Locks a key, and then processes its element unless that has been discarded meanwhile. */
   interface Work<T, R> {
     Flux<R> apply(String key, Supplier<@Nullable T> element);
+  }
+
+  /** An element goes to the work or to the discard hook, whichever asks first. */
+  private enum ElementState {
+    WAITING,
+    STARTED,
+    DISCARDED
   }
 
   private final Function<? super T, String> keyOf;
@@ -138,7 +144,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       if (ended) {
         stop();
       } else {
-        work.apply(keyed.key(), subscriber::takeElement).subscribe(subscriber);
+        work.apply(keyed.key(), subscriber::elementForWork).subscribe(subscriber);
       }
     }
 
@@ -227,7 +233,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     private void stop() {
       for (ElementSubscriber subscriber : active) {
         subscriber.cancel();
-        Operators.onDiscard(subscriber.takeElement(), currentContext());
+        subscriber.discardUnlessStarted();
       }
       queue.close().forEach(element -> Operators.onDiscard(element, currentContext()));
     }
@@ -253,15 +259,23 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     private final class ElementSubscriber extends BaseSubscriber<R> {
 
       private final KeyedElement<T> keyed;
-      private final AtomicBoolean isTaken = new AtomicBoolean();
+      private final AtomicReference<ElementState> state =
+          new AtomicReference<>(ElementState.WAITING);
 
       ElementSubscriber(KeyedElement<T> keyed) {
         this.keyed = keyed;
       }
 
-      /** Gives the element to the work or to the discard hook, whichever asks first. */
-      @Nullable T takeElement() {
-        return isTaken.getAndSet(true) ? null : keyed.element();
+      /** Called for each subscription to the work, which a decorating locker may repeat. */
+      @Nullable T elementForWork() {
+        state.compareAndSet(ElementState.WAITING, ElementState.STARTED);
+        return state.get() == ElementState.STARTED ? keyed.element() : null;
+      }
+
+      void discardUnlessStarted() {
+        if (state.compareAndSet(ElementState.WAITING, ElementState.DISCARDED)) {
+          Operators.onDiscard(keyed.element(), currentContext());
+        }
       }
 
       @Override

@@ -9,12 +9,16 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.test.DroppedSignals;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -302,6 +306,33 @@ class LockEachTest {
     env.advanceTime(TTL);
 
     probe.error(LockLostException.class);
+  }
+
+  /** A decorator that starts a failed scope over. */
+  private ReactiveLocker retryingLocker() {
+    InvocationHandler retries =
+        (proxy, method, arguments) -> {
+          Object result = method.invoke(env.locker, arguments);
+          return result instanceof Flux<?> scope ? scope.retry(1) : result;
+        };
+    return (ReactiveLocker)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(), new Class<?>[] {ReactiveLocker.class}, retries);
+  }
+
+  @Test
+  void workThatIsSubscribedAgainReceivesItsElementAgain() {
+    Function<String, Mono<String>> failsOnce =
+        word -> slow(word).filter(any -> started.size() > 1).single();
+
+    SignalProbe<String> probe =
+        env.run(
+            Flux.just("a1", "a2")
+                .transform(lockEach(retryingLocker(), LockEachTest::key, OPTIONS, failsOnce, 8)));
+    env.advanceTime(SECOND.multipliedBy(3));
+
+    assertThat(started).containsExactly("a1", "a1", "a2");
+    assertThat(probe.values).containsExactly("a1", "a2");
   }
 
   @Test
