@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
+import io.monolock.internal.Threads;
 import java.util.concurrent.atomic.AtomicLong;
-import reactor.core.scheduler.NonBlocking;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
@@ -14,7 +14,9 @@ final class DefaultTimer {
   private DefaultTimer() {}
 
   static Scheduler create() {
-    return Schedulers.newSingle(TimerThread::new);
+    Threads threads = Threads.ofCaller();
+    return Schedulers.newSingle(
+        task -> threads.newNonBlockingThread("monolock-timer-" + THREADS.incrementAndGet(), task));
   }
 
   /**
@@ -28,18 +30,5 @@ final class DefaultTimer {
     }
     second.dispose();
     return false;
-  }
-
-  /** Reactor's own thread would inherit the thread-locals of the first caller. */
-  private static final class TimerThread extends Thread implements NonBlocking {
-    TimerThread(Runnable work) {
-      super(
-          null,
-          work,
-          "monolock-timer-" + THREADS.incrementAndGet(),
-          0,
-          /* inheritThreadLocals= */ false);
-      setDaemon(true);
-    }
   }
 }

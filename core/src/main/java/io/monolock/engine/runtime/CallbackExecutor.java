@@ -4,6 +4,7 @@ package io.monolock.engine.runtime;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.monolock.internal.Threads;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -38,19 +39,7 @@ public final class CallbackExecutor implements Executor {
   private static final Trampoline TRAMPOLINE = new Trampoline();
 
   /** Takes over from an unusable scheduler, so that every publisher still terminates. */
-  private static final Executor FALLBACK =
-      new ThreadPoolExecutor(
-          0,
-          1,
-          1,
-          SECONDS,
-          new LinkedBlockingQueue<>(),
-          task -> {
-            Thread thread =
-                new Thread(null, task, "monolock-signals", 0, /* inheritThreadLocals= */ false);
-            thread.setDaemon(true);
-            return thread;
-          });
+  private final Executor fallback = newFallback();
 
   private final Scheduler timer;
   private final boolean usesDefaultScheduler;
@@ -65,8 +54,19 @@ public final class CallbackExecutor implements Executor {
   public CallbackExecutor(Scheduler timer, @Nullable Scheduler publishOn) {
     this.timer = timer;
     this.usesDefaultScheduler = publishOn == null;
-    this.batched = new BatchingDispatcher(timer, FALLBACK);
-    this.individual = new SchedulerDispatcher(timer, publishOn, FALLBACK);
+    this.batched = new BatchingDispatcher(timer, fallback);
+    this.individual = new SchedulerDispatcher(timer, publishOn, fallback);
+  }
+
+  private static Executor newFallback() {
+    Threads threads = Threads.ofCaller();
+    return new ThreadPoolExecutor(
+        0,
+        1,
+        1,
+        SECONDS,
+        new LinkedBlockingQueue<>(),
+        task -> threads.newThread("monolock-signals", task));
   }
 
   @Override
@@ -113,7 +113,7 @@ public final class CallbackExecutor implements Executor {
   public void stop(Disposable timerDisposal) {
     individual.stop();
     // Not on a shared scheduler, which a test may have replaced with a clock that stands still.
-    timer.schedule(() -> FALLBACK.execute(timerDisposal::dispose), LAST_CHECK_MILLIS, MILLISECONDS);
+    timer.schedule(() -> fallback.execute(timerDisposal::dispose), LAST_CHECK_MILLIS, MILLISECONDS);
   }
 
   static boolean hasSchedulerHooks() {

@@ -8,6 +8,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.resource.EventLoopGroupProvider;
 import io.lettuce.core.resource.Transports;
+import io.monolock.internal.Threads;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.PipelinedConnection.Link;
 import io.monolock.redis.support.Address;
@@ -27,18 +28,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Opens Lettuce connections without blocking the caller.
  *
- * <p>Lettuce may block while it starts to connect, so each start has a thread of its own. That
- * thread has the context class loader of this object's creator, because the application's event
- * loops inherit it if the connection is their first.
+ * <p>Lettuce may block while it starts to connect, so each start has a thread of its own.
  */
 public final class Connector {
 
-  private final @Nullable ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
+  private final Threads threads = Threads.ofCaller();
 
   /** Opens a connection for commands. */
   public CompletionStage<PipelinedConnection> connect(
@@ -108,11 +106,7 @@ public final class Connector {
   }
 
   private void start(Runnable task) {
-    Thread thread =
-        new Thread(null, task, "monolock-redis-connect", 0, /* inheritThreadLocals= */ false);
-    thread.setDaemon(true);
-    thread.setContextClassLoader(classLoader);
-    thread.start();
+    threads.newThread("monolock-redis-connect", task).start();
   }
 
   /** Records the address and event loop of the connections that a client opens meanwhile. */

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.support;
 
+import io.monolock.internal.Threads;
 import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import reactor.core.publisher.Mono;
@@ -16,7 +20,7 @@ import reactor.core.scheduler.Schedulers;
  */
 public final class SharedTimer {
 
-  private static final ScheduledThreadPoolExecutor EXECUTOR = executor();
+  private static final ScheduledThreadPoolExecutor EXECUTOR = new TimerExecutor();
 
   private static final Scheduler SCHEDULER = Schedulers.fromExecutorService(EXECUTOR, "monolock");
 
@@ -25,23 +29,6 @@ public final class SharedTimer {
   /** Returns this timer as a scheduler, which must not be disposed. */
   public static Scheduler scheduler() {
     return SCHEDULER;
-  }
-
-  private static ScheduledThreadPoolExecutor executor() {
-    ScheduledThreadPoolExecutor executor = new ScheduledThreadPoolExecutor(1, SharedTimer::thread);
-    executor.setKeepAliveTime(1, TimeUnit.SECONDS);
-    executor.allowCoreThreadTimeOut(true);
-    executor.setRemoveOnCancelPolicy(true);
-    return executor;
-  }
-
-  private static Thread thread(Runnable work) {
-    Thread thread =
-        new Thread(null, work, "monolock-redis-delays", 0, /* inheritThreadLocals= */ false);
-    thread.setDaemon(true);
-    // An inherited class loader would keep an undeployed application in memory.
-    thread.setContextClassLoader(null);
-    return thread;
   }
 
   public static void execute(Runnable task) {
@@ -66,5 +53,28 @@ public final class SharedTimer {
    */
   public static void cancel(Future<?> task) {
     EXECUTOR.execute(() -> task.cancel(false));
+  }
+
+  /**
+   * Runs each one-shot task with the context class loader of its submitter, because the thread may
+   * serve several applications. {@code execute} and {@code submit} call {@code schedule}.
+   */
+  private static final class TimerExecutor extends ScheduledThreadPoolExecutor {
+    TimerExecutor() {
+      super(1, task -> Threads.OF_LIBRARY.newThread("monolock-redis-delays", task));
+      setKeepAliveTime(1, TimeUnit.SECONDS);
+      allowCoreThreadTimeOut(true);
+      setRemoveOnCancelPolicy(true);
+    }
+
+    @Override
+    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+      return schedule(Executors.callable(task), delay, unit);
+    }
+
+    @Override
+    public <T> ScheduledFuture<T> schedule(Callable<T> task, long delay, TimeUnit unit) {
+      return super.schedule(Threads.ofCaller().withLoader(task), delay, unit);
+    }
   }
 }

@@ -8,6 +8,7 @@ import io.lettuce.core.StaticCredentialsProvider;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ThreadFactory;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.connection.RedisConfiguration;
@@ -98,14 +99,16 @@ final class Login {
     private static final String BEFORE_CONNECT = "io.monolock.redis.beforeConnect";
 
     private final Mono<Void> renewal;
+    private final ThreadFactory threads;
     private volatile RedisCredentialsProvider delegate;
     private volatile RedisCredentials lastUsed = RedisCredentials.just(null, (char[]) null);
     private volatile boolean frozen;
 
     /** Takes a renewal that completes when the delegate is up to date. */
-    Renewable(Login initial, Mono<Void> renewal) {
+    Renewable(Login initial, Mono<Void> renewal, ApplicationThreads threads) {
       this.delegate = initial.provider;
       this.renewal = renewal;
+      this.threads = threads.named("monolock-redis-credentials");
     }
 
     void replace(Login renewed) {
@@ -125,17 +128,10 @@ final class Login {
               context.hasKey(BEFORE_CONNECT)
                   // An application's provider may block, which must not hold up other renewals.
                   ? renewal
-                      .publishOn(Schedulers.fromExecutor(Renewable::startThread))
+                      .publishOn(Schedulers.fromExecutor(task -> threads.newThread(task).start()))
                       .then(Mono.defer(this::current))
                       .doOnNext(login -> lastUsed = login)
                   : current());
-    }
-
-    private static void startThread(Runnable task) {
-      Thread thread =
-          new Thread(null, task, "monolock-redis-credentials", 0, /* inheritThreadLocals= */ false);
-      thread.setDaemon(true);
-      thread.start();
     }
 
     private Mono<RedisCredentials> current() {

@@ -37,8 +37,7 @@ final class RenewalSchedule implements ApplicationListener<ApplicationEvent> {
   private final ConfigurableApplicationContext context;
   private final BooleanSupplier hasChanged;
   private final Runnable renew;
-  private final ScheduledExecutorService executor =
-      Executors.newSingleThreadScheduledExecutor(RenewalSchedule::newThread);
+  private final ScheduledExecutorService executor;
 
   /** The renewal that has not started yet. Requests share it, so a slow read builds no backlog. */
   private final AtomicReference<@Nullable CompletableFuture<Boolean>> next =
@@ -47,17 +46,15 @@ final class RenewalSchedule implements ApplicationListener<ApplicationEvent> {
   private final AtomicBoolean refreshed = new AtomicBoolean();
 
   RenewalSchedule(
-      ConfigurableApplicationContext context, BooleanSupplier hasChanged, Runnable renew) {
+      ConfigurableApplicationContext context,
+      ApplicationThreads threads,
+      BooleanSupplier hasChanged,
+      Runnable renew) {
     this.context = context;
+    this.executor =
+        Executors.newSingleThreadScheduledExecutor(threads.named("monolock-redis-settings"));
     this.hasChanged = hasChanged;
     this.renew = renew;
-  }
-
-  private static Thread newThread(Runnable task) {
-    Thread thread =
-        new Thread(null, task, "monolock-redis-settings", 0, /* inheritThreadLocals= */ false);
-    thread.setDaemon(true);
-    return thread;
   }
 
   void start() {

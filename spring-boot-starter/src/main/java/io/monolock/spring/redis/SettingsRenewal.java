@@ -40,10 +40,11 @@ final class SettingsRenewal {
     this.initial = initial;
     this.keyPrefix = readKeyPrefix();
     this.options = options;
-    this.schedule = new RenewalSchedule(context, source::hasChanged, this::renew);
+    var threads = new ApplicationThreads(context.getBeanFactory().getBeanClassLoader());
+    this.schedule = new RenewalSchedule(context, threads, source::hasChanged, this::renew);
     Mono<Void> renewal = Mono.fromFuture(schedule::request, true).then();
-    this.login = new Login.Renewable(initial.login(), renewal);
-    this.sentinelLogin = new Login.Renewable(initial.sentinelLogin(), renewal);
+    this.login = new Login.Renewable(initial.login(), renewal, threads);
+    this.sentinelLogin = new Login.Renewable(initial.sentinelLogin(), renewal, threads);
   }
 
   /** Returns the initial addresses, with credentials that are renewed before each connection. */

@@ -27,7 +27,10 @@ class LoginTest {
   void wrapProvider() {
     RedisURI uri = RedisURI.create("cache.invalid", 6379);
     uri.setCredentialsProvider(new Tokens());
-    new Login.Renewable(Login.of(uri), Mono.empty()).forUri().applyTo(uri);
+    new Login.Renewable(
+            Login.of(uri), Mono.empty(), new ApplicationThreads(getClass().getClassLoader()))
+        .forUri()
+        .applyTo(uri);
     forLocks = uri.getCredentialsProviderAsync();
   }
 

@@ -22,12 +22,9 @@ record ApiDump(String text) {
   private static final Pattern DECLARATION =
       Pattern.compile("\\s*(.*?) (?:class (\\S+)(?: : (.*))? \\{|((?:fun|field) .*))");
 
-  /**
-   * Subpackages of the engine and the Redis store have public classes only so that they can use
-   * each other.
-   */
+  /** These packages have public classes only so that their own module can use them. */
   private static final Pattern INTERNAL =
-      Pattern.compile(".*/io/monolock/((engine|redis)/\\w+|spring/transaction)/.*");
+      Pattern.compile(".*/io/monolock/((engine|redis)/\\w+|internal|spring/transaction)/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 

@@ -34,6 +34,7 @@ import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.StoreLockerBuilder;
+import io.monolock.internal.Threads;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -83,6 +84,7 @@ class ArchitectureTest {
   private static final String ENGINE = "io.monolock.engine";
   private static final String WHOLE_ENGINE = ENGINE + "..";
   private static final String ENGINE_INTERNALS = ENGINE + ".*";
+  private static final String INTERNAL = "io.monolock.internal";
   private static final String STORE = "io.monolock.store";
   private static final String MEMORY = "io.monolock.memory";
   private static final String REDIS = "io.monolock.redis";
@@ -115,6 +117,7 @@ class ArchitectureTest {
           ENGINE + ".multikey",
           ENGINE + ".lease",
           ENGINE + ".runtime",
+          INTERNAL,
           STORE,
           MEMORY,
           REDIS,
@@ -155,6 +158,9 @@ class ArchitectureTest {
   @ArchTest
   static final ArchRule storeInterfaceUsesNoOtherPackage = packageUsesOnly(STORE, nothingElse());
 
+  @ArchTest
+  static final ArchRule sharedInternalsUseNoOtherPackage = packageUsesOnly(INTERNAL, nothingElse());
+
   /** The only upward dependency: {@link ReactiveLocker#builder} creates the engine's builder. */
   @ArchTest
   static final ArchRule apiUsesOnlyTheStoreInterfaceAndTheEnginesBuilder =
@@ -177,7 +183,7 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule engineUsesOnlyTheApiAndTheStoreInterface =
-      packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE));
+      packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE, INTERNAL));
 
   @ArchTest
   static void engineLayersDependOnlyOnLowerLayers(JavaClasses classes) {
@@ -222,7 +228,7 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule redisUsesOnlyTheStoreInterface =
-      packageUsesOnly(WHOLE_REDIS, resideInAPackage(STORE));
+      packageUsesOnly(WHOLE_REDIS, resideInAnyPackage(STORE, INTERNAL));
 
   @ArchTest
   static void redisLayersDependOnlyOnLowerLayers(JavaClasses classes) {
@@ -232,8 +238,8 @@ class ArchitectureTest {
             REDIS_CLUSTER, List.of(REDIS_CONNECTION, REDIS_SUPPORT, STORE),
             REDIS_PRIMARY, List.of(REDIS_POLICY, REDIS_CONNECTION, REDIS_SUPPORT, STORE),
             REDIS_POLICY, List.of(REDIS_SUPPORT, STORE),
-            REDIS_CONNECTION, List.of(REDIS_SUPPORT, STORE),
-            REDIS_SUPPORT, List.of(STORE))
+            REDIS_CONNECTION, List.of(REDIS_SUPPORT, STORE, INTERNAL),
+            REDIS_SUPPORT, List.of(STORE, INTERNAL))
         .forEach(
             (layer, lower) ->
                 packageUsesOnly(layer, resideInAnyPackage(lower.toArray(String[]::new)))
@@ -483,6 +489,16 @@ class ArchitectureTest {
           .should()
           .dependOnClassesThat()
           .areAssignableTo(ThreadLocal.class);
+
+  @ArchTest
+  static final ArchRule onlyTheFactoriesCreateThreads =
+      noClasses()
+          .that(not(belongToAnyOf(Threads.class)))
+          .and()
+          .doNotHaveFullyQualifiedName("io.monolock.spring.redis.ApplicationThreads")
+          .should()
+          .callConstructorWhere(JavaAccess.Predicates.targetOwner(assignableTo(Thread.class)))
+          .because("the default context class loader depends on the JDK and on the first caller");
 
   // Public types
 

@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+/** Code that the engine and the Redis store share. Internal API. */
+@NullMarked
+package io.monolock.internal;
+
+import org.jspecify.annotations.NullMarked;
