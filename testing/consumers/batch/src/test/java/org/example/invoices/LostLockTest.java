@@ -21,6 +21,7 @@ import org.springframework.batch.core.configuration.support.MapJobRegistry;
 import org.springframework.batch.core.job.SimpleJob;
 import org.springframework.batch.core.job.builder.JobBuilder;
 import org.springframework.batch.core.launch.JobOperator;
+import org.springframework.batch.core.partition.support.SimplePartitioner;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.scope.context.StepSynchronizationManager;
 import org.springframework.batch.core.step.builder.StepBuilder;
@@ -31,6 +32,7 @@ import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
@@ -45,9 +47,16 @@ class LostLockTest {
 
   @EnableAutoConfiguration
   static class Launcher {
+    private volatile BlockingLock lock;
+
     @Locked(key = "invoices")
     <T> T launch(Callable<T> work) throws Exception {
+      lock = BlockingLock.current().orElseThrow();
       return work.call();
+    }
+
+    BlockingLock lock() {
+      return lock;
     }
 
     @Transactional(propagation = Propagation.NOT_SUPPORTED)
@@ -101,9 +110,37 @@ class LostLockTest {
             .reader(LostLockTest::read)
             .writer(chunk -> chunk.getItems().forEach(this::write))
             .build();
-    var job = new JobBuilder("invoices", jobs).start(step).build();
-    ((GenericApplicationContext) application)
-        .registerBean("invoices", SimpleJob.class, () -> (SimpleJob) job);
+    register((SimpleJob) new JobBuilder("invoices", jobs).start(step).build());
+  }
+
+  /** Each step writes one invoice on another thread, whose commits the lock does not guard. */
+  private void registerPartitionedJob() {
+    JobRepository jobs = application.getBean(JobRepository.class);
+    SimpleJob job = new SimpleJob("invoices");
+    job.setJobRepository(jobs);
+    for (int invoice : List.of(3, 4, 5)) {
+      var worker =
+          new StepBuilder("write-" + invoice, jobs)
+              .tasklet(
+                  (contribution, chunk) -> {
+                    write(invoice);
+                    return null; // Finished
+                  },
+                  manager)
+              .build();
+      job.addStep(
+          new StepBuilder("partition-" + invoice, jobs)
+              .partitioner(worker.getName(), new SimplePartitioner())
+              .step(worker)
+              .gridSize(1)
+              .taskExecutor(new SimpleAsyncTaskExecutor())
+              .build());
+    }
+    register(job);
+  }
+
+  private void register(SimpleJob job) {
+    ((GenericApplicationContext) application).registerBean("invoices", SimpleJob.class, () -> job);
     // The registry collects the job beans in this callback.
     application.getBeanProvider(SmartInitializingSingleton.class).stream()
         .filter(bean -> bean.getClass().getName().contains("JobRegistry"))
@@ -128,8 +165,7 @@ class LostLockTest {
   /** The extension finds the key missing, as the next refresh would. */
   private void loseLock() {
     redis.command("FLUSHALL");
-    var lock = BlockingLock.current().orElseThrow().reactive();
-    lock.extend(Duration.ofMinutes(1)).onErrorComplete().block();
+    launcher.lock().reactive().extend(Duration.ofMinutes(1)).onErrorComplete().block();
   }
 
   private List<String> statuses() {
@@ -156,13 +192,46 @@ class LostLockTest {
     assertThat(statuses()).containsExactly("FAILED");
     assertThat(written()).containsExactly(1, 2);
 
+    assertRestartCompletes();
+    assertThat(written()).containsExactly(1, 2, 3, 4, 5, 6);
+  }
+
+  private void assertRestartCompletes() throws Exception {
     losesLock = false;
     long failed =
         repository.queryForObject("SELECT job_execution_id FROM batch_job_execution", Long.class);
     launcher.launch(() -> operator.restart(failed));
 
     assertThat(statuses()).containsExactly("FAILED", "COMPLETED");
-    assertThat(written()).containsExactly(1, 2, 3, 4, 5, 6);
+  }
+
+  @Test
+  void partitionedJobStartsNoFurtherStep() throws Exception {
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    registerPartitionedJob();
+
+    assertThatThrownBy(() -> launcher.launch(() -> operator.start("invoices", new Properties())))
+        .isInstanceOf(LockLostException.class);
+    assertThat(statuses()).containsExactly("FAILED");
+    assertThat(written()).containsExactly(3);
+
+    assertRestartCompletes();
+    assertThat(written()).containsExactly(3, 4, 5);
+  }
+
+  @Test
+  void noJobStartsAfterLoss() {
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    registerPartitionedJob();
+    Callable<Long> work =
+        () -> {
+          loseLock();
+          return operator.start("invoices", new Properties());
+        };
+
+    assertThatThrownBy(() -> launcher.launch(work)).isInstanceOf(LockLostException.class);
+    assertThat(statuses()).isEmpty();
+    assertThat(written()).isEmpty();
   }
 
   @Test

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.transaction;
+
+import java.util.regex.Pattern;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.support.DefaultTransactionStatus;
+
+/**
+ * Decides which transactions of Spring Batch's job repository may commit after a lock is lost.
+ * Batch must record that a job has failed, or the job could not be restarted. It must not create an
+ * execution, which starts a job or a step.
+ */
+final class BatchRepository {
+
+  /** Spring names a transaction after the class and the method that start it. */
+  private static final String PACKAGE = "org.springframework.batch.core.repository.";
+
+  /** Queries change nothing, and Batch needs them to collect the outcome of remote partitions. */
+  private static final Pattern UPDATE_OR_QUERY =
+      Pattern.compile(".*\\.(update|get|find|count|is)\\w*");
+
+  private BatchRepository() {}
+
+  /** Inside a chunk's transaction, an update would record progress that is then rolled back. */
+  static boolean recordsOutcome(TransactionExecution transaction) {
+    String name = transaction.getTransactionName();
+    return name.startsWith(PACKAGE)
+        && UPDATE_OR_QUERY.matcher(name).matches()
+        && !isNested(transaction);
+  }
+
+  /**
+   * Spring also suspends the empty scope of NOT_SUPPORTED, and has no getter that tells which. A
+   * listener cannot tell either: it is called after the suspension, and never for a step's manager
+   * that is not a bean.
+   */
+  private static boolean isNested(TransactionExecution transaction) {
+    Object suspended =
+        transaction instanceof DefaultTransactionStatus status
+            ? status.getSuspendedResources()
+            : null;
+    if (suspended == null) {
+      return false;
+    }
+    DirectFieldAccessor fields = new DirectFieldAccessor(suspended);
+    return !fields.isReadableProperty("wasActive")
+        || Boolean.TRUE.equals(fields.getPropertyValue("wasActive"));
+  }
+}
