@@ -24,8 +24,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
 
   private final LockedMethods methods;
   private final ObjectProvider<SkipObserver> skipObservers;
-  private final @Nullable Transactions transactions;
-  private final UnsafeDeclarations unsafe;
+  private final DeclarationChecks checks;
   private final LockedInterceptor interceptor;
   private final Pointcut pointcut;
 
@@ -34,11 +33,10 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
       ObjectProvider<SkipObserver> skipObservers,
       @Nullable Transactions transactions,
       UnsafeDeclarations unsafe) {
-    this.unsafe = unsafe;
     this.methods = methods;
     this.skipObservers = skipObservers;
-    this.transactions = transactions;
-    this.interceptor = new LockedInterceptor(methods, skipObservers, transactions);
+    this.checks = new DeclarationChecks(methods, transactions, unsafe);
+    this.interceptor = new LockedInterceptor(methods, checks, skipObservers, transactions);
     this.pointcut = new LockedPointcut(methods);
   }
 
@@ -76,17 +74,11 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
     methods.forEach(
         locked -> {
           ReactiveLocker unused = methods.lockerOf(locked);
-          if (transactions != null) {
-            transactions.register(
-                locked.declaration(),
-                locked.options(LockSettings.ANY_DEFAULTS, 1),
-                locked.result().blocks());
-          }
-          unsafe.warnAbout(locked);
           if (locked.mayBeSkipped()) {
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));
           }
         });
+    checks.atStartup();
   }
 
   private static final class LockedPointcut extends StaticMethodMatcherPointcut {

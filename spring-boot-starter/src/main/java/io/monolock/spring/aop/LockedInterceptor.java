@@ -35,14 +35,17 @@ final class LockedInterceptor implements MethodInterceptor {
   private static final Logger LOG = LoggerFactory.getLogger(LockedInterceptor.class);
 
   private final LockedMethods methods;
+  private final DeclarationChecks checks;
   private final ObjectProvider<SkipObserver> skipObservers;
   private final @Nullable Transactions transactions;
 
   LockedInterceptor(
       LockedMethods methods,
+      DeclarationChecks checks,
       ObjectProvider<SkipObserver> skipObservers,
       @Nullable Transactions transactions) {
     this.methods = methods;
+    this.checks = checks;
     this.skipObservers = skipObservers;
     this.transactions = transactions;
   }
@@ -53,6 +56,7 @@ final class LockedInterceptor implements MethodInterceptor {
     if (method == null || isLockedItself(invocation.getThis())) {
       return invocation.proceed();
     }
+    checks.beforeCall(method);
     return switch (method.result()) {
       case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
       case FLUX -> defer(method, invocation).flux(this::many);

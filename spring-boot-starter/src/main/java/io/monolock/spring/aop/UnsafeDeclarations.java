@@ -15,8 +15,8 @@ import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 
 /**
- * Warns at startup about methods whose lock does not cover their work. Each warning has a logger of
- * its own, so that an application can silence one. Optional libraries are recognized by name.
+ * Warns about methods whose lock does not cover their work. Each warning has a logger of its own,
+ * so that an application can silence one. Optional libraries are recognized by name.
  *
  * @param setsFinishOnCancel whether the application sets the property, to any value
  */

@@ -53,7 +53,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     this.earlyReleases = new EarlyReleases(rules, nestedManagers, warnings);
   }
 
-  // Startup
+  // Setup
 
   /** Checks a locked method, and observes its manager even if that is no bean of this context. */
   public void register(Declaration method, LockOptions options, boolean blocks) {

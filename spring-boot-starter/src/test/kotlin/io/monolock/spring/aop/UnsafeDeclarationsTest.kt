@@ -16,6 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
 import org.springframework.context.annotation.Bean
+import org.springframework.context.annotation.Lazy
+import org.springframework.context.annotation.Scope
 import org.springframework.http.ResponseEntity
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
 import org.springframework.transaction.annotation.EnableTransactionManagement
@@ -180,5 +182,29 @@ class UnsafeDeclarationsTest {
       output.warnedMethods(),
     ).containsExactlyInAnyOrder("inherited", "mono", "future", "suspending")
     assertThat(output.all).contains("streamed-response")
+  }
+
+  @Lazy
+  open class LazyPayments : Payments() {
+    @Locked(key = "#{@missing.key}")
+    open fun invalid() {}
+  }
+
+  @Scope("prototype")
+  open class PrototypePayments : Payments()
+
+  @ParameterizedTest
+  @ValueSource(classes = [Payments::class, LazyPayments::class, PrototypePayments::class])
+  fun wholeClassIsReportedOnceByItsFirstCall(
+    type: Class<out Payments>,
+    output: CapturedOutput,
+  ) {
+    val application = instances.start({ it.register(Database::class.java, type) })
+
+    for (call in listOf(Payments::withoutTransaction, Payments::mono)) {
+      call(application.getBean(type)).block()
+
+      assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
+    }
   }
 }
