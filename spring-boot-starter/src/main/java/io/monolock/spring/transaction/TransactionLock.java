@@ -227,7 +227,7 @@ final class TransactionLock {
     return state == State.RELEASED;
   }
 
-  private synchronized boolean lastsUntilCommit() {
+  synchronized boolean lastsUntilCommit() {
     return state == State.LENDABLE || state == State.UNTIL_COMMIT;
   }
 

@@ -116,6 +116,11 @@ final class TransactionLocks {
     return List.copyOf(found);
   }
 
+  /** Returns whether all keys of a running call will stay locked until the commit. */
+  boolean keepsUntilCommit(LockRequest request) {
+    return locksFor(request).stream().allMatch(TransactionLock::lastsUntilCommit);
+  }
+
   private synchronized @Nullable TransactionLock latest(LockerKey key) {
     return latestByKey.get(key);
   }

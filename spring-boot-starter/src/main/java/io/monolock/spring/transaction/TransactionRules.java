@@ -70,15 +70,20 @@ final class TransactionRules {
     return new Participation(retention, transactional, !protectsData);
   }
 
-  /** Returns the method's manager, if it joins a transaction whose commit its lock should cover. */
+  /**
+   * Returns the method's manager, if it writes in a joined transaction that its lock should cover.
+   */
   @Nullable TransactionManager joinedManager(Declaration method, LockOptions options) {
     Advice advice = adviceOf(method);
-    return advice != null && !advice.suspends() && mayHoldUntilCommit(method, options)
+    return advice != null
+            && !advice.suspends()
+            && !isReadOnly(method)
+            && mayHoldUntilCommit(method, options)
         ? managerOf(method).orElse(null)
         : null;
   }
 
-  boolean isReadOnly(Declaration method) {
+  private boolean isReadOnly(Declaration method) {
     Advice advice = adviceOf(method);
     return advice != null && advice.attribute().isReadOnly();
   }

@@ -2,6 +2,7 @@
 package io.monolock.spring.transaction;
 
 import io.monolock.store.LockKeys;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -56,11 +57,33 @@ final class TransactionWarnings {
     }
   }
 
-  private void warnOnce(String message, TransactionLocks transaction, Collection<String> keys) {
-    String name = transaction.name();
-    if (isFirst(new Place(message, name), kindOf(keys))) {
-      LOG.warn(message, LockKeys.shown(keys), name == null ? "(unnamed)" : LockKeys.escaped(name));
+  void callbackDelayedRelease(
+      TransactionLocks transaction, Class<?> callback, String outcome, Duration time) {
+    String message =
+        "The afterCommit callback {} {} after {} ms. The transaction {} kept its lock on {}"
+            + " meanwhile, because a cache write follows that callback. If the callback waits for"
+            + " another holder of the key, move its work to a @TransactionalEventListener, which"
+            + " runs after the release.";
+    if (isFirst(new Place(message, transaction.name()), callback.getName())) {
+      LOG.warn(
+          message,
+          callback.getName(),
+          outcome,
+          time.toMillis(),
+          nameOf(transaction),
+          LockKeys.shown(transaction.heldKeys()));
     }
+  }
+
+  private void warnOnce(String message, TransactionLocks transaction, Collection<String> keys) {
+    if (isFirst(new Place(message, transaction.name()), kindOf(keys))) {
+      LOG.warn(message, LockKeys.shown(keys), nameOf(transaction));
+    }
+  }
+
+  private static String nameOf(TransactionLocks transaction) {
+    String name = transaction.name();
+    return name == null ? "(unnamed)" : LockKeys.escaped(name);
   }
 
   void readLockGivenUp(LockRequest writer, TransactionLock readLock) {
@@ -97,7 +120,9 @@ final class TransactionWarnings {
     warnOnce(
         "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
             + " write until the caller's transaction commits. The next holder can read a stale"
-            + " entry. Call the method outside that transaction, or let it join one.",
+            + " entry. Call the method outside that transaction, or let it join one with"
+            + " holdUntilCommit = true. If the lock does not protect that entry, set"
+            + " holdUntilCommit = false.",
         request);
   }
 

@@ -4,9 +4,13 @@ package io.monolock.spring.transaction;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -124,6 +128,103 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
 
     assertThat(events).endsWith("callback free");
     assertThat(warnings(output)).isEmpty();
+  }
+
+  /** If the eviction came first, a reader would fill the cache from the outdated index. */
+  @Test
+  void evictionFollowsCallbackThatUpdatesTheCachedSource() {
+    AtomicInteger index = new AtomicInteger(10);
+    Cache prices = new ConcurrentMapCache("prices");
+    Runnable reader = () -> prices.get("n", index::get);
+
+    inCallersTransaction(
+        () -> {
+          afterCommit(
+              () -> {
+                CompletableFuture.runAsync(reader).join();
+                index.set(20);
+              });
+          new TransactionAwareCacheDecorator(prices).evict("n");
+        });
+
+    assertThat(prices.get("n", index::get)).isEqualTo(20);
+  }
+
+  private CompletableFuture<Void> secondParty(Duration wait) {
+    LockOptions options = locker.defaults().waitAtMost(wait);
+    return CompletableFuture.runAsync(() -> blocking.withLock("a", options, lock -> "shipped"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void callbackThatDelaysReleaseIsReported(boolean writesDuringCommit, CapturedOutput output) {
+    inCallersTransaction(
+        () -> {
+          afterCommit(() -> secondParty(Duration.ofMillis(1_200)).exceptionally(e -> null).join());
+          if (writesDuringCommit) {
+            duringCommit(() -> cache.evict("n"));
+          } else {
+            cache.evict("n");
+          }
+        });
+
+    assertThat(events).containsExactly("evict locked");
+    assertThat(warnings(output))
+        .singleElement()
+        .asString()
+        .contains("[a]", "inTransaction", getClass().getName(), "returned after", "cache write");
+  }
+
+  @Test
+  void callbackThatFailsAheadOfReleaseIsReportedOnce(CapturedOutput output) {
+    Runnable work =
+        () -> {
+          afterCommit(() -> secondParty(Duration.ZERO).join());
+          cache.put("n", 1);
+        };
+    for (int i = 0; i < 2; i++) {
+      assertThatThrownBy(() -> inCallersTransaction(work))
+          .hasCauseInstanceOf(LockNotAcquiredException.class);
+    }
+
+    assertThat(warnings(output))
+        .singleElement()
+        .asString()
+        .contains("[a]", getClass().getName(), "failed after", "@TransactionalEventListener");
+  }
+
+  @Test
+  void promptCallbackIsNotBlamedForFailedWrite(CapturedOutput output) {
+    Runnable work =
+        () -> {
+          afterCommit(NO_OP);
+          cache.evict("broken");
+          cache.clear();
+        };
+
+    assertThatThrownBy(() -> inCallersTransaction(work)).hasMessage("The cache is down");
+    assertThat(warnings(output)).isEmpty();
+  }
+
+  @Test
+  void writeInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(CapturedOutput output) {
+    Runnable put = () -> cache.put("n", 1);
+    service.inReadOnlyTransaction(() -> service.lock("a", NO_OP));
+    service.inReadOnlyTransaction(() -> service.transactional(put));
+    service.inReadOnlyTransaction(
+        () -> {
+          service.explicit();
+          service.lock("a", put);
+        });
+    assertThat(warnings(output)).isEmpty();
+
+    service.inReadOnlyTransaction(() -> service.lock("a", put));
+
+    assertThat(events).containsExactly("put locked", "put locked", "put free");
+    assertThat(warnings(output))
+        .singleElement()
+        .asString()
+        .contains("lock(", "[a]", "defers", "holdUntilCommit = true");
   }
 
   @Test

@@ -56,6 +56,10 @@ class TwoManagersTest {
     void reserve() {}
 
     @Locked(key = "item")
+    @Transactional(transactionManager = "stock", readOnly = true)
+    void count() {}
+
+    @Locked(key = "item")
     @Transactional(transactionManager = "stock", propagation = Propagation.REQUIRES_NEW)
     void reserveSeparately() {}
 
@@ -220,6 +224,7 @@ class TwoManagersTest {
     }
     callIn("stock orders", stock::reserveSeparately);
     callIn("stock orders", stock::optedOut);
+    callIn("stock orders", stock::count);
     callIn(
         "stock",
         () -> {
