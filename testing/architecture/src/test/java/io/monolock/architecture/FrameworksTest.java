@@ -80,7 +80,8 @@ class FrameworksTest {
         framework.equals("quarkus")
             ? List.of("-jar", "target/quarkus-app/quarkus-run.jar")
             : List.of("-Dengine=" + server, "-cp", classPath(project), "org.example.payments.Main");
-    return new PaymentService(project, program, redis.uri(), gateway.url(), responseDelay);
+    Path jdk = Path.of(System.getProperty("java.home"));
+    return new PaymentService(jdk, project, program, redis.uri(), gateway.url(), responseDelay);
   }
 
   private static String classPath(Path project) throws IOException {

@@ -38,10 +38,15 @@ final class PaymentService implements AutoCloseable {
    * @param launch the JVM arguments that select the program
    */
   PaymentService(
-      Path project, List<String> launch, String redis, String gateway, Duration responseDelay)
+      Path jdk,
+      Path project,
+      List<String> launch,
+      String redis,
+      String gateway,
+      Duration responseDelay)
       throws IOException {
     List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.add(jdk.resolve("bin/java").toString());
     command.addAll(
         List.of("-XX:TieredStopAtLevel=1", "-Dlocks.url=" + redis, "-Dgateway.url=" + gateway));
     command.add("-Dresponse.delay=" + responseDelay.toMillis());
@@ -78,9 +83,18 @@ final class PaymentService implements AutoCloseable {
   }
 
   CompletableFuture<Integer> post(String route) {
-    URI uri = URI.create("http://" + HOST + ":" + port + route);
-    HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build();
+    HttpRequest request = request(route).POST(BodyPublishers.noBody()).build();
     return HTTP.sendAsync(request, BodyHandlers.discarding()).thenApply(HttpResponse::statusCode);
+  }
+
+  /** Returns the body of the response, whatever its status. */
+  CompletableFuture<String> get(String route) {
+    return HTTP.sendAsync(request(route).build(), BodyHandlers.ofString())
+        .thenApply(HttpResponse::body);
+  }
+
+  private HttpRequest.Builder request(String route) {
+    return HttpRequest.newBuilder(URI.create("http://" + HOST + ":" + port + route));
   }
 
   /** Sends a request on a connection that the caller closes. */
