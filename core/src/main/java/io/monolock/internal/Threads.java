@@ -2,7 +2,9 @@
 package io.monolock.internal;
 
 import java.lang.ref.WeakReference;
+import java.security.PrivilegedAction;
 import java.util.concurrent.Callable;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.NonBlocking;
 
@@ -42,12 +44,20 @@ public final class Threads {
   }
 
   public Thread newThread(String name, Runnable task) {
-    return new Daemon(name, task, loader());
+    return withoutCallersClasses(() -> new Daemon(name, task, loader()));
   }
 
   /** Creates a thread on which Reactor rejects blocking calls. */
   public Thread newNonBlockingThread(String name, Runnable task) {
-    return new NonBlockingDaemon(name, task, loader());
+    return withoutCallersClasses(() -> new NonBlockingDaemon(name, task, loader()));
+  }
+
+  /** Before JDK 24, a thread's access control context keeps the loaders on its creator's stack. */
+  @SuppressWarnings("removal") // Not called on the JDKs that may remove it.
+  private static Thread withoutCallersClasses(Supplier<Thread> constructor) {
+    return Runtime.version().feature() < 24
+        ? java.security.AccessController.doPrivileged((PrivilegedAction<Thread>) constructor::get)
+        : constructor.get();
   }
 
   /** Returns a task that gives a static thread this owner's loader while it runs. */

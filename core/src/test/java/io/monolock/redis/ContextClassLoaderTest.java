@@ -8,10 +8,13 @@ import io.lettuce.core.RedisClient;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.Threads;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
+import java.io.IOException;
+import java.io.InputStream;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
@@ -127,14 +130,47 @@ class ContextClassLoaderTest {
     assertThat(with(deployed, () -> lockOnce(server))).isSameAs(deployed);
     deployed = null;
 
+    awaitCollection(undeployed);
+    SharedTimer.cancel(pending);
+  }
+
+  /** Stands for application code whose call creates a static thread. */
+  public static final class FirstCaller implements Supplier<Thread> {
+    @Override
+    public Thread get() {
+      return Threads.OF_LIBRARY.newThread("static", null);
+    }
+  }
+
+  private static final class CopyingLoader extends ClassLoader {
+    Class<?> copyOf(Class<?> type) throws IOException {
+      try (InputStream file =
+          LIBRARY.getResourceAsStream(type.getName().replace('.', '/') + ".class")) {
+        byte[] code = file.readAllBytes();
+        return defineClass(type.getName(), code, 0, code.length);
+      }
+    }
+  }
+
+  @Test
+  void staticThreadDoesNotKeepClassesOfItsFirstCaller() throws Exception {
+    Class<?> caller = new CopyingLoader().copyOf(FirstCaller.class);
+    Thread thread = (Thread) ((Supplier<?>) caller.getConstructor().newInstance()).get();
+    var undeployed = new WeakReference<>(caller.getClassLoader());
+    caller = null;
+
+    awaitCollection(undeployed);
+    assertThat(thread.getContextClassLoader()).isSameAs(LIBRARY);
+  }
+
+  private static void awaitCollection(WeakReference<ClassLoader> loader) {
     await()
         .atMost(LIMIT)
         .until(
             () -> {
               System.gc();
-              return undeployed.refersTo(null);
+              return loader.refersTo(null);
             });
-    SharedTimer.cancel(pending);
   }
 
   private ClassLoader lockOnce(RedisServer server) {
