@@ -2,9 +2,13 @@
 package io.monolock.spring.transaction;
 
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.BeanWrapperImpl;
+import org.springframework.beans.BeansException;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.support.DefaultTransactionStatus;
+import org.springframework.util.ClassUtils;
 
 /**
  * Decides which transactions of Spring Batch's job repository may commit after a lock is lost.
@@ -28,6 +32,32 @@ final class BatchRepository {
     return name.startsWith(PACKAGE)
         && UPDATE_OR_QUERY.matcher(name).matches()
         && !isNested(transaction);
+  }
+
+  /**
+   * Returns whether a transaction saves a running job's context, as Batch does after each step. The
+   * method for a step's context has the same name, but its failure would prevent a restart.
+   */
+  static boolean followsStep(TransactionExecution transaction) {
+    String name = transaction.getTransactionName();
+    if (!name.startsWith(PACKAGE) || !name.endsWith(".updateExecutionContext")) {
+      return false;
+    }
+    try {
+      Object job = contextOf("JobSynchronizationManager");
+      return job != null
+          && contextOf("StepSynchronizationManager") == null
+          && Boolean.TRUE.equals(new BeanWrapperImpl(job).getPropertyValue("jobExecution.running"));
+    } catch (ReflectiveOperationException | BeansException e) {
+      return false; // The next step that starts on this thread is still vetoed.
+    }
+  }
+
+  /** Uses reflection, because the public types of Batch 5 and 6 are in different packages. */
+  private static @Nullable Object contextOf(String holder) throws ReflectiveOperationException {
+    return ClassUtils.forName("org.springframework.batch.core.scope.context." + holder, null)
+        .getMethod("getContext")
+        .invoke(null);
   }
 
   /**

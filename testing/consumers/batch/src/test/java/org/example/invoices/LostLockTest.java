@@ -17,14 +17,19 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.batch.core.configuration.support.MapJobRegistry;
-import org.springframework.batch.core.job.SimpleJob;
+import org.springframework.batch.core.job.AbstractJob;
+import org.springframework.batch.core.job.builder.FlowBuilder;
 import org.springframework.batch.core.job.builder.JobBuilder;
+import org.springframework.batch.core.job.flow.Flow;
 import org.springframework.batch.core.launch.JobOperator;
 import org.springframework.batch.core.partition.support.SimplePartitioner;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.scope.context.StepSynchronizationManager;
+import org.springframework.batch.core.step.AbstractStep;
 import org.springframework.batch.core.step.builder.StepBuilder;
+import org.springframework.batch.core.step.tasklet.TaskletStep;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -78,6 +83,7 @@ class LostLockTest {
           .run("--monolock.redis.url=" + redis.uri(), "--spring.batch.job.enabled=false");
   private final Launcher launcher = application.getBean(Launcher.class);
   private final JobOperator operator = application.getBean(JobOperator.class);
+  private final JobRepository jobs = application.getBean(JobRepository.class);
   private final JdbcTemplate repository = application.getBean(JdbcTemplate.class);
 
   private JdbcTemplate invoices = repository;
@@ -102,7 +108,6 @@ class LostLockTest {
   }
 
   private void registerJob() {
-    JobRepository jobs = application.getBean(JobRepository.class);
     var step =
         new StepBuilder("write", jobs)
             .<Integer, Integer>chunk(2)
@@ -110,37 +115,60 @@ class LostLockTest {
             .reader(LostLockTest::read)
             .writer(chunk -> chunk.getItems().forEach(this::write))
             .build();
-    register((SimpleJob) new JobBuilder("invoices", jobs).start(step).build());
+    register((AbstractJob) new JobBuilder("invoices", jobs).start(step).build());
   }
 
   /** Each step writes one invoice on another thread, whose commits the lock does not guard. */
-  private void registerPartitionedJob() {
-    JobRepository jobs = application.getBean(JobRepository.class);
-    SimpleJob job = new SimpleJob("invoices");
-    job.setJobRepository(jobs);
-    for (int invoice : List.of(3, 4, 5)) {
-      var worker =
-          new StepBuilder("write-" + invoice, jobs)
-              .tasklet(
-                  (contribution, chunk) -> {
-                    write(invoice);
-                    return null; // Finished
-                  },
-                  manager)
+  private void registerParallelJob(boolean endsWithSplit) {
+    var job = new JobBuilder("invoices", jobs);
+    if (endsWithSplit) {
+      Flow split =
+          new FlowBuilder<Flow>("split")
+              .split(new SimpleAsyncTaskExecutor())
+              .add(flowOf(stepFor(4)), flowOf(stepFor(5)))
               .build();
-      job.addStep(
-          new StepBuilder("partition-" + invoice, jobs)
-              .partitioner(worker.getName(), new SimplePartitioner())
-              .step(worker)
-              .gridSize(1)
-              .taskExecutor(new SimpleAsyncTaskExecutor())
-              .build());
+      register((AbstractJob) job.start(flowOf(partitioned(3))).next(split).end().build());
+    } else {
+      register(
+          (AbstractJob)
+              job.start(partitioned(3)).next(partitioned(4)).next(partitioned(5)).build());
     }
-    register(job);
   }
 
-  private void register(SimpleJob job) {
-    ((GenericApplicationContext) application).registerBean("invoices", SimpleJob.class, () -> job);
+  private static Flow flowOf(AbstractStep step) {
+    return new FlowBuilder<Flow>(step.getName()).start(step).build();
+  }
+
+  private AbstractStep partitioned(int invoice) {
+    return (AbstractStep)
+        new StepBuilder("partition-" + invoice, jobs)
+            .partitioner("write-" + invoice, new SimplePartitioner())
+            .step(stepFor(invoice))
+            .gridSize(1)
+            .taskExecutor(new SimpleAsyncTaskExecutor())
+            .build();
+  }
+
+  /** The later steps depend on a value that the first leaves in the job's context. */
+  private TaskletStep stepFor(int invoice) {
+    return new StepBuilder("write-" + invoice, jobs)
+        .tasklet(
+            (contribution, chunk) -> {
+              var ofJob = contribution.getStepExecution().getJobExecution().getExecutionContext();
+              if (invoice == 3) {
+                ofJob.putString("currency", "EUR");
+              }
+              assertThat(ofJob.get("currency")).isEqualTo("EUR");
+              write(invoice);
+              return null; // Finished
+            },
+            manager)
+        .build();
+  }
+
+  private void register(AbstractJob job) {
+    ((GenericApplicationContext) application)
+        .registerBean("invoices", AbstractJob.class, () -> job);
     // The registry collects the job beans in this callback.
     application.getBeanProvider(SmartInitializingSingleton.class).stream()
         .filter(bean -> bean.getClass().getName().contains("JobRegistry"))
@@ -205,10 +233,11 @@ class LostLockTest {
     assertThat(statuses()).containsExactly("FAILED", "COMPLETED");
   }
 
-  @Test
-  void partitionedJobStartsNoFurtherStep() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void partitionedJobStartsNoFurtherStep(boolean endsWithSplit) throws Exception {
     invoices.execute("CREATE TABLE invoice (id INT)");
-    registerPartitionedJob();
+    registerParallelJob(endsWithSplit);
 
     assertThatThrownBy(() -> launcher.launch(() -> operator.start("invoices", new Properties())))
         .isInstanceOf(LockLostException.class);
@@ -222,7 +251,7 @@ class LostLockTest {
   @Test
   void noJobStartsAfterLoss() {
     invoices.execute("CREATE TABLE invoice (id INT)");
-    registerPartitionedJob();
+    registerParallelJob(false);
     Callable<Long> work =
         () -> {
           loseLock();
