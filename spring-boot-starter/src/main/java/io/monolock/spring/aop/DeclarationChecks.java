@@ -4,9 +4,11 @@ package io.monolock.spring.aop;
 import io.monolock.spring.transaction.Transactions;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 
 /**
  * Runs the checks that need other beans, once for each method: at startup, or at the first call of
@@ -16,27 +18,41 @@ final class DeclarationChecks {
 
   private static final Logger LOG = LoggerFactory.getLogger(DeclarationChecks.class);
 
+  private final ConfigurableListableBeanFactory beans;
   private final LockedMethods methods;
   private final @Nullable Transactions transactions;
   private final UnsafeDeclarations unsafe;
   private final Set<LockedMethod> checked = ConcurrentHashMap.newKeySet();
+  private final Set<Class<?>> visitedClasses = ConcurrentHashMap.newKeySet();
   private volatile boolean started;
 
   DeclarationChecks(
-      LockedMethods methods, @Nullable Transactions transactions, UnsafeDeclarations unsafe) {
+      ConfigurableListableBeanFactory beans,
+      LockedMethods methods,
+      @Nullable Transactions transactions,
+      UnsafeDeclarations unsafe) {
+    this.beans = beans;
     this.methods = methods;
     this.transactions = transactions;
     this.unsafe = unsafe;
   }
 
   void atStartup() {
-    methods.forEach(this::check);
+    methods.forEach(
+        method -> {
+          visitedClasses.add(method.beanClass());
+          check(method);
+        });
     started = true;
   }
 
-  /** Never fails, because a method that is invalid must not break the others of its class. */
   void beforeCall(LockedMethod called) {
-    if (started && !checked.contains(called)) {
+    if (!started) {
+      return;
+    }
+    tryCheck(called);
+    if (!visitedClasses.contains(called.beanClass()) && mayCreateBeans()) {
+      visitedClasses.add(called.beanClass());
       methods.forEach(
           method -> {
             if (method.beanClass().equals(called.beanClass())) {
@@ -46,16 +62,26 @@ final class DeclarationChecks {
     }
   }
 
+  /**
+   * Checking the other methods can create beans that this call does not need. That would deadlock
+   * if a bean in creation is waiting for the call.
+   */
+  private boolean mayCreateBeans() {
+    return Stream.of(beans.getBeanDefinitionNames()).noneMatch(beans::isCurrentlyInCreation);
+  }
+
+  /** An invalid method must not break the others of its class. Its own call checks it again. */
   private void tryCheck(LockedMethod method) {
     try {
       check(method);
     } catch (RuntimeException e) {
+      checked.remove(method);
       LOG.debug("Cannot check {}", method, e);
     }
   }
 
   private void check(LockedMethod method) {
-    if (!checked.add(method)) {
+    if (checked.contains(method) || !checked.add(method)) {
       return;
     }
     if (transactions != null) {

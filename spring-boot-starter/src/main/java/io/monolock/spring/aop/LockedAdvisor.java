@@ -32,10 +32,10 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
       LockedMethods methods,
       ObjectProvider<SkipObserver> skipObservers,
       @Nullable Transactions transactions,
-      UnsafeDeclarations unsafe) {
+      DeclarationChecks checks) {
     this.methods = methods;
     this.skipObservers = skipObservers;
-    this.checks = new DeclarationChecks(methods, transactions, unsafe);
+    this.checks = checks;
     this.interceptor = new LockedInterceptor(methods, checks, skipObservers, transactions);
     this.pointcut = new LockedPointcut(methods);
   }

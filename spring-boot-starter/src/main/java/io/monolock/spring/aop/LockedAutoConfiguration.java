@@ -14,6 +14,7 @@ import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -97,7 +98,8 @@ public final class LockedAutoConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     LockedAdvisor monolockLockedAdvisor() {
-      var beans = (ConfigurableBeanFactory) requireNonNull(context).getAutowireCapableBeanFactory();
+      var beans =
+          (ConfigurableListableBeanFactory) requireNonNull(context).getAutowireCapableBeanFactory();
       AttributeResolver attributes = new AttributeResolver(beans, context.getEnvironment());
       LockedMethods methods = new LockedMethods(new LockedMethod.Reader(beans, attributes));
       Transactions transactions = transactionsOf(beans);
@@ -105,11 +107,12 @@ public final class LockedAutoConfiguration {
           Binder.get(context.getEnvironment())
               .bind("monolock.finish-on-cancel", String.class)
               .isBound();
+      var unsafe = new UnsafeDeclarations(methods, transactions, setsFinishOnCancel);
       return new LockedAdvisor(
           methods,
           beans.getBeanProvider(SkipObserver.class),
           transactions,
-          new UnsafeDeclarations(methods, transactions, setsFinishOnCancel));
+          new DeclarationChecks(beans, methods, transactions, unsafe));
     }
   }
 

@@ -27,6 +27,7 @@ import reactor.core.publisher.Flux
 import reactor.core.publisher.Mono
 import java.time.Duration
 import java.util.concurrent.CompletableFuture
+import java.util.concurrent.TimeUnit
 
 /** Declarations that start with a warning, and safe ones that resemble them. */
 @ExtendWith(OutputCaptureExtension::class)
@@ -206,5 +207,37 @@ class UnsafeDeclarationsTest {
 
       assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
     }
+  }
+
+  @Lazy
+  open class LazyDatabase {
+    @Bean
+    @Lazy
+    open fun manager() = Database().manager()
+  }
+
+  /** Waits for a call on another thread while Spring holds its lock for creating singletons. */
+  @Lazy
+  @EnableTransactionManagement
+  class WarmUp(
+    payments: Payments,
+  ) {
+    init {
+      CompletableFuture.runAsync { payments.withoutTransaction().block() }.get(1, TimeUnit.MINUTES)
+    }
+  }
+
+  @Test
+  fun callDuringBeanCreationCreatesNoBeanForOtherMethods(output: CapturedOutput) {
+    val application =
+      instances.start({
+        it.register(LazyDatabase::class.java, LazyPayments::class.java, WarmUp::class.java)
+      })
+
+    application.getBean(WarmUp::class.java)
+    assertThat(application.beanFactory.containsSingleton("manager")).isFalse()
+
+    application.getBean(Payments::class.java).withoutTransaction().block()
+    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
   }
 }
