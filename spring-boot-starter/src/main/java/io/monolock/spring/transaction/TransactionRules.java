@@ -42,6 +42,7 @@ final class TransactionRules {
 
   private final Map<Declaration, Optional<Advice>> advices = new ConcurrentHashMap<>();
   private final Map<Declaration, TransactionManager> managers = new ConcurrentHashMap<>();
+  private final Map<Declaration, Boolean> cacheUsers = new ConcurrentHashMap<>();
 
   TransactionRules(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.beans = beans;
@@ -86,6 +87,10 @@ final class TransactionRules {
   private boolean isReadOnly(Declaration method) {
     Advice advice = adviceOf(method);
     return advice != null && advice.attribute().isReadOnly();
+  }
+
+  boolean usesCache(Declaration method) {
+    return cacheUsers.computeIfAbsent(method, CacheWrites::mayBeMadeBy);
   }
 
   /** A permit limits concurrency and protects no data, so a transaction does not keep it. */

@@ -24,6 +24,15 @@ final class TransactionWarnings {
 
   private static final Logger LOG = LoggerFactory.getLogger(TransactionWarnings.class);
 
+  /** A callback may be slow for other reasons, so an application can silence this warning alone. */
+  private static final Logger DELAYED_RELEASE =
+      LoggerFactory.getLogger("io.monolock.spring.warnings.delayed-release");
+
+  private static final String DEFERRED_WRITE =
+      "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
+          + " write until the caller's transaction commits. The next holder can read a stale entry."
+          + " Call the method outside that transaction, or let it join one with holdUntilCommit = true.";
+
   /** The word before a key's first separator, as in order:42. Hexadecimal text is an ID. */
   private static final Pattern KIND =
       Pattern.compile("\\{?(?![a-fA-F]{8})([a-zA-Z]{1,64})(?![a-zA-Z0-9])");
@@ -65,7 +74,7 @@ final class TransactionWarnings {
             + " another holder of the key, move its work to a @TransactionalEventListener, which"
             + " runs after the release.";
     if (isFirst(new Place(message, transaction.name()), callback.getName())) {
-      LOG.warn(
+      DELAYED_RELEASE.warn(
           message,
           callback.getName(),
           outcome,
@@ -117,13 +126,11 @@ final class TransactionWarnings {
   }
 
   void defersCacheWrite(LockRequest request) {
-    warnOnce(
-        "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
-            + " write until the caller's transaction commits. The next holder can read a stale"
-            + " entry. Call the method outside that transaction, or let it join one with"
-            + " holdUntilCommit = true. If the lock does not protect that entry, set"
-            + " holdUntilCommit = false.",
-        request);
+    warnOnce(DEFERRED_WRITE, request);
+  }
+
+  synchronized boolean hasReportedDeferredWrite(LockRequest request) {
+    return reportedKinds.containsKey(new Place(DEFERRED_WRITE, request.callerName()));
   }
 
   private void warnOnce(String message, LockRequest request) {

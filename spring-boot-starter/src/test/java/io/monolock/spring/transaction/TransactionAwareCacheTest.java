@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.spring.Locked;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -18,8 +20,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.annotation.CachePut;
+import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCache;
+import org.springframework.cache.support.SimpleCacheManager;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.PayloadApplicationEvent;
 import org.springframework.core.Ordered;
 import org.springframework.transaction.event.TransactionalApplicationListenerAdapter;
@@ -206,25 +213,75 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
     assertThat(warnings(output)).isEmpty();
   }
 
+  interface Balances {
+    int fill();
+  }
+
+  static class AnnotatedBalances implements Balances {
+    @Override
+    @Locked(key = "a")
+    @CachePut("balances")
+    public int fill() {
+      return 1;
+    }
+  }
+
+  static class ProgrammaticBalances implements Balances {
+    private final CacheManager caches;
+
+    ProgrammaticBalances(CacheManager caches) {
+      this.caches = caches;
+    }
+
+    @Override
+    @Locked(key = "a")
+    public int fill() {
+      caches.getCache("balances").put("n", 1);
+      return 1;
+    }
+  }
+
+  @EnableCaching
+  static class Caches extends SimpleCacheManager {
+    Caches(Cache cache) {
+      setCaches(List.of(cache));
+    }
+  }
+
   @Test
-  void writeInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(CapturedOutput output) {
-    Runnable put = () -> cache.put("n", 1);
-    service.inReadOnlyTransaction(() -> service.lock("a", NO_OP));
-    service.inReadOnlyTransaction(() -> service.transactional(put));
+  void otherBeansWriteInReadOnlyCallerIsNotReported(CapturedOutput output) {
+    service.inReadOnlyTransaction(() -> service.lock("printer", () -> cache.put("n", 1)));
+
+    assertThat(warnings(output)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {AnnotatedBalances.class, ProgrammaticBalances.class})
+  void ownWriteInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(
+      Class<?> type, CapturedOutput output) {
+    var application = new AtomicReference<ApplicationContext>();
+    start(
+        context -> {
+          context.registerBean(Caches.class, cache);
+          context.register(type);
+          application.set(context);
+        });
+    Balances balances = application.get().getBean(Balances.class);
+    service.inTransaction(balances::fill);
     service.inReadOnlyTransaction(
         () -> {
           service.explicit();
-          service.lock("a", put);
+          balances.fill();
         });
     assertThat(warnings(output)).isEmpty();
 
-    service.inReadOnlyTransaction(() -> service.lock("a", put));
+    service.inReadOnlyTransaction(balances::fill);
 
     assertThat(events).containsExactly("put locked", "put locked", "put free");
     assertThat(warnings(output))
         .singleElement()
         .asString()
-        .contains("lock(", "[a]", "defers", "holdUntilCommit = true");
+        .contains("fill(", "[a]", "defers", "holdUntilCommit = true");
   }
 
   @Test
