@@ -47,7 +47,7 @@ final class BatchRepository {
       Object job = contextOf("JobSynchronizationManager");
       return job != null
           && contextOf("StepSynchronizationManager") == null
-          && Boolean.TRUE.equals(new BeanWrapperImpl(job).getPropertyValue("jobExecution.running"));
+          && new BeanWrapperImpl(job).getPropertyValue("jobExecution.endTime") == null;
     } catch (ReflectiveOperationException | BeansException e) {
       return false; // The next step that starts on this thread is still vetoed.
     }

@@ -78,6 +78,12 @@ class ConsumersTest {
   }
 
   @Test
+  void batchJobRecordsItsFailureOnOldestVersions() throws Exception {
+    projects.verifyWithBoot(
+        "batch", "3.5.0", OLDEST_LETTUCE, "-Dbatch.starter=spring-boot-starter-batch");
+  }
+
+  @Test
   void kotlinServicePassesItsTests() throws Exception {
     projects.build(projects.copy("kotlin"), "verify");
   }

@@ -248,6 +248,24 @@ class LostLockTest {
     assertThat(written()).containsExactly(3, 4, 5);
   }
 
+  /** In Batch 5.2.2, a flow step sets the job's status while the job is still running. */
+  @Test
+  void lossInLastStepFailsJobAfterFlowStep() throws Exception {
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    var idle =
+        new StepBuilder("idle", jobs).tasklet((contribution, chunk) -> null, manager).build();
+    var flow = new StepBuilder("prepare", jobs).flow(flowOf(idle)).build();
+    register(
+        (AbstractJob) new JobBuilder("invoices", jobs).start(flow).next(partitioned(3)).build());
+
+    assertThatThrownBy(() -> launcher.launch(() -> operator.start("invoices", new Properties())))
+        .isInstanceOf(LockLostException.class);
+    assertThat(statuses()).containsExactly("FAILED");
+
+    assertRestartCompletes();
+    assertThat(written()).containsExactly(3);
+  }
+
   @Test
   void noJobStartsAfterLoss() {
     invoices.execute("CREATE TABLE invoice (id INT)");
