@@ -81,6 +81,7 @@ final class DeclarationChecks {
   }
 
   private void check(LockedMethod method) {
+    // Every call comes here, and only the lookup is lock-free.
     if (checked.contains(method) || !checked.add(method)) {
       return;
     }

@@ -38,6 +38,7 @@ final class TransactionLocks {
   private final Set<TransactionLock> locks = new LinkedHashSet<>();
   private final Set<TransactionLock> borrowed = new LinkedHashSet<>();
   private final Map<LockerKey, TransactionLock> latestByKey = new HashMap<>();
+  private long watchedCalls;
 
   private volatile @Nullable LockException veto;
   private volatile boolean completed;
@@ -79,6 +80,11 @@ final class TransactionLocks {
 
   void runCommitChecks() {
     commitChecks.values().forEach(Runnable::run);
+  }
+
+  /** Counts a call that is watched for cache writes, and returns the total. */
+  synchronized long countWatchedCall() {
+    return ++watchedCalls;
   }
 
   /** Takes ownership of a lock, or of further keys of one. */

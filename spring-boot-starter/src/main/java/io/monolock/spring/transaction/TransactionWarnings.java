@@ -28,11 +28,6 @@ final class TransactionWarnings {
   private static final Logger DELAYED_RELEASE =
       LoggerFactory.getLogger("io.monolock.spring.warnings.delayed-release");
 
-  private static final String DEFERRED_WRITE =
-      "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
-          + " write until the caller's transaction commits. The next holder can read a stale entry."
-          + " Call the method outside that transaction, or let it join one with holdUntilCommit = true.";
-
   /** The word before a key's first separator, as in order:42. Hexadecimal text is an ID. */
   private static final Pattern KIND =
       Pattern.compile("\\{?(?![a-fA-F]{8})([a-zA-Z]{1,64})(?![a-zA-Z0-9])");
@@ -126,11 +121,12 @@ final class TransactionWarnings {
   }
 
   void defersCacheWrite(LockRequest request) {
-    warnOnce(DEFERRED_WRITE, request);
-  }
-
-  synchronized boolean hasReportedDeferredWrite(LockRequest request) {
-    return reportedKinds.containsKey(new Place(DEFERRED_WRITE, request.callerName()));
+    warnOnce(
+        "{}: the lock on {} ends with the method, but a transaction-aware cache defers the method's"
+            + " write until the caller's transaction commits. The next holder can read a stale"
+            + " entry. Call the method outside that transaction, or let it join one with"
+            + " holdUntilCommit = true. If the lock protects no data, set holdUntilCommit = false.",
+        request);
   }
 
   private void warnOnce(String message, LockRequest request) {

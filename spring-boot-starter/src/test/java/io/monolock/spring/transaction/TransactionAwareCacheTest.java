@@ -20,7 +20,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
-import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCache;
@@ -227,9 +226,9 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
   }
 
   static class ProgrammaticBalances implements Balances {
-    private final CacheManager caches;
+    private final Caches caches;
 
-    ProgrammaticBalances(CacheManager caches) {
+    ProgrammaticBalances(Caches caches) {
       this.caches = caches;
     }
 
