@@ -33,6 +33,7 @@
 
   <modules>
     <module>bom</module>
+    <module>testing/defaults</module>
     <module>testing/support</module>
     <module>core</module>
     <module>quorum</module>
@@ -216,6 +217,11 @@
       <dependency>
         <groupId>io.monolock</groupId>
         <artifactId>monolock-test</artifactId>
+        <version>${revision}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.monolock</groupId>
+        <artifactId>monolock-test-defaults</artifactId>
         <version>${revision}</version>
       </dependency>
       <dependency>

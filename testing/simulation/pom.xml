@@ -68,8 +68,8 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.awaitility</groupId>
-      <artifactId>awaitility</artifactId>
+      <groupId>io.monolock</groupId>
+      <artifactId>monolock-test-defaults</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

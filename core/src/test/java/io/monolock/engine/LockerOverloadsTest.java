@@ -41,7 +41,7 @@ import reactor.core.publisher.Mono;
  */
 class LockerOverloadsTest {
 
-  private static final Duration DEFAULT = Duration.ofSeconds(20);
+  private static final Duration DEFAULT = Duration.ofSeconds(35);
   private static final Duration TTL = Duration.ofSeconds(40);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(60));
 
