@@ -51,8 +51,11 @@ public interface LockStoreContract {
   /** A TTL that is much longer than {@link #LONG}. */
   Duration LONGER = Duration.ofSeconds(600);
 
-  /** A TTL that expires during a test, but not immediately. */
+  /** A time that elapses during a test. On a busy machine, a single call can take longer. */
   Duration SHORT = Duration.ofMillis(60);
+
+  /** A TTL that a store grants however long the call takes. A quorum may refuse {@link #SHORT}. */
+  Duration SHORTEST = Duration.ofMillis(1);
 
   /**
    * Returns the store under test.
@@ -218,7 +221,7 @@ public interface LockStoreContract {
   @Test
   default void reentryNeverShortensTtl() {
     acquire(A, ALICE, LONGER);
-    assertThat(acquire(A, ALICE, SHORT)).isEqualTo(reentered());
+    assertThat(acquire(A, ALICE, LONG)).isEqualTo(reentered());
     assertAbout(LONGER, remaining(A, ALICE));
   }
 
@@ -255,7 +258,7 @@ public interface LockStoreContract {
 
   @Test
   default void keyIsFreeAfterTtlExpires() {
-    acquire(A, ALICE, SHORT);
+    assertThat(acquire(A, ALICE, SHORTEST)).isEqualTo(fresh());
     await().untilAsserted(() -> assertThat(acquire(A, BOB, LONG)).isEqualTo(fresh()));
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(release(A, ALICE)).isFalse();
@@ -264,7 +267,7 @@ public interface LockStoreContract {
 
   @Test
   default void ttlOfOneMillisecondIsSupported() {
-    assertThat(acquire(A, ALICE, Duration.ofMillis(1))).isEqualTo(fresh());
+    assertThat(acquire(A, ALICE, SHORTEST)).isEqualTo(fresh());
     awaitFree(A, ALICE);
   }
 
@@ -307,7 +310,7 @@ public interface LockStoreContract {
   default void extendNeverShortens() {
     acquire(A, ALICE, LONGER);
     acquire(B, ALICE, LONG);
-    assertThat(extend(AB, ALICE, SHORT)).isTrue();
+    assertThat(extend(AB, ALICE, LONG.dividedBy(2))).isTrue();
     assertAbout(LONGER, remaining(A, ALICE));
     assertAbout(LONG, remaining(B, ALICE));
   }
@@ -344,7 +347,7 @@ public interface LockStoreContract {
             new Extension(A, ALICE, LONGER, Context.empty()),
             new Extension(B, ALICE, LONGER, Context.empty()),
             new Extension(AB, BOB, LONGER, Context.empty()),
-            new Extension(B, BOB, SHORT, Context.empty()));
+            new Extension(B, BOB, LONG.dividedBy(2), Context.empty()));
 
     assertThat(result(store().extendAll(extensions).collectList()))
         .containsExactlyInAnyOrder(
@@ -496,7 +499,9 @@ public interface LockStoreContract {
 
   @Test
   default void fencingTokenIncreasesAfterExpiry() {
-    long first = fencingTokenOf(result(store().acquire(A, ALICE, "", SHORT, true)));
+    // A quorum has to store the fencing token within the TTL, and a store's first call is slow.
+    acquireFenced(B, ALICE);
+    long first = fencingTokenOf(result(store().acquire(A, ALICE, "", Duration.ofSeconds(3), true)));
     awaitFree(A, ALICE);
     assertThat(acquireFenced(A, BOB)).isGreaterThan(first);
   }

@@ -10,6 +10,7 @@ import static io.monolock.store.LockStoreContract.BOB;
 import static io.monolock.store.LockStoreContract.LONG;
 import static io.monolock.store.LockStoreContract.LONGER;
 import static io.monolock.store.LockStoreContract.SHORT;
+import static io.monolock.store.LockStoreContract.SHORTEST;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
@@ -257,7 +258,7 @@ public interface SharingContract {
     assertThat(extend(A, ALICE, LONG)).isFalse();
     acquireShared(A, BOB, LONG);
     assertThat(extend(A, ALICE, LONG)).isFalse();
-    acquireShared(A, ALICE, SHORT);
+    assertThat(acquireShared(A, ALICE, SHORTEST)).isEqualTo(fresh());
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(release(A, ALICE)).isFalse();
@@ -267,7 +268,7 @@ public interface SharingContract {
   @Test
   default void expiredReaderIsGrantedAsFresh() {
     acquireShared(A, BOB, LONG);
-    acquireShared(A, ALICE, SHORT);
+    assertThat(acquireShared(A, ALICE, SHORTEST)).isEqualTo(fresh());
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
     assertThat(acquireShared(A, ALICE, LONG)).isEqualTo(fresh());
   }
@@ -282,8 +283,10 @@ public interface SharingContract {
 
   @Test
   default void keysAreFreeAfterAllReadersExpire() {
-    acquireShared(AB, ALICE, SHORT);
-    acquireShared(AB, BOB, SHORT.multipliedBy(2));
+    acquireShared(AB, BOB, LONG);
+    assertThat(acquireShared(AB, ALICE, SHORTEST)).isEqualTo(fresh());
+    assertThat(result(shared().release(AB, BOB, SHORT))).isTrue();
+    await().untilAsserted(() -> assertThat(remaining(AB, ALICE)).isZero());
     await().untilAsserted(() -> assertThat(acquire(store(), AB, ALICE, LONG)).isEqualTo(fresh()));
     assertThat(remaining(A, BOB)).isZero();
   }

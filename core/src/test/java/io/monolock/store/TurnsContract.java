@@ -59,13 +59,16 @@ public interface TurnsContract {
     return result(store.acquire(keys, token, "", LONG, false));
   }
 
-  /** Makes an attempt as a waiter that has waited for this many seconds. */
-  private static Grant attempt(LockStore store, LockKeys keys, String token, int waitedSeconds) {
-    return result(store.acquire(keys, token, "", LONG, false, turn(waitedSeconds)));
+  /**
+   * Makes an attempt as a waiter that has waited for this many minutes. Arrivals are so far apart
+   * that a delayed call cannot reorder them.
+   */
+  private static Grant attempt(LockStore store, LockKeys keys, String token, int waitedMinutes) {
+    return result(store.acquire(keys, token, "", LONG, false, turn(waitedMinutes)));
   }
 
-  private static Turn turn(int waitedSeconds) {
-    return new Turn(Duration.ofSeconds(waitedSeconds), true);
+  private static Turn turn(int waitedMinutes) {
+    return new Turn(Duration.ofMinutes(waitedMinutes), true);
   }
 
   private static boolean release(LockStore store, LockKeys keys, String token) {
@@ -187,21 +190,27 @@ public interface TurnsContract {
   @Test
   default void waitersThatLostSomeQueueEntriesDoNotDeadlock() {
     attempt(fair(), AB, ALICE);
-    attempt(fair(), AB, BOB, 10);
-    attemptAfterMillis(AB, CAROL, 9_900);
+    long start = System.nanoTime();
+    attemptSince(start, BOB, 10_000);
+    attemptSince(start, CAROL, 9_900);
     leave(A, BOB);
     leave(A, CAROL);
-    attemptAfterMillis(AB, BOB, 9_800); // the command was delayed
-    attemptAfterMillis(AB, CAROL, 9_900);
+    attemptSince(start, BOB, 9_800); // from here on, its commands are delayed
+    attemptSince(start, CAROL, 9_900);
     release(fair(), AB, ALICE);
 
-    assertThat(List.of(attemptAfterMillis(AB, BOB, 9_900), attemptAfterMillis(AB, CAROL, 9_900)))
-        .hasAtLeastOneElementOfType(Granted.class);
+    await()
+        .untilAsserted(
+            () ->
+                assertThat(
+                        List.of(attemptSince(start, BOB, 9_800), attemptSince(start, CAROL, 9_900)))
+                    .hasAtLeastOneElementOfType(Granted.class));
   }
 
-  private Grant attemptAfterMillis(LockKeys keys, String token, int waitedMillis) {
-    Turn turn = new Turn(Duration.ofMillis(waitedMillis), true);
-    return result(fair().acquire(keys, token, "", LONG, false, turn));
+  /** Makes an attempt on both keys as a waiter that arrived this long before the start. */
+  private Grant attemptSince(long startNanos, String token, int earlierMillis) {
+    Duration waited = Duration.ofMillis(earlierMillis).plusNanos(System.nanoTime() - startNanos);
+    return result(fair().acquire(AB, token, "", LONG, false, new Turn(waited, true)));
   }
 
   @Test
@@ -442,8 +451,8 @@ public interface TurnsContract {
   @Tag("thorough")
   default void crashedWaiterIsSkippedAfterItsQueueEntryExpires() {
     attempt(fair(), A, ALICE);
-    attempt(fair(), A, BOB, 10);
     long since = System.nanoTime();
+    attempt(fair(), A, BOB, 10);
     release(fair(), A, ALICE);
     await()
         .atMost(Duration.ofSeconds(20))

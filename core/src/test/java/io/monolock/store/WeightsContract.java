@@ -50,8 +50,8 @@ public interface WeightsContract {
         instanceof Grant.Granted;
   }
 
-  private boolean tryAcquireAsWaiter(String token, int weight, int limit, int waitedSeconds) {
-    Turn turn = new Turn(Duration.ofSeconds(waitedSeconds), true);
+  private boolean tryAcquireAsWaiter(String token, int weight, int limit, int waitedMinutes) {
+    Turn turn = new Turn(Duration.ofMinutes(waitedMinutes), true);
     return result(weightedView(weight, limit).acquire(A, token, "", LONG, false, turn))
         instanceof Grant.Granted;
   }
@@ -191,7 +191,7 @@ public interface WeightsContract {
     result(store().acquire(B, ALICE, "", LONG, false));
     result(
         weightedView(1, 10)
-            .acquire(AB, token(1), "", LONG, false, new Turn(Duration.ofSeconds(30), true)));
+            .acquire(AB, token(1), "", LONG, false, new Turn(Duration.ofMinutes(30), true)));
     tryAcquireAsWaiter(BOB, 6, 10, 20);
     tryAcquireAsWaiter(token(2), 10, 10, 10);
     release(ALICE);
