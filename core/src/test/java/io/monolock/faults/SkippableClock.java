@@ -20,7 +20,7 @@ import reactor.core.scheduler.Schedulers;
  * machine, and skip to the refresh, timeout or deadline under test. The server's clock is not
  * affected.
  */
-final class SkippableClock implements Scheduler {
+public final class SkippableClock implements Scheduler {
 
   private static final Scheduler THREAD = Schedulers.newSingle("skippable-clock", true);
 
@@ -28,7 +28,7 @@ final class SkippableClock implements Scheduler {
   private volatile long skippedNanos;
 
   /** Moves the clock forward at once. Tasks that become due run asynchronously, in order. */
-  synchronized void skip(Duration duration) {
+  public synchronized void skip(Duration duration) {
     skippedNanos += duration.toNanos();
     pending.stream().sorted(Comparator.comparingLong(task -> task.due)).forEach(Task::arm);
   }

@@ -6,9 +6,11 @@ import static io.monolock.redis.Lockers.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.faults.SkippableClock;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -28,7 +30,10 @@ import reactor.core.publisher.Mono;
 @ExtendWith(RedisExtension.class)
 class FairnessTest {
 
-  private static final LockOptions OPTIONS = LockOptions.of(LIMIT).waitAtMost(LIMIT);
+  private static final Duration HOUR = Duration.ofHours(1);
+  private static final LockOptions OPTIONS = LockOptions.of(HOUR).waitAtMost(HOUR);
+
+  private final SkippableClock clock = new SkippableClock();
 
   @RegisterExtension private final Lockers lockers = new Lockers();
 
@@ -36,6 +41,22 @@ class FairnessTest {
 
   FairnessTest(RedisServer server) {
     this.server = server;
+  }
+
+  private ReactiveLocker lockerOnClock() {
+    RedisLockStore store = RedisLockStore.create(lockers.client(), RedisURI.create(server.uri()));
+    return lockers.build(ReactiveLocker.builder(store).timer(clock).commandTimeout(HOUR));
+  }
+
+  /** Returns the hash's entries as waiting times. Its other fields have an expiry of zero. */
+  private List<Long> minutesInQueue() {
+    return ((List<?>) server.command("HVALS", "order:queue"))
+        .stream()
+            .map(value -> value.toString().split(" ", -1))
+            .filter(entry -> !entry[1].equals("0"))
+            .map(entry -> System.currentTimeMillis() - Long.parseLong(entry[0]) / 1_000)
+            .map(millis -> Duration.ofMillis(millis).toMinutes())
+            .toList();
   }
 
   static List<LockOptions> modes() {
@@ -51,9 +72,17 @@ class FairnessTest {
     }
     List<CompletableFuture<Lock>> waiters = new ArrayList<>();
     for (int i = 1; i <= 5; i++) {
-      waiters.add(lockers.on(server.uri()).acquire("order", options).toFuture());
-      long queueLength = i;
-      await().atMost(LIMIT).until(() -> server.commandAsLong("HLEN", "order:queue") == queueLength);
+      waiters.add(lockerOnClock().acquire("order", options).toFuture());
+      await().until(() -> minutesInQueue().size() == waiters.size());
+      // A delayed attempt moves its waiter back by the delay, so arrivals have to be far apart.
+      clock.skip(Duration.ofMinutes(2));
+      await()
+          .untilAsserted(
+              () ->
+                  assertThat(minutesInQueue())
+                      .hasSameSizeAs(waiters)
+                      .doesNotContain(0L)
+                      .doesNotHaveDuplicates());
     }
 
     for (CompletableFuture<Lock> waiter : waiters) {

@@ -46,7 +46,11 @@ public final class Lockers implements AfterEachCallback {
   }
 
   public ReactiveLocker over(LockStore store, Duration commandTimeout) {
-    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(commandTimeout).build();
+    return build(ReactiveLocker.builder(store).commandTimeout(commandTimeout));
+  }
+
+  public ReactiveLocker build(ReactiveLocker.Builder builder) {
+    ReactiveLocker locker = builder.build();
     toClose.push(() -> locker.close().block(LIMIT));
     return locker;
   }

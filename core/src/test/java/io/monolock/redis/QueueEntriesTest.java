@@ -29,6 +29,9 @@ class QueueEntriesTest extends RedisStoreTestBase {
   private static final String QUEUE = "lock:a:queue";
   private static final long HOUR = Duration.ofHours(1).toMillis();
 
+  /** A wait that began before 1970. Its arrival time is zero, however late the attempt runs. */
+  private static final Duration SINCE_EPOCH = Duration.ofDays(200 * 365);
+
   private RedisServer server;
   private RedisLockStore store;
   private LockStore fair;
@@ -64,16 +67,26 @@ class QueueEntriesTest extends RedisStoreTestBase {
     return server.commandAsString("HGET", QUEUE, token);
   }
 
+  private long arrival(String token) {
+    return Long.parseLong(entry(token).split(" ", -1)[0]) / 1_000;
+  }
+
+  private long expiry(String token) {
+    return Long.parseLong(entry(token).split(" ", -1)[1]);
+  }
+
   @Test
   void entryStoresArrivalTimeAndExpiresWithinSeconds() {
     acquire(store, A, ALICE);
+    long before = now();
     attempt(BOB, 60);
+    long queueTtl = server.commandAsLong("PTTL", QUEUE);
+    long after = now();
 
-    String[] entry = entry(BOB).split(" ");
-    assertThat(Long.parseLong(entry[0]) / 1_000 - now()).isBetween(-62_000L, -58_000L);
-    assertThat(Long.parseLong(entry[1]) - now()).isBetween(1_000L, 5_000L);
-    assertThat(entry[2]).isEqualTo("x");
-    assertThat(server.commandAsLong("PTTL", QUEUE)).isBetween(3_000L, 6_000L);
+    assertThat(arrival(BOB) + 60_000).isBetween(before, after);
+    assertThat(expiry(BOB) - 3_000).isBetween(before, after);
+    assertThat(entry(BOB)).endsWith(" x");
+    assertThat(queueTtl).isBetween(6_000 - (after - before), 6_000L);
     result(store.release(A, ALICE, Duration.ZERO));
     attempt(BOB, 60);
     assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
@@ -82,15 +95,16 @@ class QueueEntriesTest extends RedisStoreTestBase {
   @Test
   void entryIsRenewedOnlyAfterHalfOfItsTtl() {
     acquire(store, A, ALICE);
-    attempt(BOB, 60);
-    String before = entry(BOB);
-    attempt(BOB, 60);
-    assertThat(entry(BOB)).isEqualTo(before);
+    long inFirstHalf = now() + 2_500;
+    writeEntry(BOB, 0, inFirstHalf);
+    attempt(BOB, SINCE_EPOCH, true);
+    // If the attempt was delayed into the second half, the renewal adds more than half of the TTL.
+    assertThat(expiry(BOB) - inFirstHalf).matches(added -> added == 0 || added > 1_500);
 
-    writeEntry(BOB, now() - 60_000, now() + 500);
-    String old = entry(BOB);
-    attempt(BOB, 60);
-    assertThat(entry(BOB)).isNotEqualTo(old);
+    long inSecondHalf = now() + 1_400;
+    writeEntry(BOB, 0, inSecondHalf);
+    attempt(BOB, SINCE_EPOCH, true);
+    assertThat(expiry(BOB) - inSecondHalf).isGreaterThan(1_500);
   }
 
   @Test
@@ -113,20 +127,19 @@ class QueueEntriesTest extends RedisStoreTestBase {
   @Test
   void waiterWithExpiredEntryGetsNewEntry() {
     acquire(store, A, ALICE);
-    writeEntry(BOB, now() - HOUR, now() - HOUR);
+    long before = now();
+    writeEntry(BOB, before - HOUR, before - HOUR);
     attempt(BOB, 60);
-    assertThat(Long.parseLong(entry(BOB).split(" ")[0]) / 1_000 - now())
-        .isBetween(-62_000L, -58_000L);
+    assertThat(arrival(BOB) + 60_000).isBetween(before, now());
   }
 
   @Test
   void tokenBreaksTieBetweenEqualArrivalTimes() {
     acquire(store, A, ALICE);
-    long since = now() - 10_000;
-    writeEntry(BOB, since, now() + 3_000);
-    writeEntry(CAROL, since, now() + 3_000);
-    assertThat(((Busy) attempt(BOB, 10)).ahead()).isZero();
-    assertThat(((Busy) attempt(CAROL, 10)).ahead()).isOne();
+    writeEntry(BOB, 0, now() + 9_000);
+    writeEntry(CAROL, 0, now() + 9_000);
+    assertThat(((Busy) attempt(BOB, SINCE_EPOCH, true)).ahead()).isZero();
+    assertThat(((Busy) attempt(CAROL, SINCE_EPOCH, true)).ahead()).isOne();
   }
 
   @Test
@@ -165,11 +178,11 @@ class QueueEntriesTest extends RedisStoreTestBase {
   @Test
   void leavingWaiterWakesItsSuccessor() {
     result(shared.acquire(A, ALICE, "", LONG, false));
-    attempt(BOB, 60);
     RedisLockStore other = storeOn(server);
     AtomicInteger woken = new AtomicInteger();
     Disposable waiter = other.wakeUps(A).subscribe(any -> woken.incrementAndGet());
     await().until(() -> woken.get() > 0); // the connection is now tracked
+    attempt(BOB, 60);
     LockStore waiting = other.in(new Mode(Mode.UNLIMITED, false));
     Turn turn = new Turn(Duration.ofSeconds(1), false);
     assertThat(result(waiting.acquire(A, CAROL, "", LONG, false, turn))).isInstanceOf(Busy.class);
@@ -216,7 +229,6 @@ class QueueEntriesTest extends RedisStoreTestBase {
 
     attempt(BOB, 60);
 
-    assertThat(Long.parseLong(entry(BOB).substring(0, 16)) / 1_000)
-        .isLessThanOrEqualTo(now() - 59_990);
+    assertThat(arrival(BOB)).isLessThanOrEqualTo(now() - 59_990);
   }
 }

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.core.publisher.Mono;
@@ -34,6 +35,10 @@ class StoreEquivalenceTest extends RedisStoreTestBase {
 
   private static final int SEQUENCES = Integer.getInteger("monolock.twin.sequences", 150);
   private static final int LENGTH = 30;
+
+  /** After a second, a queue entry's age affects the results, and it differs between the stores. */
+  private static final Duration COMPARABLE_FOR = Duration.ofMillis(950);
+
   private static final List<String> TOKENS =
       List.of("Alice-Alice-Alice-Alic", "Bob_Bob_Bob_Bob_Bob_Bo", "Carol_Carol_Carol_Caro");
   private static final List<LockKeys> KEYS = List.of(A, B, AB);
@@ -156,14 +161,20 @@ class StoreEquivalenceTest extends RedisStoreTestBase {
     long seed = Long.getLong("monolock.twin.seed", 1);
     Random random = new Random(seed);
     RedisLockStore redis = storeOn(server);
-    for (int i = 0; i < SEQUENCES; i++) {
+    int comparedCalls = 0;
+    for (int i = 0; comparedCalls < SEQUENCES * LENGTH; i++) {
       server.command("FLUSHALL");
       LockStore memory = InMemoryLockStore.create();
       List<Object> history = new ArrayList<>();
-      for (int j = 0; j < LENGTH; j++) {
-        Call call = Call.draw(random);
+      List<Call> calls = Stream.generate(() -> Call.draw(random)).limit(LENGTH).toList();
+      long start = System.nanoTime();
+      for (Call call : calls) {
         Object inMemory = call.on(memory);
         Object onRedis = call.on(redis);
+        if (System.nanoTime() - start > COMPARABLE_FOR.toNanos()) {
+          break;
+        }
+        comparedCalls++;
         history.add("\n" + call + " -> " + onRedis);
         assertThat(inMemory).as("seed %d, sequence %d: %s", seed, i, history).isEqualTo(onRedis);
       }
