@@ -104,6 +104,7 @@ class KeyPrefixTest {
   @Test
   void prefixKeepsHashTagsWorkingInCluster() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
+    FailureDetection.SLOW.applyTo(cluster);
     RedisLockStore store =
         RedisLockStore.builder(lockers.client(cluster)).keyPrefix("lock:").build();
     ReactiveLocker locker = lockers.over(store);

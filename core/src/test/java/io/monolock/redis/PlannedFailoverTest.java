@@ -55,6 +55,7 @@ class PlannedFailoverTest {
 
   @Test
   void everyKindOfStoreLeavesTheFormerPrimaryWhileItIsStillWritable() {
+    FailureDetection.SLOW.applyTo(group);
     RedisClient client = lockers.closing(RedisClient.create(group.uri()));
     RedisURI uri = RedisURI.create(group.uri());
     RedisClient resp2 = lockers.client();

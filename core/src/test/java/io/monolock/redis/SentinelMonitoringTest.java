@@ -61,6 +61,7 @@ class SentinelMonitoringTest {
 
   @Test
   void monitorsBypassTheApplicationsListenersAndKeepItsClassLoader() throws Exception {
+    FailureDetection.SLOW.applyTo(group);
     RedisClient client = lockers.client();
     List<String> commands = new CopyOnWriteArrayList<>();
     client.addListener(

@@ -53,6 +53,7 @@ class SentinelTest {
 
   @BeforeEach
   void openLockers() {
+    FailureDetection.FAST.applyTo(sentinels);
     client = RedisClient.create();
     locker = locker();
     other = locker();
@@ -214,6 +215,7 @@ class SentinelTest {
 
   @Test
   void hangingSentinelIsSkipped() {
+    FailureDetection.SLOW.applyTo(sentinels);
     ServerNode hung = sentinels.sentinels().get(0);
     hung.server().pause();
 
@@ -227,6 +229,7 @@ class SentinelTest {
 
   @Test
   void healthNamesTheTopology() {
+    FailureDetection.SLOW.applyTo(sentinels);
     RedisLockStore store = store();
 
     get(store.warmUp());
