@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -24,7 +25,9 @@ import reactor.core.publisher.Hooks;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.test.scheduler.VirtualTimeScheduler;
 import reactor.util.context.Context;
+import reactor.util.retry.Retry;
 
 /** With automatic context propagation, work for many callers has the thread-locals of none. */
 class SharedTasksTest {
@@ -54,13 +57,19 @@ class SharedTasksTest {
   }
 
   /** Records what the tasks of a scheduler see, inside the hook that restores thread-locals. */
-  private Scheduler recording(Scheduler scheduler) {
+  private Scheduler recording(VirtualTimeScheduler scheduler) {
     return new Scheduler() {
       private Runnable recorded(Runnable task) {
-        return () -> {
-          record();
-          task.run();
-        };
+        return Schedulers.onSchedule(
+            () -> {
+              record();
+              task.run();
+            });
+      }
+
+      @Override
+      public long now(TimeUnit unit) {
+        return scheduler.now(unit);
       }
 
       @Override
@@ -104,18 +113,25 @@ class SharedTasksTest {
   /** The short wait passes a task to the scheduler directly, and the TTL starts both intervals. */
   @Test
   void timerTasksHaveNoThreadLocals() {
+    VirtualTimeScheduler time = VirtualTimeScheduler.create();
     locker =
-        ReactiveLocker.builder(InMemoryLockStore.create())
-            .timer(recording(Schedulers.parallel()))
+        ReactiveLocker.builder(InMemoryLockStore.create(time))
+            .timer(recording(time))
+            .publishOn(Schedulers.immediate())
             .build();
-    LockOptions options = LockOptions.of(ofMillis(900)).waitAtMost(ofMillis(50));
+    // A retry delay serves one caller and has its thread-locals, so none may elapse here.
+    LockOptions options =
+        LockOptions.of(ofMillis(900)).waitAtMost(ofMillis(50)).retry(Retry.fixedDelay(1, LIMIT));
 
-    Mono.when(
-            locker.withLock("a", options, Mono.delay(ofMillis(800))).onErrorComplete(),
-            locker.acquire("a", options).onErrorComplete())
-        .contextWrite(FIRST)
-        .block(LIMIT);
+    CompletableFuture<Void> calls =
+        Mono.when(
+                locker.withLock("a", options, Mono.delay(ofMillis(800), time)),
+                locker.acquire("a", options).onErrorComplete())
+            .contextWrite(FIRST)
+            .toFuture();
+    time.advanceTimeBy(ofMillis(800));
 
+    assertThat(calls).isCompleted();
     assertThat(seen).containsOnly("none");
   }
 
