@@ -124,7 +124,7 @@
     <test.excludedGroups>thorough</test.excludedGroups>
     <!-- JVMs beside each other; each has its own servers, on ports that are free -->
     <test.forks>1</test.forks>
-    <!-- the same for the thorough tests, which mostly wait, so that more can run at once -->
+    <!-- the same for the thorough tests on two processors; they mostly wait, so that more can run at once -->
     <thorough.forks>1</thorough.forks>
     <surefire.forks>${test.forks}</surefire.forks>
     <!-- of what is long and no JUnit test -->
@@ -421,6 +421,29 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-shade-plugin</artifactId>
           <version>3.6.2</version>
+        </plugin>
+        <!-- Scales thorough.forks with the processors, to at most twice as many: Surefire's "3C" has no upper limit. A module with one fork keeps it. -->
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>build-helper-maven-plugin</artifactId>
+          <version>3.6.1</version>
+          <executions>
+            <execution>
+              <id>forks</id>
+              <goals>
+                <goal>bsh-property</goal>
+              </goals>
+              <configuration>
+                <source>
+                  processors = Math.min(Runtime.getRuntime().availableProcessors(), 4);
+                  scaledForks = ${thorough.forks} == 1 ? 1 : ${thorough.forks} * processors / 2;
+                </source>
+                <properties>
+                  <property>scaledForks</property>
+                </properties>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
@@ -807,12 +830,20 @@
       <properties>
         <test.groups>thorough</test.groups>
         <test.excludedGroups/>
-        <surefire.forks>${thorough.forks}</surefire.forks>
+        <surefire.forks>${scaledForks}</surefire.forks>
         <thorough.skip>false</thorough.skip>
         <enforcer.skip>true</enforcer.skip>
         <maven.javadoc.skip>false</maven.javadoc.skip>
         <maven.source.skip>true</maven.source.skip>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <!-- Only the slow tests that few changes can break. -->
     <profile>
@@ -820,10 +851,18 @@
       <properties>
         <test.groups>full</test.groups>
         <test.excludedGroups/>
-        <surefire.forks>${thorough.forks}</surefire.forks>
+        <surefire.forks>${scaledForks}</surefire.forks>
         <enforcer.skip>true</enforcer.skip>
         <maven.source.skip>true</maven.source.skip>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <!-- NullAway's JSpecify mode needs a newer javac than the first JDK 17 builds; this formatter needs an older one -->
     <profile>
