@@ -29,6 +29,11 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
+      - name: Install the programs that the tests need
+        run: |
+          sudo .ci/install-programs
+          # The scripts install actionlint, Redis and Valkey with the runner's conda.
+          echo "$CONDA/condabin" >>"$GITHUB_PATH"
       - run: .ci/"$SCRIPT"
         env:
           SCRIPT: ${{ inputs.script || 'run' }}
