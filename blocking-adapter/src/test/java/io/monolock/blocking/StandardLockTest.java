@@ -359,7 +359,7 @@ class StandardLockTest {
                 .delayElement(Duration.ofMillis(100));
           }
         };
-    ReactiveLocker distant = ReactiveLocker.create(slow);
+    ReactiveLocker distant = ReactiveLocker.builder(slow).commandTimeout(TIMEOUT).build();
     try {
       assertThat(BlockingLocker.of(distant).asLock("a").tryLock(1, TimeUnit.MILLISECONDS)).isTrue();
     } finally {

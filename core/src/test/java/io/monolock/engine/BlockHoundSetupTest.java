@@ -33,6 +33,8 @@ import reactor.core.scheduler.Schedulers;
  */
 class BlockHoundSetupTest {
 
+  private static final Duration LIMIT = Duration.ofSeconds(30);
+
   @Test
   void blockingOnNonBlockingThreadIsReported() {
     Mono<Integer> blocking =
@@ -43,7 +45,7 @@ class BlockHoundSetupTest {
                 })
             .subscribeOn(Schedulers.parallel());
 
-    assertThatThrownBy(() -> blocking.block(Duration.ofSeconds(10)))
+    assertThatThrownBy(() -> blocking.block(LIMIT))
         .hasRootCauseInstanceOf(BlockingOperationError.class);
   }
 
@@ -64,8 +66,7 @@ class BlockHoundSetupTest {
     Partitions partitions = new Partitions();
 
     // A method reference adds no frame of this class to the stack.
-    assertThat(runWhileHeld(mutexOf(partitions), partitions::updateCache))
-        .succeedsWithin(Duration.ofSeconds(10));
+    assertThat(runWhileHeld(mutexOf(partitions), partitions::updateCache)).succeedsWithin(LIMIT);
   }
 
   @Test
@@ -81,7 +82,7 @@ class BlockHoundSetupTest {
     var command = new AsyncCommand<>(new Command<>(CommandType.PING, null));
     var callback = command.thenRun(mutex::lock);
 
-    assertThat(runWhileHeld(mutex, command::complete)).succeedsWithin(Duration.ofSeconds(10));
+    assertThat(runWhileHeld(mutex, command::complete)).succeedsWithin(LIMIT);
     assertReported(callback);
   }
 
@@ -100,14 +101,14 @@ class BlockHoundSetupTest {
       // The queue holds its mutex while it visits its one element.
       ((Queue<?>) field.get(endpoint)).forEach(command -> runUntilWaiting(task));
 
-      assertThat(task).succeedsWithin(Duration.ofSeconds(10));
+      assertThat(task).succeedsWithin(LIMIT);
     } finally {
       resources.shutdown().get();
     }
   }
 
   private static void assertReported(Future<?> task) {
-    assertThatThrownBy(() -> task.get(10, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> task.get(LIMIT.toSeconds(), TimeUnit.SECONDS))
         .hasRootCauseInstanceOf(BlockingOperationError.class);
   }
 

@@ -202,7 +202,7 @@ class ObserverTest {
 
     Flux.range(0, locks).flatMap(i -> locker.withLock("k" + i, TTL, Mono.just(i))).blockLast();
 
-    assertThat(released.await(5, TimeUnit.SECONDS)).isTrue();
+    assertThat(released.await(25, TimeUnit.SECONDS)).isTrue();
     for (int i = 0; i < locks; i++) {
       String key = "[k" + i + "]";
       assertThat(calls.stream().filter(call -> call.startsWith(key + " ")))

@@ -107,7 +107,6 @@ class RandomCallersTest {
     }
 
     await()
-        .atMost(Duration.ofSeconds(10))
         .untilAsserted(
             () -> {
               assertThat(pendingCalls).as("calls that have not terminated").hasValue(0);

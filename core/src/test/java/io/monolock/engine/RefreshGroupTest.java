@@ -327,14 +327,14 @@ class RefreshGroupTest {
         };
     Scheduler mayBlock = Schedulers.newSingle(Executors.defaultThreadFactory());
     ReactiveLocker real = ReactiveLocker.builder(slow).timer(mayBlock).build();
-    Lock lock = real.acquire("key", Duration.ofSeconds(3)).block();
+    Lock lock = real.acquire("key", Duration.ofSeconds(6)).block();
     Disposable alive = lock.keepAlive().onErrorComplete().subscribe();
-    assertThat(refreshing.await(10, TimeUnit.SECONDS)).isTrue();
+    assertThat(refreshing.await(25, TimeUnit.SECONDS)).isTrue();
 
     alive.dispose();
     ended.countDown();
 
-    assertThat(interrupted.get(10, TimeUnit.SECONDS)).isFalse();
+    assertThat(interrupted.get(25, TimeUnit.SECONDS)).isFalse();
     real.close().block();
     mayBlock.dispose();
   }

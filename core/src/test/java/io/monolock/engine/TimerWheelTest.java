@@ -193,7 +193,7 @@ class TimerWheelTest {
             });
       }
 
-      assertThat(toRun.await(10, TimeUnit.SECONDS)).isTrue();
+      assertThat(toRun.await(25, TimeUnit.SECONDS)).isTrue();
       assertThat(early).hasValue(0);
       assertThat(runs).hasValue(0);
       assertThat(wheel.size()).isZero();

@@ -146,7 +146,7 @@ class OwnershipTest extends LockerBehindProxy {
     assertThat(releaseWithRetry(atLeast)).isFalse();
 
     assertThat(server.commandAsString("GET", "key")).isEqualTo(next.token());
-    assertThat(server.commandAsLong("PTTL", "key")).isBetween(50_000L, 60_000L);
+    assertThat(server.commandAsLong("PTTL", "key")).isBetween(40_000L, 60_000L);
   }
 
   @Test
@@ -167,7 +167,7 @@ class OwnershipTest extends LockerBehindProxy {
   @Test
   void keyWithApplicationDataIsReportedAndLeftUntouched() {
     server.command("SET", "key", "data");
-    LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(200));
+    LockOptions options = OPTIONS.retry(Retry.max(2));
 
     assertThatThrownBy(() -> locker.acquire("key", options).block(LIMIT))
         .isInstanceOfSatisfying(

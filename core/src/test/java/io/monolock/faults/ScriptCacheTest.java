@@ -42,7 +42,8 @@ class ScriptCacheTest extends LockerUnderFault {
     RedisClient client = client(null, ClientOptions.create());
     locker =
         buildLocker(
-            ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri()))));
+            ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri())))
+                .commandTimeout(LIMIT));
   }
 
   private <T> T afterFlush(Mono<T> call) {
@@ -101,8 +102,6 @@ class ScriptCacheTest extends LockerUnderFault {
       scope.dispose();
     }
     locker.acquire("last", OPTIONS).block(LIMIT).release().block(LIMIT);
-    await()
-        .atMost(Duration.ofSeconds(5))
-        .until(() -> KeyScanner.of(server).matching("*").isEmpty());
+    await().until(() -> KeyScanner.of(server).matching("*").isEmpty());
   }
 }

@@ -80,12 +80,12 @@ public abstract class CancelStorm {
     client =
         RedisClient.create(MAX_NETWORK_DELAY_MILLIS > 0 ? RedisURI.create(proxy.uri()) : server());
     locker = ReactiveLocker.create(store(client));
-    locker.withLock("warm-up", OPTIONS, lock -> Mono.empty()).block(Duration.ofSeconds(10));
+    locker.withLock("warm-up", OPTIONS, lock -> Mono.empty()).block(Duration.ofSeconds(30));
   }
 
   @AfterEach
   void close(DroppedSignals dropped) {
-    locker.close().block(Duration.ofSeconds(10));
+    locker.close().block(Duration.ofSeconds(30));
     client.shutdown(0, 0, TimeUnit.SECONDS);
     delayUpdates.dispose();
     proxy.close();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -28,7 +29,7 @@ import reactor.core.publisher.Mono;
 /** The warning must be logged when the shutdown returns, because the process may then end. */
 class ClientShutdownTest {
 
-  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1));
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1)).waitAtMost(LIMIT);
 
   @RegisterExtension final Lockers lockers = new Lockers();
 
@@ -37,7 +38,7 @@ class ClientShutdownTest {
   }
 
   private static ReactiveLocker lockerOver(LockStore store) {
-    return ReactiveLocker.builder(store).closeTimeout(Duration.ZERO).build();
+    return ReactiveLocker.builder(store).commandTimeout(LIMIT).closeTimeout(Duration.ZERO).build();
   }
 
   private static List<String> warningsAtShutdownOf(AbstractRedisClient client) {
@@ -88,12 +89,8 @@ class ClientShutdownTest {
     RedisServer server = lockers.closing(RedisServer.start());
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     RedisClient client = RedisClient.create(proxy.uri());
-    ReactiveLocker locker =
-        ReactiveLocker.builder(RedisLockStore.create(client))
-            .commandTimeout(Duration.ofMinutes(1))
-            .closeTimeout(Duration.ZERO)
-            .build();
-    get(locker.withLock("loads the script", Mono.just(1)));
+    ReactiveLocker locker = lockerOver(RedisLockStore.create(client));
+    get(locker.acquire("loads the script", OPTIONS).flatMap(Lock::release));
     proxy.dropReplies(true);
     locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
     await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
@@ -107,7 +104,11 @@ class ClientShutdownTest {
   @Test
   void closedLockerIsNotReported() {
     RedisClient client = clientOfNewServer();
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client));
+    ReactiveLocker locker =
+        ReactiveLocker.builder(RedisLockStore.create(client))
+            .commandTimeout(LIMIT)
+            .closeTimeout(LIMIT)
+            .build();
     Lock unused = get(locker.acquire("order:42", OPTIONS));
     get(locker.close());
 
@@ -118,7 +119,7 @@ class ClientShutdownTest {
   void lockerWithoutKeysIsNotReported() {
     RedisClient client = clientOfNewServer();
     ReactiveLocker locker = lockerOver(RedisLockStore.create(client));
-    get(locker.withLock("order:42", Mono.just(1)));
+    get(locker.acquire("order:42", OPTIONS).flatMap(Lock::release));
 
     assertThat(warningsAtShutdownOf(client)).isEmpty();
     get(locker.close());

@@ -65,6 +65,10 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
     return storeOf(DocumentedUser.named(user));
   }
 
+  private static ReactiveLocker lockerOver(LockStore store) {
+    return ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
+  }
+
   private static StoreFailure assertRefused(Mono<?> call) {
     StoreFailure refused = failure(call);
     assertThat(refused.reason()).as(refused.toString()).isEqualTo(Reason.PERMISSION);
@@ -211,7 +215,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   @ValueSource(strings = {"+hset", "+pexpireat", "+set", "+zadd"})
   void scriptRejectedHalfwayLeavesNoKeys(String permission) {
     RedisLockStore store = storeOf(DocumentedUser.named("shared").without(permission));
-    ReactiveLocker locker = ReactiveLocker.create(store);
+    ReactiveLocker locker = lockerOver(store);
 
     assertThatThrownBy(() -> result(locker.tryAcquire("lock:a", OPTIONS.shared(true))))
         .extracting(e -> ((LockStoreException) e).reason())
@@ -283,9 +287,9 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
 
   @Test
   void waiterWithoutTrackingPermissionAcquiresByPolling() {
-    ReactiveLocker holder = ReactiveLocker.create(storeOf("plain"));
+    ReactiveLocker holder = lockerOver(storeOf("plain"));
     Lock held = holder.acquire("lock:a", OPTIONS).block(LIMIT);
-    ReactiveLocker other = ReactiveLocker.create(storeOn(user.at(server.uri())));
+    ReactiveLocker other = lockerOver(storeOn(user.at(server.uri())));
     CompletableFuture<Lock> waiter = other.acquire("lock:a", OPTIONS).toFuture();
     await()
         .until(

@@ -142,9 +142,8 @@ class MaintenanceTest {
   void lostLockIsNoticedWhenAnnouncedTimeEnds(RedisServer server) {
     announce(1);
     Lock lock = get(lockers.over(store()).acquire("held", LockOptions.of(Duration.ofHours(1))));
-    notice = "";
-
     server.command("DEL", "held");
+    notice = ""; // Until now, a check that came too early was followed by another.
 
     await().atMost(LIMIT).until(() -> !lock.isValid());
   }

@@ -33,8 +33,8 @@ abstract class ReplicaPairTestBase extends RedisStoreTestBase {
     return Stream.of(pair.replica(), pair.primary()).map(ReplicaPairTestBase::uri).toList();
   }
 
-  /** Runs the call and retries transient errors for up to ten seconds. */
+  /** Runs the call and retries transient errors up to a hundred times. */
   static <T> T withRetries(Mono<T> call) {
-    return call.retryWhen(TRANSIENT).block(Duration.ofSeconds(10));
+    return call.retryWhen(TRANSIENT).block(TIMEOUT);
   }
 }

@@ -29,7 +29,7 @@ class UnsentCallTest {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     proxy.blackHole(true);
     RedisURI uri = RedisURI.create(proxy.uri());
-    uri.setTimeout(Duration.ofSeconds(5));
+    uri.setTimeout(LIMIT);
     ReactiveLocker locker =
         lockers.over(RedisLockStore.create(lockers.client(), uri), Duration.ofMillis(500));
 

@@ -42,7 +42,7 @@ class WaitQueueOnRedisTest {
 
   private static final String KEY = "hot";
   private static final LockOptions OPTIONS =
-      LockOptions.of(Duration.ofSeconds(20))
+      LockOptions.of(Duration.ofSeconds(60))
           .waitAtMost(Duration.ofSeconds(60))
           .retry(Retry.fixedDelay(Long.MAX_VALUE, Duration.ofHours(1)));
 
@@ -123,7 +123,7 @@ class WaitQueueOnRedisTest {
 
     way.accept(this);
 
-    await().atMost(Duration.ofSeconds(15)).until(() -> acquired.get() != null);
+    await().until(() -> acquired.get() != null);
     acquired.get().release().block();
   }
 
@@ -133,10 +133,8 @@ class WaitQueueOnRedisTest {
       Lock lock = one.acquire(KEY, OPTIONS).block();
       AtomicReference<Lock> acquired = startWaiter(other);
       lock.release().block();
-      await()
-          .pollInterval(Duration.ofMillis(1))
-          .atMost(Duration.ofSeconds(15))
-          .until(() -> acquired.get() != null);
+      await().pollInterval(Duration.ofMillis(1)).until(() -> acquired.get() != null);
+
       acquired.get().release().block();
     }
   }
@@ -233,6 +231,6 @@ class WaitQueueOnRedisTest {
     awaitTracked();
     held.release().block();
 
-    await().atMost(Duration.ofSeconds(15)).until(() -> acquired.get() != null);
+    await().until(() -> acquired.get() != null);
   }
 }

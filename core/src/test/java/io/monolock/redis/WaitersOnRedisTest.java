@@ -14,7 +14,6 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -46,9 +45,10 @@ class WaitersOnRedisTest {
     client = RedisClient.create();
     locker =
         ReactiveLocker.builder(RedisLockStore.create(client, RedisURI.create(server.uri())))
+            .commandTimeout(SOON)
             .observer(observed)
             .build();
-    locker.withLock("warm", OPTIONS, lock -> Mono.just(1)).retry(5).block(SOON);
+    locker.withLock("warm", OPTIONS, lock -> Mono.just(1)).block(SOON);
     observed.events.clear();
   }
 
@@ -65,7 +65,7 @@ class WaitersOnRedisTest {
     await().atMost(SOON).until(() -> observed.count("waiting") == 1);
     server.command("DEL", "a");
 
-    assertThat(waiter).succeedsWithin(5, TimeUnit.SECONDS);
+    assertThat(waiter).succeedsWithin(SOON);
   }
 
   private Disposable waiters(Duration atMost) {

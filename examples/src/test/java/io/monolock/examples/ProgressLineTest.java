@@ -14,7 +14,7 @@ import reactor.core.publisher.Sinks;
 
 class ProgressLineTest {
 
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration LIMIT = Duration.ofSeconds(30);
 
   private final StringWriter screen = new StringWriter();
   private final AtomicInteger calls = new AtomicInteger();

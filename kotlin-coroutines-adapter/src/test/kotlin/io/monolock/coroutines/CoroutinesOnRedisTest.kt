@@ -85,7 +85,7 @@ class CoroutinesOnRedisTest(
   fun keyIsFreeWhenWithLockReturns() =
     runBlocking<Unit>(Dispatchers.IO) {
       FaultProxy.before(server).use { proxy ->
-        val locker = locker(proxy.uri())
+        val locker = lockerWithStoppedClock(proxy.uri())
         locker.withLock("warm-up", TTL) { }
         proxy.delayRequests(20.milliseconds.toJavaDuration())
 

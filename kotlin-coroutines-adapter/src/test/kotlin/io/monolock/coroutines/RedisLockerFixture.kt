@@ -8,6 +8,7 @@ import io.monolock.test.RedisExtension
 import io.monolock.test.RedisServer
 import org.junit.jupiter.api.AfterEach
 import org.junit.jupiter.api.extension.ExtendWith
+import reactor.test.scheduler.VirtualTimeScheduler
 import java.time.Duration
 import java.util.concurrent.TimeUnit
 
@@ -19,11 +20,20 @@ abstract class RedisLockerFixture(
   private val lockers = mutableListOf<ReactiveLocker>()
   private val clients = mutableListOf<RedisClient>()
 
-  protected fun locker(uri: String = server.uri()): SuspendingLocker {
+  /** A scope waits one second for its release. This locker's scopes wait however long it takes. */
+  protected fun lockerWithStoppedClock(uri: String = server.uri()): SuspendingLocker =
+    locker(uri) { timer(VirtualTimeScheduler.create()) }
+
+  protected fun locker(
+    uri: String = server.uri(),
+    settings: ReactiveLocker.Builder.() -> Unit = {
+    },
+  ): SuspendingLocker {
     val client = RedisClient.create(uri).also { clients += it }
     return ReactiveLocker
       .builder(RedisLockStore.create(client))
       .commandTimeout(Duration.ofSeconds(20))
+      .apply(settings)
       .build()
       .also { lockers += it }
       .suspending()

@@ -46,7 +46,7 @@ import kotlin.time.Duration.Companion.seconds
 class Snippets(
   server: RedisServer,
 ) : RedisLockerFixture(server) {
-  private val locker = locker()
+  private val locker = lockerWithStoppedClock()
   private val reactive = locker.reactive
   private val rows = flowOf("1", "2")
   private val written = mutableListOf<Long>()
@@ -64,6 +64,7 @@ class Snippets(
 
   @Test
   fun quickStartRunsBlockUnderLock() {
+    reactive.inspect("loads the classes of a connection").block()
     val uri = RedisURI.create(server.uri())
     runBlocking<Unit> {
       val client = RedisClient.create()
@@ -261,6 +262,7 @@ class Snippets(
   @Test
   fun retrySeesLossDuringUpstreamWork() =
     runBlocking<Unit> {
+      val locker = locker()
       var isFirst = true
       val work =
         rows.onEach {

@@ -26,7 +26,7 @@ import reactor.core.publisher.Mono;
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final RedisServer server;
   private RedisClient client;
@@ -38,6 +38,9 @@ class Snippets {
   @BeforeEach
   void open() {
     client = RedisClient.create(server.uri());
+    // A JVM's first connection can take longer than the default timeouts of the examples.
+    RedisLockStore first = RedisLockStore.create(client);
+    first.inspect("warm-up").then(first.close()).block(TIMEOUT);
   }
 
   @AfterEach

@@ -44,7 +44,7 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
             redis.store(QuorumServers.LARGEST_TTL, builder -> builder, lockstep::member));
     // Opens the connections. That takes longer than the shortest TTL, and at first may exceed a
     // timeout.
-    store.inspect("some key").retry(20).block(Duration.ofSeconds(10));
+    store.inspect("some key").retry(20).block(Duration.ofSeconds(30));
   }
 
   @AfterEach
@@ -63,7 +63,7 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
       server.command("RPUSH", "data", "order", "42");
       server.command("PEXPIRE", "data", "60000");
     }
-    Holder holder = store.inspect("data").block(Duration.ofSeconds(10));
+    Holder holder = store.inspect("data").block(Duration.ofSeconds(30));
     assertThat(holder.remaining()).isPresent();
     assertThat(holder.isLock()).isFalse();
   }

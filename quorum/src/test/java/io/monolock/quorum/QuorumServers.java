@@ -42,7 +42,7 @@ final class QuorumServers implements AutoCloseable {
                 .map(server -> RedisLockStore.create(client, RedisURI.create(server.uri())))
                 .toList(),
             LARGEST_TTL);
-    direct.declareNew().then(direct.close()).block(Duration.ofSeconds(10));
+    direct.declareNew().then(direct.close()).block(Duration.ofSeconds(30));
   }
 
   QuorumLockStore store() {
@@ -89,7 +89,7 @@ final class QuorumServers implements AutoCloseable {
   }
 
   void closeStores() {
-    stores.forEach(store -> store.close().block(Duration.ofSeconds(10)));
+    stores.forEach(store -> store.close().block(Duration.ofSeconds(30)));
     stores.clear();
   }
 

@@ -22,7 +22,7 @@ import reactor.core.publisher.Mono;
 @ExtendWith(RedisExtension.class)
 class Snippets {
 
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration LIMIT = Duration.ofSeconds(30);
 
   private final RedisServer server;
   private RedisClient client;
@@ -36,6 +36,9 @@ class Snippets {
   @BeforeEach
   void open() {
     client = RedisClient.create(server.uri());
+    // A JVM's first connection can take longer than the default timeouts of the examples.
+    RedisLockStore first = RedisLockStore.create(client);
+    first.inspect("warm-up").then(first.close()).block(LIMIT);
   }
 
   @AfterEach

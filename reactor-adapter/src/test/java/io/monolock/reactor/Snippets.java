@@ -64,8 +64,8 @@ class Snippets {
   @BeforeEach
   void open() {
     client = RedisClient.create(server.uri());
-    locker = ReactiveLocker.create(RedisLockStore.create(client));
-    locker.withLock("warm up", ttl, Mono.empty()).block(TIMEOUT); // opens the connection in advance
+    locker = ReactiveLocker.builder(RedisLockStore.create(client)).commandTimeout(TIMEOUT).build();
+    locker.inspect("warm up").block(TIMEOUT); // opens the connection in advance
   }
 
   @AfterEach

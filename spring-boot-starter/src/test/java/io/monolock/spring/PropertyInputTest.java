@@ -48,7 +48,8 @@ class PropertyInputTest {
   private static ApplicationContextRunner with(PropertySource<?> source) {
     return new ApplicationContextRunner()
         .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class))
-        .withPropertyValues("monolock.store=memory")
+        .withPropertyValues(
+            "monolock.store=memory", "monolock.command-timeout=20s", "monolock.wait-at-most=30s")
         .withInitializer(
             context -> {
               context.getEnvironment().getPropertySources().remove("systemEnvironment");

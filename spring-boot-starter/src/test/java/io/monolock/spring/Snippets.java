@@ -149,6 +149,7 @@ class Snippets {
   @BeforeAll
   static void start(RedisServer server) {
     app = WebApp.start(App.class, server, "monolock.wait-at-most=0s");
+    app.bean(ReactiveLocker.class).inspect("opens the connection").block();
   }
 
   @AfterAll

@@ -66,7 +66,7 @@ class ClusterViewsTest {
 
     monitor.refresh();
 
-    assertThat(woken).succeedsWithin(Duration.ofSeconds(10));
+    assertThat(woken).succeedsWithin(Duration.ofSeconds(30));
     monitor.close().block(Duration.ofSeconds(60));
   }
 

@@ -58,7 +58,10 @@ class StoredLocksEndpointTest {
             "management.endpoint.health.show-details=always",
             "monolock.endpoint.force-release-enabled=true");
     client = RedisClient.create(redis.uri());
-    otherInstance = ReactiveLocker.create(RedisLockStore.create(client));
+    otherInstance =
+        ReactiveLocker.builder(RedisLockStore.create(client))
+            .commandTimeout(Duration.ofSeconds(20))
+            .build();
   }
 
   @AfterParameterizedClassInvocation
@@ -161,7 +164,11 @@ class StoredLocksEndpointTest {
     redis.configure("maxmemory", "1gb");
     redis.configure("maxmemory-policy", "allkeys-lru");
 
-    assertThat(get(200, "health/monolock")).contains("UP", "warnings", "allkeys-lru");
+    // The health check omits the warning if Redis takes more than a second to report its policy.
+    await()
+        .untilAsserted(
+            () ->
+                assertThat(get(200, "health/monolock")).contains("UP", "warnings", "allkeys-lru"));
   }
 
   @ParameterizedTest

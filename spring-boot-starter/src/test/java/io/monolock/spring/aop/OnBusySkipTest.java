@@ -50,6 +50,8 @@ class OnBusySkipTest {
                   LockedAutoConfiguration.class,
                   MetricsAutoConfiguration.class,
                   MonolockAutoConfiguration.class))
+          .withPropertyValues(
+              "monolock.wait-at-most=1h") // A call that waits cannot pass as skipped.
           .withBean("store", LockStore.class, InMemoryLockStore::create)
           .withBean(MeterRegistry.class, SimpleMeterRegistry::new);
 
@@ -131,8 +133,8 @@ class OnBusySkipTest {
         context -> {
           Reports reports = context.getBean(Reports.class);
           Lock lock = hold(context, "report");
-          StepVerifier.create(reports.write()).expectComplete().verify(Duration.ofSeconds(5));
-          StepVerifier.create(reports.pages()).expectComplete().verify(Duration.ofSeconds(5));
+          StepVerifier.create(reports.write()).expectComplete().verify(TIMEOUT);
+          StepVerifier.create(reports.pages()).expectComplete().verify(TIMEOUT);
           Reports target = AopTestUtils.getTargetObject(reports);
           assertThat(target.runs).hasValue(0);
           assertThat(skipCount(context, "write")).isEqualTo(1);

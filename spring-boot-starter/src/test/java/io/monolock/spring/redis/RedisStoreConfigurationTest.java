@@ -52,6 +52,7 @@ class RedisStoreConfigurationTest {
 
   private final ApplicationContextRunner withoutSpringData =
       new ApplicationContextRunner()
+          .withPropertyValues("monolock.command-timeout=20s", "monolock.wait-at-most=20s")
           .withConfiguration(
               AutoConfigurations.of(MonolockAutoConfiguration.class, SslAutoConfiguration.class));
   private final ApplicationContextRunner withSpringData =

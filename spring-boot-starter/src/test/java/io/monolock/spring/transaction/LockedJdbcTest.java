@@ -148,6 +148,7 @@ class LockedJdbcTest {
 
   @BeforeEach
   void reset() {
+    await().pollDelay(Duration.ZERO).until(() -> !isHeld()); // A slow release outlasts its call.
     jdbc.execute("DROP TABLE IF EXISTS account; CREATE TABLE account AS SELECT 0 balance");
     skips.set(0);
   }

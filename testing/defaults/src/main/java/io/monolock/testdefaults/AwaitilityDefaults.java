@@ -6,7 +6,9 @@ import org.awaitility.Awaitility;
 import org.junit.platform.launcher.LauncherSession;
 import org.junit.platform.launcher.LauncherSessionListener;
 
-/** Sets the limit of every {@code await()} that has none of its own. JUnit loads it as a service. */
+/**
+ * Sets the limit of every {@code await()} that has none of its own. JUnit loads it as a service.
+ */
 public final class AwaitilityDefaults implements LauncherSessionListener {
 
   /** Stays below the default TTL of 30 seconds, so that an expiry cannot pass for a release. */

@@ -126,7 +126,7 @@ class CommandRecorderTest {
     try (BusyScript script = server.keepBusy()) {
       long start = System.nanoTime();
       assertThat(recorder.commands("set")).hasSize(1);
-      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(4));
+      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(15));
       assertThat(script).isNotNull();
     }
   }

@@ -12,7 +12,7 @@ import java.time.Duration;
 /** A line-based socket client that hides neither bytes nor the closing of a connection. */
 final class PlainClient implements AutoCloseable {
 
-  private static final int TIMEOUT_MILLIS = 5_000;
+  private static final int TIMEOUT_MILLIS = 20_000;
 
   private final Socket socket = new Socket();
 

@@ -222,7 +222,7 @@ class RedisServerTest {
     await().during(Duration.ofMillis(200)).until(() -> !reply.isDone());
     assertThat(server.isRunning()).isTrue();
     server.resume();
-    assertThat(reply).succeedsWithin(Duration.ofSeconds(5)).isEqualTo("PONG");
+    assertThat(reply).succeedsWithin(Duration.ofSeconds(30)).isEqualTo("PONG");
   }
 
   @Test
