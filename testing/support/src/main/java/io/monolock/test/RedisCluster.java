@@ -158,6 +158,8 @@ public final class RedisCluster implements AutoCloseable {
           .forEach(slot -> words.add("" + slot));
       nodes.get(i).server().command(words.toArray(String[]::new));
     }
+    // a handshake that outlasts the node timeout is dropped and not repeated
+    nodes.forEach(node -> node.server().configure("cluster-node-timeout", "" + TIMEOUT.toMillis()));
     for (ServerNode one : nodes) {
       for (ServerNode other : nodes.subList(nodes.indexOf(one) + 1, NODES)) {
         String bus = "" + Ports.ofBus(other.server().port());
@@ -165,6 +167,7 @@ public final class RedisCluster implements AutoCloseable {
       }
     }
     cluster.until("complete", () -> views().nodesNotConnected());
+    nodes.forEach(node -> node.server().restoreSettings());
     for (int i = 0; i < PRIMARIES; i++) {
       nodes.get(PRIMARIES + i).server().command("CLUSTER", "REPLICATE", idOf(nodes.get(i)));
     }
