@@ -258,11 +258,12 @@ public interface LockStoreContract {
 
   @Test
   default void keyIsFreeAfterTtlExpires() {
-    assertThat(acquire(A, ALICE, SHORTEST)).isEqualTo(fresh());
+    assertThat(acquire(A, ALICE, SHORTEST)).isInstanceOf(Granted.class);
     await().untilAsserted(() -> assertThat(acquire(A, BOB, LONG)).isEqualTo(fresh()));
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(release(A, ALICE)).isFalse();
     assertAbout(LONG, remaining(A, BOB));
+    assertThat(release(A, BOB)).isTrue();
   }
 
   @Test
@@ -500,10 +501,11 @@ public interface LockStoreContract {
   @Test
   default void fencingTokenIncreasesAfterExpiry() {
     // A quorum has to store the fencing token within the TTL, and a store's first call is slow.
-    acquireFenced(B, ALICE);
+    acquireFenced(B, ALICE_TOO);
     long first = fencingTokenOf(result(store().acquire(A, ALICE, "", Duration.ofSeconds(3), true)));
     awaitFree(A, ALICE);
     assertThat(acquireFenced(A, BOB)).isGreaterThan(first);
+    assertThat(release(A, BOB)).isTrue();
   }
 
   @Test

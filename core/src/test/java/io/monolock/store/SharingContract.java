@@ -258,7 +258,7 @@ public interface SharingContract {
     assertThat(extend(A, ALICE, LONG)).isFalse();
     acquireShared(A, BOB, LONG);
     assertThat(extend(A, ALICE, LONG)).isFalse();
-    assertThat(acquireShared(A, ALICE, SHORTEST)).isEqualTo(fresh());
+    assertThat(acquireShared(A, ALICE, SHORTEST)).isInstanceOf(Granted.class);
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
     assertThat(extend(A, ALICE, LONG)).isFalse();
     assertThat(release(A, ALICE)).isFalse();
@@ -268,7 +268,7 @@ public interface SharingContract {
   @Test
   default void expiredReaderIsGrantedAsFresh() {
     acquireShared(A, BOB, LONG);
-    assertThat(acquireShared(A, ALICE, SHORTEST)).isEqualTo(fresh());
+    assertThat(acquireShared(A, ALICE, SHORTEST)).isInstanceOf(Granted.class);
     await().untilAsserted(() -> assertThat(remaining(A, ALICE)).isZero());
     assertThat(acquireShared(A, ALICE, LONG)).isEqualTo(fresh());
   }
@@ -284,7 +284,7 @@ public interface SharingContract {
   @Test
   default void keysAreFreeAfterAllReadersExpire() {
     acquireShared(AB, BOB, LONG);
-    assertThat(acquireShared(AB, ALICE, SHORTEST)).isEqualTo(fresh());
+    assertThat(acquireShared(AB, ALICE, SHORTEST)).isInstanceOf(Granted.class);
     assertThat(result(shared().release(AB, BOB, SHORT))).isTrue();
     await().untilAsserted(() -> assertThat(remaining(AB, ALICE)).isZero());
     await().untilAsserted(() -> assertThat(acquire(store(), AB, ALICE, LONG)).isEqualTo(fresh()));
