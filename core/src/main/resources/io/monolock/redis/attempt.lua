@@ -74,8 +74,12 @@ end
 -- Applies the admission rule to one key. Returns nil if the caller is admitted, or else its position
 -- (see Queue.position) with the ms to wait and the fields of the busy reply.
 function Attempt.check(attempt, lock, arrival, waitForHolders)
+  -- An inherited entry is checked where it stands. Any other may still be stored at an earlier time.
+  local own = attempt.own[lock]
+  local outdated = own and own.arrival < arrival and not Attempt.inherited(attempt, lock) and own
   local position = Queue.position(attempt.queues[lock],
-    {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits, weight = Request.weight})
+    {token = Request.token, kind = attempt.kind, arrival = arrival, permits = Request.permits, weight = Request.weight},
+    outdated)
   -- Other waiters can leave in place of any earlier permit waiter, so no single ticket has to change.
   local mayPass = position.rank > 0 and (not position.blocker or position.blocker.kind == Queue.PERMIT)
   -- A waiter that is blocked anyway does not read the holders, and so is not notified of their changes.

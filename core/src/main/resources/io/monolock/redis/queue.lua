@@ -218,7 +218,7 @@ function Queue.peekPermitWaiters(key, now)
   return waiters
 end
 
--- Returns what is ahead of a waiter:
+-- Returns what is ahead of a waiter, apart from its own outdated entry, if it has one:
 --   ahead    the number of entries that come first
 --   wait     the ms until those in the hash have all expired
 --   expiry   for a permit waiter, the time before which no earlier one expires
@@ -227,7 +227,7 @@ end
 --   reserved the permits that those earlier ones need
 --   blocker  the last entry that must leave before it can be admitted, even if the key is free
 --   last     if the blocker is a permit waiter, the one just before the waiter, which may pass the blocker
-function Queue.position(queue, waiter)
+function Queue.position(queue, waiter, outdated)
   local position = {
     ahead = 0, wait = 0, expiry = queue.overflowExpiry or math.huge, rank = 0, reserved = 0,
     permits = waiter.permits,
@@ -266,6 +266,9 @@ function Queue.position(queue, waiter)
   for kind, boundary in pairs(queue.boundaries) do
     if position.ahead > 0 and boundary < waiter.arrival and Queue.waitsFor(waiter.kind, kind) then
       local count = Overflow.countBefore(queue.overflow, kind, waiter.arrival)
+      if outdated and outdated.kind == kind and not queue.entries[waiter.token] then
+        count = math.max(0, count - 1)
+      end
       position.ahead = position.ahead + count
       if waiter.kind == Queue.PERMIT and kind == Queue.PERMIT then
         overflowed = count

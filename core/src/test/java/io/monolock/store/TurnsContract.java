@@ -305,6 +305,19 @@ public interface TurnsContract {
     assertGranted(attempt(permits(41), A, BOB));
   }
 
+  @Test
+  default void delayedWaiterInLongQueueIsNotAheadOfItself() {
+    attempt(fair(), A, ALICE);
+    for (int i = 0; i <= 30; i++) {
+      attempt(permits(30), A, numberedToken(i), 100 - 2 * i);
+    }
+    release(fair(), A, ALICE);
+
+    // Both report an arrival that is a minute later than their entry's, and keep their rank.
+    assertAhead(30, attempt(permits(30), A, numberedToken(30), 39));
+    assertGranted(attempt(permits(30), A, numberedToken(29), 41));
+  }
+
   private static String numberedToken(int number) {
     return String.format(Locale.ROOT, "%022d", number);
   }
