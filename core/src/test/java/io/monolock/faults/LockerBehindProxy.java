@@ -19,6 +19,7 @@ import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -110,7 +111,7 @@ abstract class LockerBehindProxy extends LockerUnderFault {
   void refresh(int locks) {
     long before = events.count("refreshed");
     skipToRefresh();
-    await()
+    awaitWithinPeriod()
         .pollInterval(Duration.ofMillis(5))
         .until(() -> events.count("refreshed") >= before + locks);
   }
@@ -159,6 +160,11 @@ abstract class LockerBehindProxy extends LockerUnderFault {
     assertThat(failure(scope))
         .isInstanceOfSatisfying(
             LockLostException.class, e -> assertThat(e.reason()).isEqualTo(reason));
+  }
+
+  /** The clock also runs in real time, so a longer wait would accept the next regular refresh. */
+  static ConditionFactory awaitWithinPeriod() {
+    return await().atMost(OPTIONS.ttl().dividedBy(4));
   }
 
   void awaitTaken(String key) {

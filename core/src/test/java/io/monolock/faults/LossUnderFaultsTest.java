@@ -3,7 +3,6 @@ package io.monolock.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import io.monolock.Lock;
 import io.monolock.LockLostException;
@@ -61,7 +60,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
         .isInstanceOfSatisfying(
             LockLostException.class, e -> assertThat(e.reason()).isEqualTo(reason));
     assertThat(cancelled).hasValue(1);
-    await().until(() -> events.count("lost " + reason) == 1);
+    awaitWithinPeriod().until(() -> events.count("lost " + reason) == 1);
     assertThat(events.count("lost")).isEqualTo(1);
   }
 
@@ -78,10 +77,10 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     clock.skip(TTL.dividedBy(10));
 
     assertThat(lock.isValid()).isFalse();
-    await().pollInterval(Duration.ofMillis(2)).until(() -> !errors.isEmpty());
+    awaitWithinPeriod().pollInterval(Duration.ofMillis(2)).until(() -> !errors.isEmpty());
     end.close();
     assertLost(fault.reason());
-    await().until(() -> isFree("key"));
+    awaitWithinPeriod().until(() -> isFree("key"));
   }
 
   @Test
@@ -91,7 +90,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     long extensions = sent.extensions("key");
     skipToRefresh();
 
-    await().until(() -> !errors.isEmpty());
+    awaitWithinPeriod().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
     skipToRefreshAndSync();
@@ -106,7 +105,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     long extensions = sent.extensions("key");
     skipToRefresh();
 
-    await().until(() -> !errors.isEmpty());
+    awaitWithinPeriod().until(() -> !errors.isEmpty());
 
     assertLost(Reason.TAKEN);
     skipToRefreshAndSync();
@@ -120,11 +119,11 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     dropped.allow(); // the body keeps emitting after its cancellation
     LatePublisher<String> body = new LatePublisher<>();
     locker.withLockMany("key", OPTIONS, lock -> body).subscribe(values::add, errors::add);
-    await().until(() -> body.subscriptions() == 1);
+    awaitWithinPeriod().until(() -> body.subscriptions() == 1);
     body.next("before");
     server.command("DEL", "key");
     skipToRefresh();
-    await().until(() -> body.cancellations() > 0 && !errors.isEmpty());
+    awaitWithinPeriod().until(() -> body.cancellations() > 0 && !errors.isEmpty());
 
     body.next("after");
     body.complete();
@@ -160,7 +159,7 @@ class LossUnderFaultsTest extends LockerBehindProxy {
     keepAlive.dispose();
     clock.skip(TTL);
 
-    await().until(() -> events.count("lost") == 2);
+    awaitWithinPeriod().until(() -> events.count("lost") == 2);
 
     assertThat(ignored.isValid()).isFalse();
     assertThat(releaseWithRetry(ignored)).isFalse();

@@ -83,10 +83,11 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     } else {
       // A server that is out of memory still extends, and loading may have finished.
       skipToRefresh();
-      await().until(() -> events.count("refreshFailed") + events.count("refreshed") > 0);
+      awaitWithinPeriod()
+          .until(() -> events.count("refreshFailed") + events.count("refreshed") > 0);
     }
     end.close();
-    await().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
+    awaitWithinPeriod().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
     refresh(1);
     refresh(1);
     refresh(1);
@@ -96,7 +97,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     assertThat(pttl("key")).isPositive();
     assertThat(events.count("lost")).isZero();
     assertThat(releaseWithRetry(lock)).isTrue();
-    await().until(loss::isCompletedExceptionally);
+    awaitWithinPeriod().until(loss::isCompletedExceptionally);
   }
 
   @Test
@@ -105,11 +106,11 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     Disposable keepAlive = lock.keepAlive().subscribe();
     server.configure("min-replicas-to-write", "1");
     skipToRefresh();
-    await().until(() -> events.count("refreshFailed") > 0);
+    awaitWithinPeriod().until(() -> events.count("refreshFailed") > 0);
 
     server.restoreSettings();
 
-    await().until(() -> events.count("refreshed") > 0);
+    awaitWithinPeriod().until(() -> events.count("refreshed") > 0);
     assertThat(events.count("lost")).isZero();
     assertThat(lock.isValid()).isTrue();
     keepAlive.dispose();
@@ -129,7 +130,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
                   () -> assertThat(releaseWithRetry(lock)).isTrue())
               .thenCheck(
                   () ->
-                      await()
+                      awaitWithinPeriod()
                           .pollInterval(Duration.ofMillis(1))
                           .until(loss::isCompletedExceptionally));
         });
@@ -177,7 +178,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     skipToRefreshAndSync();
     assertThat(sent.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
-    await().until(loss::isCompletedExceptionally);
+    awaitWithinPeriod().until(loss::isCompletedExceptionally);
   }
 
   @Test
@@ -188,7 +189,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     scope.dispose();
     server.resume();
 
-    await().until(() -> sent.releases("key") > 0);
+    awaitWithinPeriod().until(() -> sent.releases("key") > 0);
     assertThat(isFree("key")).isTrue();
     skipToRefreshAndSync();
     assertThat(isFree("key")).isTrue();
@@ -199,7 +200,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
   void endlessScopeIsReportedAsLostAtMaxHold() {
     assertEndsAtMaxHold(Mono.never());
 
-    await().until(() -> events.count("lost MAX_HOLD") == 1);
+    awaitWithinPeriod().until(() -> events.count("lost MAX_HOLD") == 1);
   }
 
   @Test
@@ -223,7 +224,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     assertThat(refused).isEqualTo(300);
     assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(5));
     // Commands in flight may still arrive.
-    await()
+    awaitWithinPeriod()
         .until(
             () -> {
               long scripts = sent.scripts();
@@ -304,7 +305,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     var one = locker.withLock("key", OPTIONS, lock -> work.asMono()).toFuture();
     var many =
         locker.withLockMany("other", OPTIONS, lock -> work.asMono()).collectList().toFuture();
-    await().until(() -> work.currentSubscriberCount() == 2);
+    awaitWithinPeriod().until(() -> work.currentSubscriberCount() == 2);
 
     outliveTtl("key", 2);
     work.tryEmitValue("done");
@@ -320,9 +321,9 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
     long extensions;
     try (HeldReplies replies = proxy.holdReplies()) {
       skipToRefresh();
-      await().until(() -> sent.extensions("key") > 0);
+      awaitWithinPeriod().until(() -> sent.extensions("key") > 0);
       CompletableFuture<Boolean> release = lock.release().toFuture();
-      await().until(() -> isFree("key"));
+      awaitWithinPeriod().until(() -> isFree("key"));
       extensions = sent.extensions("key");
       replies.release();
       assertThat(release).succeedsWithin(LIMIT).isEqualTo(true);
@@ -332,7 +333,7 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
 
     assertThat(sent.extensions("key")).isEqualTo(extensions);
     assertThat(isFree("key")).isTrue();
-    await().until(loss::isCompletedExceptionally);
+    awaitWithinPeriod().until(loss::isCompletedExceptionally);
   }
 
   @Test
@@ -344,11 +345,11 @@ class RefreshUnderFaultsTest extends LockerBehindProxy {
       long extensions = sent.extensions("key");
       try (HeldReplies replies = proxy.holdReplies()) {
         skipToRefresh();
-        await().until(() -> sent.extensions("key") > extensions);
+        awaitWithinPeriod().until(() -> sent.extensions("key") > extensions);
         clock.skip(TTL.dividedBy(3).plusMillis(50));
         replies.release();
       }
-      await().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
+      awaitWithinPeriod().until(() -> lock.remaining().compareTo(TTL.minus(SOON)) > 0);
     }
 
     assertThat(loss).isNotDone();

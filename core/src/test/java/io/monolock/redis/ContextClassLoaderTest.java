@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
-import io.monolock.LockNotAcquiredException;
+import io.monolock.LockException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.Threads;
@@ -69,7 +69,7 @@ class ContextClassLoaderTest {
             .acquire("key", OPTIONS)
             .then(locker.acquire("key", OPTIONS.waitAtMost(Duration.ofMillis(200))))
             .then(Mono.<ClassLoader>empty())
-            .onErrorResume(LockNotAcquiredException.class, busy -> CURRENT);
+            .onErrorResume(LockException.class, timeout -> CURRENT);
     ClassLoader seen = with(newLoader(), () -> timedOut.block(LIMIT));
     locker.close().block(LIMIT);
     return seen;

@@ -284,12 +284,14 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     RedisLockStore store = storeOnBoth();
     acquire(store, A, ALICE);
 
+    // After 20 seconds, a PING would replace the last command of a leaked connection.
+    var beforePing = await().atMost(Duration.ofSeconds(15));
     // One connection stays open to watch for a promotion.
-    await().until(() -> clients(pair.replica(), "role") <= 1);
+    beforePing.until(() -> clients(pair.replica(), "role") <= 1);
     assertThat(clients(pair.primary(), "evalsha|eval")).isEqualTo(1);
     result(store.close());
-    await().until(() -> clients(pair.primary(), "evalsha|eval") == 0);
-    await().until(() -> clients(pair.replica(), "role") == 0);
+    beforePing.until(() -> clients(pair.primary(), "evalsha|eval") == 0);
+    beforePing.until(() -> clients(pair.replica(), "role") == 0);
   }
 
   /** Counts the clients whose last command matches the pattern. */

@@ -231,4 +231,16 @@ class QueueEntriesTest extends RedisStoreTestBase {
 
     assertThat(arrival(BOB)).isLessThanOrEqualTo(now() - 59_990);
   }
+
+  @Test
+  void attemptThatIsLessThanASecondLateKeepsTheArrivalTime() {
+    acquire(store, A, ALICE);
+    long arrived = now() - 60_100;
+    writeEntry(BOB, arrived, now() + 9_000);
+
+    attempt(BOB, 60);
+
+    // A pause of the machine can make the attempt later than that.
+    assertThat(arrival(BOB) - arrived).matches(moved -> moved == 0 || moved >= 1_000);
+  }
 }
