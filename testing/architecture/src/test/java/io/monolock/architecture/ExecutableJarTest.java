@@ -27,7 +27,7 @@ class ExecutableJarTest {
 
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
   private static final Path JDK =
-      Path.of(System.getProperty("monolock.deploy.jdk", System.getProperty("java.home")));
+      Path.of(System.getProperty("deploy.jdk", System.getProperty("java.home")));
 
   /** The order that the scheduled job pays. */
   private static final long SUBSCRIPTION = 0;
