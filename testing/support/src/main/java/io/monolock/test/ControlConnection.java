@@ -81,15 +81,17 @@ final class ControlConnection {
     CommandArgs<String, String> arguments = new CommandArgs<>(StringCodec.UTF8);
     words.subList(1, words.size()).forEach(arguments::add);
     Keyword keyword = new Keyword(words.get(0));
-    try {
-      return open().sync().dispatch(keyword, new Reply(), arguments);
-    } catch (RedisException e) {
-      if (!NOT_SENT.equals(e.getMessage())) {
-        throw e;
+    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    while (true) {
+      try {
+        return open().sync().dispatch(keyword, new Reply(), arguments);
+      } catch (RedisException e) {
+        if (!NOT_SENT.equals(e.getMessage()) || System.nanoTime() - deadline > 0) {
+          throw e;
+        }
+        // On a busy machine, Lettuce can reject the first command of any new connection.
+        close();
       }
-      // the connection closed while it was being opened
-      close();
-      return open().sync().dispatch(keyword, new Reply(), arguments);
     }
   }
 
