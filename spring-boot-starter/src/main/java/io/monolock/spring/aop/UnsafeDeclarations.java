@@ -13,6 +13,8 @@ import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.scheduling.annotation.Scheduled;
+import reactor.core.Disposable;
 
 /**
  * Warns about methods whose lock does not cover their work. Each warning has a logger of its own,
@@ -26,6 +28,7 @@ record UnsafeDeclarations(
   private static final Logger CANCELLED_TRANSACTION = logger("cancelled-transaction");
   private static final Logger STREAMED_RESPONSE = logger("streamed-response");
   private static final Logger ASYNC_LISTENER = logger("async-listener");
+  private static final Logger SUBSCRIBING_JOB = logger("subscribing-job");
 
   private static final String KAFKA = "org.springframework.kafka.annotation.";
 
@@ -54,6 +57,18 @@ record UnsafeDeclarations(
               + " handler that retries a LockException.",
           method);
     }
+    if (isSubscribingJob(method)) {
+      SUBSCRIBING_JOB.warn(
+          "{}: the job returns a Disposable, so its work runs after the lock is released. Remove"
+              + " subscribe() and return the Mono or Flux, or await it in a suspend function.",
+          method);
+    }
+  }
+
+  /** Any other method may lock only the start of its work on purpose. */
+  private static boolean isSubscribingJob(LockedMethod method) {
+    return new MethodParameter(method.method(), -1).getParameterType() == Disposable.class
+        && has(method.method(), Scheduled.class.getName());
   }
 
   private boolean mayCancelStatements(LockedMethod method) {

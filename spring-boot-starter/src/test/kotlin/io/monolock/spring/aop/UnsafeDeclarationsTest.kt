@@ -20,6 +20,7 @@ import org.springframework.context.annotation.Lazy
 import org.springframework.context.annotation.Scope
 import org.springframework.http.ResponseEntity
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
+import org.springframework.scheduling.annotation.Scheduled
 import org.springframework.transaction.annotation.EnableTransactionManagement
 import org.springframework.transaction.annotation.Propagation
 import org.springframework.transaction.annotation.Transactional
@@ -183,6 +184,38 @@ class UnsafeDeclarationsTest {
       output.warnedMethods(),
     ).containsExactlyInAnyOrder("inherited", "mono", "future", "suspending")
     assertThat(output.all).contains("streamed-response")
+  }
+
+  open class Jobs {
+    private val work = Mono.just(1)
+
+    @Locked(key = "a")
+    @Scheduled(cron = "@daily")
+    open fun plain() = work.subscribe()
+
+    @Locked(key = "a")
+    @Scheduled(cron = "@daily")
+    @Scheduled(cron = "@hourly")
+    open fun repeated() = work.subscribe()
+
+    @Locked(key = "a")
+    @Scheduled(cron = "@daily")
+    open suspend fun suspending() = work.subscribe()
+
+    @Locked(key = "a")
+    @Scheduled(cron = "@daily")
+    open fun returning() = work
+
+    @Locked(key = "a")
+    open fun start() = work.subscribe()
+  }
+
+  @Test
+  fun scheduledJobMustNotSubscribeItself(output: CapturedOutput) {
+    instances.start({ it.register(Jobs::class.java) })
+
+    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("plain", "repeated", "suspending")
+    assertThat(output.all).contains("subscribing-job", "Remove subscribe()")
   }
 
   @Lazy
