@@ -9,7 +9,8 @@ import kotlin.time.toKotlinDuration
 
 /**
  * Creates options from a TTL and [settings]. Other options have the defaults of [LockOptions], not
- * those of a locker. To keep a locker's defaults, such as its metadata, pass them as `from`.
+ * those of a locker. To keep a locker's defaults, such as its metadata, use
+ * [SuspendingLocker.options].
  *
  * @param ttl 10 ms to 365 days, rounded up to whole milliseconds
  * @throws IllegalArgumentException if a value is out of range

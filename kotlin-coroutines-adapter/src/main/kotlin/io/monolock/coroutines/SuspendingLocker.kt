@@ -51,6 +51,18 @@ public class SuspendingLocker internal constructor(
   }
 
   /**
+   * Returns the locker's [defaults][ReactiveLocker.defaults] with [settings] applied.
+   *
+   * ```kotlin
+   * val options = locker.options { fenced = true }
+   * ```
+   *
+   * @throws IllegalArgumentException if a value is out of range
+   */
+  public fun options(settings: LockOptionsBuilder.() -> Unit): LockOptions =
+    lockOptions(reactive.defaults(), settings)
+
+  /**
    * Waits for a lock that the caller must release. The lock is not refreshed automatically.
    *
    * ```kotlin
@@ -320,7 +332,7 @@ public class SuspendingLocker internal constructor(
     ttl: Duration,
     settings: LockOptionsBuilder.() -> Unit = {},
   ): LockOptions =
-    lockOptions(reactive.defaults()) {
+    options {
       this.ttl = ttl
       settings()
     }

@@ -2,6 +2,9 @@
 package io.monolock.coroutines
 
 import io.monolock.LockOptions
+import io.monolock.ReactiveLocker
+import io.monolock.memory.InMemoryLockStore
+import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import reactor.util.retry.Retry
@@ -117,4 +120,24 @@ class LockOptionsBuilderTest {
     assertFailsWith<IllegalArgumentException> { lockOptions(TTL) { token = "short" } }
     assertFailsWith<IllegalArgumentException> { lockOptions(TTL) { token = null } }
   }
+
+  @Test
+  fun optionsOfLockerStartFromItsDefaults() =
+    runBlocking<Unit> {
+      val defaults = lockOptions(7.seconds) { metadata = "host-7" }
+      val locker =
+        ReactiveLocker
+          .builder(
+            InMemoryLockStore.create(),
+          ).defaults(defaults)
+          .build()
+          .suspending()
+
+      val options = locker.options { waitAtMost = 2.seconds }
+      locker.close()
+
+      assertThat(options.waitAtMost()).hasSeconds(2)
+      assertThat(options.ttl()).hasSeconds(7)
+      assertThat(options.metadata()).isEqualTo("host-7")
+    }
 }

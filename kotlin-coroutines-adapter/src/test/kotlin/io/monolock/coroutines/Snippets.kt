@@ -92,7 +92,7 @@ class Snippets(
   @Test
   fun perCallOptionsEnableFencing() =
     runBlocking<Unit> {
-      val options = lockOptions(from = locker.reactive.defaults()) { fenced = true }
+      val options = locker.options { fenced = true }
       val invoice =
         locker.withLock("order:42", options) { lock ->
           render("order:42", lock.fencingToken().asLong)
