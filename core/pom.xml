@@ -144,7 +144,7 @@
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
           <legacyMode>false</legacyMode>
-          <excludePackageNames>io.monolock.engine:io.monolock.engine.*:io.monolock.internal:io.monolock.redis.*</excludePackageNames>
+          <excludePackageNames>io.monolock.engine:io.monolock.engine.*:io.monolock.internal:io.monolock.internal.*:io.monolock.redis.*</excludePackageNames>
         </configuration>
       </plugin>
       <!--

@@ -31,6 +31,13 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
+    <!-- for CoroutineTracker, which the Kotlin adapter and the starter use without each other -->
+    <dependency>
+      <groupId>org.jetbrains.kotlinx</groupId>
+      <artifactId>kotlinx-coroutines-core-jvm</artifactId>
+      <version>${kotlinx-coroutines.oldest}</version>
+      <scope>provided</scope>
+    </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-core</artifactId>
@@ -88,6 +95,9 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
+        <configuration>
+          <excludePackageNames>io.monolock.reactor.internal</excludePackageNames>
+        </configuration>
       </plugin>
     </plugins>
   </build>

@@ -6,7 +6,8 @@
  * the implementations of its interfaces by reflection.
  */
 // Reactor and Lettuce have no descriptors, but declare stable automatic module names.
-@SuppressWarnings({"requires-automatic", "requires-transitive-automatic"})
+// The Reactor adapter is compiled after this module.
+@SuppressWarnings({"module", "requires-automatic", "requires-transitive-automatic"})
 open module io.monolock {
   requires transitive lettuce.core;
   requires transitive org.reactivestreams;
@@ -22,4 +23,6 @@ open module io.monolock {
   exports io.monolock.memory;
   exports io.monolock.redis;
   exports io.monolock.store;
+  exports io.monolock.internal.adapter to
+      io.monolock.reactor;
 }

@@ -16,6 +16,7 @@ import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
+import io.monolock.internal.adapter.LockLender;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
@@ -130,7 +131,21 @@ final class StoreLocker implements ReactiveLocker {
                         emptyIfBusy,
                         handleFactory,
                         subscriber)));
-    return acquisitionOperator.apply(acquisition);
+    return acquisitionOperator.apply(unlessLent(lockKeys, options, emptyIfBusy, acquisition));
+  }
+
+  private Mono<Lock> unlessLent(
+      LockKeys keys, LockOptions options, boolean singleAttempt, Mono<Lock> acquisition) {
+    return new DirectMono<>(
+        subscriber -> {
+          LockLender lender = subscriber.currentContext().getOrDefault(LockLender.class, null);
+          if (lender == null) {
+            acquisition.subscribe(subscriber);
+            return;
+          }
+          LockOptions effective = singleAttempt ? options.waitAtMost(Duration.ZERO) : options;
+          lender.lendOr(this, keys.asSet(), effective, acquisition).subscribe(subscriber);
+        });
   }
 
   @Override

@@ -4,8 +4,11 @@ package io.monolock.coroutines
 import io.monolock.Lock
 import io.monolock.LockException
 import io.monolock.LockOptions
+import io.monolock.LockerClosedException
 import io.monolock.ReactiveLocker
 import io.monolock.reactor.ManualScope
+import io.monolock.reactor.internal.CoroutineTracker
+import io.monolock.reactor.internal.UnjoinedWork
 import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.Job
@@ -16,6 +19,8 @@ import kotlinx.coroutines.isActive
 import kotlinx.coroutines.job
 import kotlinx.coroutines.reactor.ReactorContext
 import kotlinx.coroutines.withContext
+import kotlinx.coroutines.withTimeoutOrNull
+import reactor.core.publisher.Mono
 import reactor.util.context.ContextView
 import kotlin.coroutines.CoroutineContext
 
@@ -34,19 +39,28 @@ internal suspend fun <T> ReactiveLocker.runAndRelease(
  * Connects a coroutine scope to a [ManualScope], which must be closed by one call to [run].
  *
  * The lock is released only after the block and all its children have completed, even if the caller
- * is cancelled. If the lock ends first, the block is cancelled.
+ * is cancelled. If the lock ends first, the block is cancelled. The release also waits for the
+ * block's [UnjoinedWork].
  */
 internal class LockScope(
   locker: ReactiveLocker,
-  lock: Lock,
+  private val lock: Lock,
   caller: ContextView,
 ) {
   private val keys = lock.keys()
   private val aborted = Job()
   private val scope = ManualScope.open(locker, lock, caller) { aborted.complete() }
 
+  @Volatile
+  private var body: Job? = null
+  private val unjoined =
+    UnjoinedWork.open(scope.context(), keys, {
+      body?.isCancelled == true
+    }, { false })
+
   /** Exposes the lock to coroutines and to the publishers that they await. */
-  val context: CoroutineContext = HeldLock(lock) + ReactorContext(scope.context())
+  val context: CoroutineContext =
+    HeldLock(lock) + ReactorContext(unjoined.context()) + CoroutineTracker(unjoined) { false }
 
   /** Runs the block in the caller's context plus [added], and then releases the lock. */
   suspend fun <T> run(
@@ -57,6 +71,7 @@ internal class LockScope(
       runCatching {
         val value =
           withContext(added) {
+            body = coroutineContext.job
             cancelOnAbort(coroutineContext.job)
             ensureHeld()
             block()
@@ -67,12 +82,30 @@ internal class LockScope(
     val wasCancelled = !currentCoroutineContext().isActive && added[Job] != NonCancellable
     try {
       withContext(NonCancellable) {
-        (if (wasCancelled) scope.closeCancelled() else scope.close()).await()
+        afterUnjoinedWork(if (wasCancelled) scope.closeCancelled() else scope.close())
       }
     } catch (loss: LockException) {
       throw errorOf(loss, outcome.exceptionOrNull())
     }
     return outcome.getOrThrow()
+  }
+
+  /** Closes in the background if the work is slow to stop, so that a timeout still has its effect. */
+  private suspend fun afterUnjoinedWork(close: Mono<Void>) {
+    val releasable = unjoined.onBodyEnded()
+    val end = Mono.fromFuture(releasable, true).then()
+    if (!releasable.isDone) {
+      withTimeoutOrNull(UnjoinedWork.RESULT_DELAY.toMillis()) { end.await() }
+    }
+    val isHeld = scope.isHeld
+    if (releasable.isDone || !lock.isValid) {
+      close.await()
+      return
+    }
+    end.then(close).subscribe({}, {}) // the locker reports a later loss
+    if (!isHeld) {
+      throw LockerClosedException(keys)
+    }
   }
 
   /** Throws if the lock has ended, unless the block released it. */

@@ -34,9 +34,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  * </ul>
  *
  * <p>Cancelling an asynchronous call cancels its work and releases the lock, once a reactive commit
- * in flight has ended. A coroutine may still be running at that point; {@link #finishOnCancel}
- * holds the lock until the work ends. A method that has not yet returned its future keeps the lock
- * until it does.
+ * in flight has ended. A {@code suspend} function keeps the lock until it has ended, and so does a
+ * method that has not yet returned its future. Other work that ignores the cancellation needs
+ * {@link #finishOnCancel}.
  *
  * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
  * precedes the release. A lock that is taken inside the caller's transaction is {@linkplain

@@ -49,7 +49,8 @@ final class DeferredInvocation {
     try (var ignored = state.bind()) {
       return calls.apply(
           new RedirectedInvocation(
-              invocation, rest -> subscribedWith(subscriber, proceed(rest, state))));
+              AopInternals.copy(invocation),
+              rest -> subscribedWith(subscriber, proceed(rest, state))));
     }
   }
 

@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Mono;
 
@@ -41,6 +42,11 @@ final class LockedCall {
 
   ReactiveLocker locker() {
     return locker;
+  }
+
+  /** Returns the array that the method receives, which belongs to this call alone. */
+  @Nullable Object[] arguments() {
+    return invocation.getArguments();
   }
 
   LockRequest request() {

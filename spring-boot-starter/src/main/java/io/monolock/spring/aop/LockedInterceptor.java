@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
+import io.monolock.reactor.internal.UnjoinedWork;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.transaction.Transactions;
 import java.util.Optional;
@@ -26,9 +27,6 @@ import reactor.util.context.ContextView;
  * Runs intercepted methods under their locks. A reactive method is locked and called once per
  * subscription, a method that returns a future is subscribed immediately, and a plain method runs
  * on the calling thread.
- *
- * <p>Suspend functions need no special handling, because Spring presents them to interceptors as a
- * Mono.
  */
 final class LockedInterceptor implements MethodInterceptor {
 
@@ -60,7 +58,8 @@ final class LockedInterceptor implements MethodInterceptor {
     return switch (method.result()) {
       case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
       case FLUX -> defer(method, invocation).flux(this::many);
-      case MONO, SUSPENDED -> defer(method, invocation).mono(this::one);
+      case MONO -> defer(method, invocation).mono(this::one);
+      case SUSPENDED -> defer(method, invocation).mono(this::suspended);
       case FUTURE ->
           defer(method, invocation)
               .mono(this::future)
@@ -68,6 +67,7 @@ final class LockedInterceptor implements MethodInterceptor {
               .publishOn(Schedulers.boundedElastic())
               // No subscriber supplies a Context, so take it from the caller's thread.
               .contextCapture()
+              .contextWrite(UnjoinedWork.contextOfThread())
               .toFuture();
     };
   }
@@ -86,8 +86,15 @@ final class LockedInterceptor implements MethodInterceptor {
     return new LockedCall(method, invocation, methods.lockerOf(method));
   }
 
+  private Mono<Object> suspended(LockedCall call) {
+    return new SuspendCall(call, transactions).run(work -> one(call, work));
+  }
+
   private Mono<Object> one(LockedCall call) {
-    Mono<Object> work = Mono.defer(() -> Mono.from(call.proceed()));
+    return one(call, Mono.defer(() -> Mono.from(call.proceed())));
+  }
+
+  private Mono<Object> one(LockedCall call, Mono<Object> work) {
     return Mono.deferContextual(context -> Mono.from(lock(call, context, work)))
         .onErrorResume(call::isSkipped, busy -> skip(call, busy));
   }

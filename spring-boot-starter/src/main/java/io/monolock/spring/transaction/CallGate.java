@@ -17,6 +17,9 @@ import reactor.core.publisher.Sinks;
  */
 final class CallGate {
 
+  /** How long a single attempt waits for the work of cancelled calls to stop. */
+  private static final Duration WAIT_FOR_STOP = Duration.ofSeconds(1);
+
   private final List<TransactionCall> running = new ArrayList<>(); // guarded by this
 
   /** In the order of arrival. Guarded by this. */
@@ -32,12 +35,13 @@ final class CallGate {
       return Mono.empty();
     }
     Mono<Void> busy = Mono.error(() -> call.notAcquired(null));
-    if (maxWait.isZero()) {
+    if (maxWait.isZero()
+        && !running.stream().filter(call::mustWaitFor).allMatch(TransactionCall::hasEnded)) {
       return busy;
     }
     Sinks.Empty<Void> admitted = Sinks.empty();
     waiting.put(call, admitted);
-    return admitted.asMono().timeout(maxWait, busy);
+    return admitted.asMono().timeout(maxWait.isZero() ? WAIT_FOR_STOP : maxWait, busy);
   }
 
   void leave(TransactionCall call) {
@@ -73,6 +77,6 @@ final class CallGate {
   }
 
   synchronized boolean isIdle() {
-    return running.isEmpty() && waiting.isEmpty();
+    return running.stream().allMatch(TransactionCall::hasEnded) && waiting.isEmpty();
   }
 }

@@ -17,6 +17,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -61,6 +62,7 @@ final class TransactionCall {
 
   private volatile State state = State.ACQUIRING; // written under this
   private final List<TransactionLock> locks = new ArrayList<>(); // guarded by this
+  private volatile CompletableFuture<?> workStopped = CompletableFuture.completedFuture(null);
 
   TransactionCall(
       LockRequest request,
@@ -223,6 +225,16 @@ final class TransactionCall {
     return end();
   }
 
+  /** Keeps the locks, and the call's place in the gate, for work that outlives the call. */
+  void onWorkStopping(CompletableFuture<?> end) {
+    workStopped = end;
+    locks().forEach(held -> held.outlast(end));
+  }
+
+  boolean hasEnded() {
+    return state == State.ENDED;
+  }
+
   private void onReturned() {
     if (!move(State.RUNNING, State.RETURNED) && state == State.FINISHING) {
       var unused = end();
@@ -238,7 +250,7 @@ final class TransactionCall {
       locks.clear();
     }
     used.forEach(this::leave);
-    transaction.gate().leave(this);
+    var unused = workStopped.thenRun(() -> transaction.gate().leave(this));
     return Mono.when(used.stream().map(TransactionLock::awaitRelease).toList());
   }
 

@@ -74,6 +74,7 @@ final class TransactionLock {
   private State state = State.UNTIL_CALLS_END;
   private final List<TransactionCall> users = new ArrayList<>();
   private CompletableFuture<?> releaseBarrier = CompletableFuture.completedFuture(null);
+  private CompletableFuture<?> cancelledWork = releaseBarrier;
 
   /** Creates a lock whose first user is the call that has acquired it. */
   TransactionLock(TransactionCall call, Lock lock) {
@@ -177,6 +178,12 @@ final class TransactionLock {
     releaseBarrier = CompletableFuture.allOf(releaseBarrier, commits);
   }
 
+  /** Postpones any later release until cancelled work has ended, without delaying its caller. */
+  synchronized void outlast(CompletableFuture<?> work) {
+    cancelledWork = CompletableFuture.allOf(cancelledWork, work);
+    releaseOnlyAfter(work);
+  }
+
   /** Makes the locker's single attempts wait for the release. */
   void announceRelease() {
     releaseAnnounced.tryEmitEmpty();
@@ -191,8 +198,8 @@ final class TransactionLock {
   // Outcomes
 
   /** Waits for a release that has started, but at most one second for the store. Never fails. */
-  Mono<Void> awaitRelease() {
-    return isReleased()
+  synchronized Mono<Void> awaitRelease() {
+    return isReleased() && cancelledWork.isDone()
         ? Mono.whenDelayError(grants.stream().map(TransactionLock::outcomeOf).toList())
             .onErrorComplete()
         : Mono.empty();

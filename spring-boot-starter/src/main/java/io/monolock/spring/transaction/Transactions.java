@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -154,6 +155,12 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   public Publisher<Object> coverCommits(Publisher<Object> work) {
     Flux<Object> guarded = CancellationGuard.guard(work, commits, false, noFurtherLocks -> {});
     return work instanceof Mono ? guarded.singleOrEmpty() : guarded;
+  }
+
+  /** Reports cancelled work that still needs the locks of its caller's transaction. */
+  public void onWorkStopping(ContextView work, CompletableFuture<?> end) {
+    work.<TransactionCall>getOrEmpty(TransactionCall.class)
+        .ifPresent(call -> call.onWorkStopping(end));
   }
 
   private CallerTransactions seenBy(LockRequest request, CallerTransactions caller) {

@@ -24,7 +24,8 @@ record ApiDump(String text) {
 
   /** These packages have public classes only so that their own module can use them. */
   private static final Pattern INTERNAL =
-      Pattern.compile(".*/io/monolock/((engine|redis)/\\w+|internal|spring/transaction)/.*");
+      Pattern.compile(
+          ".*/io/monolock/((engine|redis)/\\w+|(reactor/)?internal|spring/transaction)/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 

@@ -85,6 +85,7 @@ class ArchitectureTest {
   private static final String WHOLE_ENGINE = ENGINE + "..";
   private static final String ENGINE_INTERNALS = ENGINE + ".*";
   private static final String INTERNAL = "io.monolock.internal";
+  private static final String FOR_ADAPTER = INTERNAL + ".adapter";
   private static final String STORE = "io.monolock.store";
   private static final String MEMORY = "io.monolock.memory";
   private static final String REDIS = "io.monolock.redis";
@@ -100,6 +101,7 @@ class ArchitectureTest {
   private static final String QUORUM = "io.monolock.quorum";
   private static final String MICROMETER = "io.monolock.micrometer";
   private static final String REACTOR = "io.monolock.reactor";
+  private static final String REACTOR_INTERNAL = REACTOR + ".internal";
   private static final String BLOCKING = "io.monolock.blocking";
   private static final String COROUTINES = "io.monolock.coroutines";
   private static final String COROUTINES_TEST = "io.monolock.coroutines.test";
@@ -118,6 +120,7 @@ class ArchitectureTest {
           ENGINE + ".lease",
           ENGINE + ".runtime",
           INTERNAL,
+          FOR_ADAPTER,
           STORE,
           MEMORY,
           REDIS,
@@ -131,6 +134,7 @@ class ArchitectureTest {
           QUORUM,
           MICROMETER,
           REACTOR,
+          REACTOR_INTERNAL,
           BLOCKING,
           COROUTINES,
           COROUTINES_TEST,
@@ -183,7 +187,7 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule engineUsesOnlyTheApiAndTheStoreInterface =
-      packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE, INTERNAL));
+      packageUsesOnly(WHOLE_ENGINE, resideInAnyPackage(API, STORE, INTERNAL, FOR_ADAPTER));
 
   @ArchTest
   static void engineLayersDependOnlyOnLowerLayers(JavaClasses classes) {
@@ -317,14 +321,33 @@ class ArchitectureTest {
               .or(equivalentTo(StoreProblem.Reason.class)));
 
   @ArchTest
+  static void internalsOfTheAdaptersUseOnlyTheApi(JavaClasses classes) {
+    packageUsesOnly(FOR_ADAPTER, resideInAPackage(API)).check(classes);
+    packageUsesOnly(REACTOR_INTERNAL, resideInAnyPackage(API, REACTOR, FOR_ADAPTER)).check(classes);
+  }
+
+  @ArchTest
+  static final ArchRule kotlinStaysInClassesThatOnlySuspendFunctionsLoad =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(COROUTINES, COROUTINES_TEST)
+          .and()
+          .haveNameNotMatching(".*\\.(CoroutineTracker|SuspendCall)(\\$.*)?")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("kotlin..", "kotlinx..");
+
+  @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
+      packageUsesOnly(
+          BLOCKING,
+          resideInAnyPackage(API, REACTOR, REACTOR_INTERNAL).or(equivalentTo(LockKeys.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
       packageUsesOnly(
           COROUTINES,
-          resideInAnyPackage(API, REACTOR)
+          resideInAnyPackage(API, REACTOR, REACTOR_INTERNAL)
               .or(belongToAnyOf(LockInfo.class, LockKeys.class, StoreProblem.class)));
 
   @ArchTest
@@ -341,7 +364,16 @@ class ArchitectureTest {
   static final ArchRule starterUsesOnlyWhatItConfigures =
       packageUsesOnly(
           SPRING,
-          resideInAnyPackage(API, STORE, MEMORY, REDIS, MICROMETER, REACTOR, BLOCKING, COROUTINES));
+          resideInAnyPackage(
+              API,
+              STORE,
+              MEMORY,
+              REDIS,
+              MICROMETER,
+              REACTOR,
+              REACTOR_INTERNAL,
+              BLOCKING,
+              COROUTINES));
 
   @ArchTest
   static final ArchRule onlyTheLockAdviceUsesTheTransactionPackage =
@@ -436,6 +468,7 @@ class ArchitectureTest {
               API,
               WHOLE_ENGINE,
               REACTOR,
+              REACTOR_INTERNAL,
               BLOCKING,
               COROUTINES,
               "io.monolock.spring.aop",
@@ -480,6 +513,8 @@ class ArchitectureTest {
           .and()
           // blocking code has no Reactor context to carry its locks
           .doNotHaveFullyQualifiedName(BLOCKING + ".BlockingLock")
+          .and()
+          .doNotHaveFullyQualifiedName(REACTOR_INTERNAL + ".UnjoinedWork")
           .and()
           // the standard lock interfaces are owned by a thread
           .doNotHaveFullyQualifiedName(BLOCKING + ".ThreadHolds")

@@ -66,6 +66,14 @@ class ConsumersTest {
     projects.verifyWithBoot("advice", version);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"3.5.16", "4.0.10", NEWEST_BOOT})
+  void lockCoversWholeKotlinFunction(String version) throws Exception {
+    Path tests =
+        Pom.ROOT.resolve("spring-boot-starter/src/test/kotlin/io/monolock/spring/functions");
+    projects.verifyWithBoot("coroutines", version, "-Dtest.sources=" + tests.toAbsolutePath());
+  }
+
   @Test
   void lockedChangesNothingButTheLockingOnOldestVersions() throws Exception {
     projects.verifyWithBoot("advice", "3.5.0", OLDEST_LETTUCE, "-Dreactor-bom.version=2024.0.0");

@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+/** Code that the Kotlin adapter, the blocking adapter and the starter share. Internal API. */
+@NullMarked
+package io.monolock.reactor.internal;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.docs.payments
+
+import io.monolock.spring.Locked
+import io.monolock.spring.functions.Shop
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.reactor.awaitSingle
+import kotlinx.coroutines.withTimeout
+import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.Test
+import org.springframework.beans.factory.getBean
+import org.springframework.context.annotation.Bean
+import org.springframework.r2dbc.connection.R2dbcTransactionManager
+import org.springframework.r2dbc.core.DatabaseClient
+import org.springframework.r2dbc.core.await
+import org.springframework.r2dbc.core.awaitRowsUpdated
+import org.springframework.transaction.annotation.Transactional
+import org.springframework.web.bind.annotation.PathVariable
+import org.springframework.web.bind.annotation.PostMapping
+import org.springframework.web.bind.annotation.RestController
+import kotlin.time.Duration.Companion.seconds
+
+fun interface Gateway {
+  suspend fun charge(order: Long): String
+}
+
+@RestController
+open class Payments(
+  private val gateway: Gateway,
+  private val database: DatabaseClient,
+) {
+  @PostMapping("/orders/{id}/payment")
+  @Locked(keys = ["'order:' + #id"], finishOnCancel = [true])
+  @Transactional
+  open suspend fun pay(
+    @PathVariable id: Long,
+  ): String {
+    val receipt = withTimeout(20.seconds) { gateway.charge(id) }
+    database
+      .sql("UPDATE orders SET paid = TRUE WHERE id = :id")
+      .bind("id", id)
+      .fetch()
+      .awaitRowsUpdated()
+    return receipt
+  }
+}
+
+/** Runs the Kotlin controller of the manual. */
+class Snippets {
+  class Backends : Gateway {
+    val called = Job()
+    val receipt = CompletableDeferred<String>()
+
+    override suspend fun charge(order: Long): String {
+      called.complete()
+      return receipt.await()
+    }
+
+    @Bean
+    fun database(manager: R2dbcTransactionManager) =
+      DatabaseClient.create(manager.connectionFactory!!)
+  }
+
+  @Test
+  fun paymentCommitsUnderItsLockAfterCallerHasLeft() =
+    Shop(Backends::class.java, Payments::class.java).use { shop ->
+      val gateway = shop.context.getBean<Backends>()
+      val database = shop.context.getBean<DatabaseClient>()
+      shop.test {
+        database.sql("CREATE TABLE orders AS SELECT 42 id, FALSE paid").await()
+        val caller = launch { shop.context.getBean<Payments>().pay(42) }
+        gateway.called.join()
+
+        caller.cancelAndJoin()
+        shop.assertStaysLocked("order:42")
+        gateway.receipt.complete("receipt")
+        shop.awaitFree("order:42")
+
+        val order =
+          database
+            .sql("SELECT paid FROM orders")
+            .fetch()
+            .one()
+            .awaitSingle()
+        assertThat(order.values).containsExactly(true)
+      }
+    }
+}
