@@ -57,6 +57,7 @@ class ExecutableJarTest {
     second.awaitStarted(TIMEOUT);
 
     assertRequestsExcludeEachOther(41);
+    assertRetryWaitsForCancelledSuspendHandler(44);
     assertJobRunsInOneProcessAtATime();
     assertLockSurvivesRedisRestart(42);
     for (PaymentService service : List.of(first, second)) {
@@ -90,6 +91,24 @@ class ExecutableJarTest {
       assertThat(resultOf(payment)).isEqualTo(200);
     }
     assertThat(consecutivePayments(order)).isEqualTo(10);
+  }
+
+  @SuppressWarnings("try")
+  private void assertRetryWaitsForCancelledSuspendHandler(long order) throws Exception {
+    String route = "/orders/" + order + "/checkout";
+    try (var connection = first.postOnOwnConnection(route)) {
+      awaitCharge(order);
+    }
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> first.log().contains("Checkout " + order + " was cancelled"));
+    assertBusy(second, order);
+
+    CompletableFuture<Integer> retry = second.post(route);
+    gateway.answer(order);
+
+    assertThat(resultOf(retry)).as(second::log).isEqualTo(200);
+    assertThat(consecutivePayments(order)).isEqualTo(2);
   }
 
   /** The first run waits for the gateway until the other process has skipped a run. */
