@@ -65,7 +65,9 @@ record EntryPoints(Class<?> type) {
   private boolean isInInterface(Method method) {
     // By name, because the parameter types of a generic interface differ.
     return ClassUtils.getAllInterfacesForClassAsSet(type).stream()
-        .anyMatch(any -> ClassUtils.hasAtLeastOneMethodWithName(any, method.getName()));
+        .flatMap(any -> Stream.of(any.getMethods()))
+        .map(KotlinBridge::sourceName)
+        .anyMatch(KotlinBridge.sourceName(method)::equals);
   }
 
   private boolean isOverridable(Method method) {

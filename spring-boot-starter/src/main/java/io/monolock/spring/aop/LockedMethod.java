@@ -33,6 +33,7 @@ record LockedMethod(
     ResultType result,
     boolean mayBeSkipped,
     boolean interruptOnLoss,
+    KeyArguments arguments,
     Supplier<Attributes> attributes) {
 
   static boolean isAsync(Method method, Class<?> beanClass) {
@@ -58,7 +59,7 @@ record LockedMethod(
   /** Evaluates the keys; fails with a constraint violation or an IllegalArgumentException. */
   Collection<String> keys(MethodInvocation call) {
     try {
-      return attributes.get().keys().evaluate(call.getThis(), call.getArguments());
+      return arguments.evaluate(attributes.get().keys(), call);
     } catch (RuntimeException e) {
       throw ArgumentValidation.violationOr(e, call);
     }
@@ -95,28 +96,34 @@ record LockedMethod(
 
     /**
      * @param method of the bean
+     * @param function the target if the method is a {@link KotlinBridge}, or else the method
      * @param type the class of the bean
      */
-    LockedMethod read(Method method, Class<?> type, MergedAnnotation<Locked> locked) {
+    LockedMethod read(
+        Method method, Method function, Class<?> type, MergedAnnotation<Locked> locked) {
       // perhaps that of an interface, whose parameters may have other names, or the only ones
       Method annotated = (Method) Objects.requireNonNull(locked.getSource());
       return ProxyCheck.needsInterfaceProxy(type)
-          ? read(annotated, annotated.getDeclaringClass(), annotated, locked)
-          : read(method, type, annotated, locked);
+          ? read(annotated, annotated, annotated.getDeclaringClass(), annotated, locked)
+          : read(method, function, type, annotated, locked);
     }
 
     private LockedMethod read(
-        Method method, Class<?> type, Method annotated, MergedAnnotation<Locked> locked) {
-      String name = nameOf(method, type);
+        Method method,
+        Method function,
+        Class<?> type,
+        Method annotated,
+        MergedAnnotation<Locked> locked) {
+      String name = nameOf(function, type);
       return naming(
           name,
           () -> {
-            new ProxyCheck(beans).check(method, type);
+            new ProxyCheck(beans).check(function, type);
             checkAlone(annotated);
             boolean mayBeSkipped = locked.getEnum("onBusy", OnBusy.class) == OnBusy.SKIP;
             boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
-            boolean async = isAsync(method, type);
-            ResultType result = ResultType.of(method, mayBeSkipped, async);
+            boolean async = isAsync(method, type) || isAsync(function, type);
+            ResultType result = ResultType.of(function, mayBeSkipped, async);
             if (!result.blocks()) {
               checkThread(interruptOnLoss, async);
             }
@@ -128,8 +135,9 @@ record LockedMethod(
                     ? SingletonSupplier.of(
                         () -> naming(name, () -> resolve(name, annotated, locked)))
                     : SingletonSupplier.of(resolve(name, annotated, locked));
+            var arguments = new KeyArguments(annotated, KotlinBridge.convertedFor(method, type));
             return new LockedMethod(
-                name, method, type, result, mayBeSkipped, interruptOnLoss, attributes);
+                name, method, type, result, mayBeSkipped, interruptOnLoss, arguments, attributes);
           });
     }
 

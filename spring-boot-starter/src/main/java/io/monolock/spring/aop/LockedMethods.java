@@ -5,6 +5,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
 import java.lang.reflect.Method;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -57,8 +58,9 @@ final class LockedMethods {
 
   /** The class has one for all that its interfaces declare alike, even if it is a proxy. */
   private static Method ofClass(Method method, Class<?> type) {
+    Class<?> userClass = ClassUtils.getUserClass(type);
     return AopUtils.getMostSpecificMethod(
-        BridgeMethodResolver.findBridgedMethod(method), ClassUtils.getUserClass(type));
+        BridgeMethodResolver.findBridgedMethod(KotlinBridge.follow(method, userClass)), userClass);
   }
 
   @Nullable LockedMethod of(MethodInvocation invocation) {
@@ -106,10 +108,57 @@ final class LockedMethods {
     Map<Method, LockedMethod> methods = new LinkedHashMap<>();
     annotationsIn(type)
         .forEach(
-            (method, locked) ->
-                methods.put(ofClass(method, type), reader.read(method, type, locked)));
+            (method, locked) -> methods.put(ofClass(method, type), read(method, type, locked)));
     warnAboutInherited(type, methods);
+    if (!methods.isEmpty()) {
+      warnAboutUnpairedBridges(type, methods);
+    }
     return Map.copyOf(methods);
+  }
+
+  private LockedMethod read(Method method, Class<?> type, MergedAnnotation<Locked> locked) {
+    if (KotlinBridge.follow(method, type).equals(method)) {
+      return reader.read(method, method, type, locked);
+    }
+    Method override = ofClass(method, type);
+    try {
+      return reader.read(method, override, type, locked);
+    } catch (IllegalStateException invalidOverride) {
+      // The application may call only the generic declaration, which can be valid by itself.
+      LockedMethod generic = reader.read(method, method, type, locked);
+      if (new ProxyCheck(reader.beans()).exposes(override, type)) {
+        LOG.warn(
+            "{} Until then, calls of this override may fail or run without the lock.",
+            invalidOverride.getMessage());
+      }
+      return generic;
+    }
+  }
+
+  /** Reports overrides that are not matched to their generic declaration, as in a native image. */
+  private static void warnAboutUnpairedBridges(Class<?> type, Map<Method, LockedMethod> found) {
+    for (Method bridge : KotlinBridge.methodsIn(type).toList()) {
+      Method resolved = ofClass(bridge, type);
+      List<Method> candidates = KotlinBridge.candidatesFor(bridge).toList();
+      boolean pairedBySpring =
+          candidates.contains(resolved) || !resolved.getReturnType().equals(bridge.getReturnType());
+      if (pairedBySpring || !KotlinBridge.follow(bridge, type).equals(bridge)) {
+        continue;
+      }
+      candidates.stream()
+          // A bridge that is not synthetic only calls the default method of an interface.
+          .filter(candidate -> bridge.isSynthetic() && !candidate.isBridge())
+          .filter(
+              candidate ->
+                  found.containsKey(ofClass(candidate, type)) != found.containsKey(resolved))
+          .forEach(
+              candidate ->
+                  LOG.warn(
+                      "{}: some calls may run without the lock, because the function cannot be matched"
+                          + " to the generic function that it overrides. Move the annotation to a"
+                          + " non-generic function of another bean, or use withLock.",
+                      LockedMethod.nameOf(candidate, type)));
+    }
   }
 
   /** Reports annotated interface methods that a superclass without that interface implements. */
@@ -137,12 +186,33 @@ final class LockedMethods {
       return Map.of();
     }
     try {
-      return MethodIntrospector.selectMethods(type, (Method method) -> annotationOf(method));
+      Map<Method, MergedAnnotation<Locked>> found =
+          MethodIntrospector.selectMethods(type, (Method method) -> annotationOf(method));
+      return found.isEmpty() ? found : oncePerFunction(found, type);
     } catch (IllegalStateException | LinkageError e) {
       // classes that its methods name are missing, so its methods cannot be called either
       LOG.debug("Cannot inspect the methods of {}", type, e);
       return Map.of();
     }
+  }
+
+  /** Keeps a Kotlin bridge only if its target inherits the annotation through it. */
+  private static Map<Method, MergedAnnotation<Locked>> oncePerFunction(
+      Map<Method, MergedAnnotation<Locked>> found, Class<?> type) {
+    List<Method> bridges = KotlinBridge.in(type).stream().map(KotlinBridge::method).toList();
+    Map<Method, MergedAnnotation<Locked>> kept = new LinkedHashMap<>(found);
+    bridges.forEach(kept::remove);
+    for (Method bridge : bridges) {
+      Method function = ofClass(bridge, type);
+      if (kept.keySet().stream().noneMatch(method -> ofClass(method, type).equals(function))) {
+        MergedAnnotations.from(bridge, SearchStrategy.TYPE_HIERARCHY).stream(Locked.class)
+            // An annotation on a bridge is a copy, which Spring may have taken from an overload.
+            .filter(locked -> locked.getSource() instanceof Method source && !source.isBridge())
+            .findFirst()
+            .ifPresent(locked -> kept.put(bridge, locked));
+      }
+    }
+    return kept;
   }
 
   static @Nullable MergedAnnotation<Locked> annotationOf(Method method) {

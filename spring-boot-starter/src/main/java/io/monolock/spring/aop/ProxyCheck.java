@@ -8,6 +8,8 @@ import java.util.Arrays;
 import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.aop.framework.ProxyConfig;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.MethodParameter;
 import org.springframework.util.ClassUtils;
 
 /** Rejects methods that Spring cannot proxy, which would silently run without the lock. */
@@ -27,7 +29,16 @@ record ProxyCheck(BeanFactory beans) {
     checkPackage(method, type);
     if (!needsInterfaceProxy(type)) {
       checkClass(type);
+      checkGenericResult(method, type);
     }
+  }
+
+  /** Returns whether the bean's proxy has the method, which an interface proxy may not. */
+  boolean exposes(Method method, Class<?> type) {
+    Class<?>[] interfaces = ClassUtils.getAllInterfacesForClass(type);
+    return proxiesTargetClass()
+        || Arrays.stream(interfaces).allMatch(any -> any.getMethods().length == 0)
+        || Arrays.stream(interfaces).anyMatch(any -> ClassUtils.hasMethod(any, method));
   }
 
   private static void checkModifiers(Method method) {
@@ -66,6 +77,24 @@ record ProxyCheck(BeanFactory beans) {
               + " constructors. Make the class extensible, or implement an interface and set"
               + " spring.aop.proxy-target-class=false.");
     }
+  }
+
+  /** Such an override returns its value class boxed, and the reflective call boxes it again. */
+  private void checkGenericResult(Method method, Class<?> type) {
+    if (returnsValueClassFromCoroutine(method)
+        && exposes(method, type)
+        && KotlinBridge.leadingTo(method, type)
+            .anyMatch(bridge -> !returnsValueClassFromCoroutine(bridge.declaration()))) {
+      throw new IllegalArgumentException(
+          "Spring cannot proxy a suspend function that overrides a generic result with a value class."
+              + " Return a regular class, or name the value class in the overridden function, as in"
+              + " Result<T>.");
+    }
+  }
+
+  private static boolean returnsValueClassFromCoroutine(Method method) {
+    return KotlinDetector.isSuspendingFunction(method)
+        && KotlinDetector.isInlineClass(new MethodParameter(method, -1).getParameterType());
   }
 
   private boolean proxiesTargetClass() {

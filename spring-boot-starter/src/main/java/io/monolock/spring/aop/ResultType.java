@@ -2,7 +2,6 @@
 package io.monolock.spring.aop;
 
 import java.lang.reflect.Method;
-import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
@@ -45,6 +44,7 @@ enum ResultType {
     MethodParameter result = new MethodParameter(method, -1);
     Class<?> type = result.getParameterType();
     if (type.getName().equals("kotlinx.coroutines.flow.Flow")) {
+      // Adapting a Flow to a Flux and back loses the collector's dispatcher and null elements.
       throw new IllegalArgumentException(
           "Flow results are not supported. Remove the annotation and use Flow.withLock from"
               + " monolock-kotlin-coroutines-adapter.");
@@ -106,17 +106,14 @@ enum ResultType {
     }
   }
 
-  /** Callers expect what is in a value class, but what Spring gives them is the class, or both. */
+  /** Callers expect the underlying value, but older Spring proxies return the value class. */
   private static void checkBoxed(Class<?> type) {
-    boolean isValueClass =
-        Arrays.stream(type.getAnnotations())
-            .anyMatch(any -> any.annotationType().getName().equals("kotlin.jvm.JvmInline"));
-    if (isValueClass) {
+    if (KotlinDetector.isInlineClass(type) && !AopInternals.unboxesSuspendResults()) {
       throw new IllegalArgumentException(
           "the function returns "
               + type.getSimpleName()
-              + ", a value class, which Spring proxies do not unbox correctly. Return the"
-              + " underlying value or a regular class.");
+              + ", a value class, which this version of Spring does not unbox correctly. Upgrade to"
+              + " Spring Framework 7.0.10 or later, or return the underlying value or a regular class.");
     }
   }
 

@@ -109,43 +109,4 @@ class LockedSuspendAdviceTest {
         }
     }
   }
-
-  @JvmInline
-  value class Price(
-    val cents: Long,
-  )
-
-  @JvmInline
-  value class Name(
-    val text: String,
-  )
-
-  open class ReturnsPrice {
-    @Locked(keys = ["'price'"])
-    open suspend fun find(): Price = Price(7)
-  }
-
-  open class ReturnsName {
-    @Locked(keys = ["'name'"])
-    open suspend fun find(): Name? = Name("seven")
-  }
-
-  open class ReturnsResult {
-    @Locked(keys = ["'result'"])
-    open suspend fun find(): Result<String> = Result.success("seven")
-  }
-
-  @Test
-  fun valueClassResultFailsAtStartup() {
-    for (type in listOf(
-      ReturnsPrice::class.java,
-      ReturnsName::class.java,
-      ReturnsResult::class.java,
-    )) {
-      runner.withBean(type).run { context: AssertableApplicationContext ->
-        val failure = generateSequence(context.startupFailure) { it.cause }.last()
-        assertThat(failure).hasMessageContainingAll("a value class", "underlying value")
-      }
-    }
-  }
 }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.TypeVariable;
+import org.jspecify.annotations.Nullable;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * A parameter that receives an instance of a Kotlin value class through a generic declaration, and
+ * the underlying value otherwise.
+ *
+ * @param nullable whether null means that there is no instance, rather than an underlying null
+ */
+record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
+
+  static final String BOX = "box-impl";
+  static final String UNBOX = "unbox-impl";
+
+  static ValueParameter of(int index, Class<?> valueClass, boolean nullable) {
+    Method unbox = ClassUtils.getMethod(valueClass, UNBOX);
+    Method box = ClassUtils.getMethod(valueClass, BOX, unbox.getReturnType());
+    ReflectionUtils.makeAccessible(unbox);
+    ReflectionUtils.makeAccessible(box);
+    return new ValueParameter(index, box, unbox, nullable);
+  }
+
+  boolean isBoxedIn(Method declaration) {
+    return declaration.getGenericParameterTypes()[index] instanceof TypeVariable
+        || !declaration.getParameterTypes()[index].equals(unbox.getReturnType());
+  }
+
+  /** Converts an argument in either form to the requested form. */
+  @Nullable Object convert(@Nullable Object argument, boolean boxed) {
+    if (box.getDeclaringClass().isInstance(argument) == boxed || (argument == null && nullable)) {
+      return argument;
+    }
+    return boxed
+        ? ReflectionUtils.invokeMethod(box, null, new @Nullable Object[] {argument})
+        : ReflectionUtils.invokeMethod(unbox, argument);
+  }
+}
