@@ -17,9 +17,6 @@ import reactor.core.publisher.Sinks;
  */
 final class CallGate {
 
-  /** How long a single attempt waits for the work of cancelled calls to stop. */
-  private static final Duration WAIT_FOR_STOP = Duration.ofSeconds(1);
-
   private final List<TransactionCall> running = new ArrayList<>(); // guarded by this
 
   /** In the order of arrival. Guarded by this. */
@@ -41,7 +38,9 @@ final class CallGate {
     }
     Sinks.Empty<Void> admitted = Sinks.empty();
     waiting.put(call, admitted);
-    return admitted.asMono().timeout(maxWait.isZero() ? WAIT_FOR_STOP : maxWait, busy);
+    // As in the locker, a single attempt allows time for cancelled work to stop.
+    Duration limit = maxWait.isZero() ? call.request().locker().commandTimeout() : maxWait;
+    return admitted.asMono().timeout(limit, busy);
   }
 
   void leave(TransactionCall call) {
