@@ -13,6 +13,7 @@ import io.monolock.engine.handle.LockScope;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.LeaseRegistry;
+import io.monolock.engine.lease.Loan;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
@@ -33,6 +34,7 @@ import org.slf4j.LoggerFactory;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
 
 /**
  * The {@link ReactiveLocker} implementation. It validates each call and passes it to the engine.
@@ -121,31 +123,48 @@ final class StoreLocker implements ReactiveLocker {
     LockStore store = storeFor(options);
     LockKeys lockKeys = LockKeys.of(keys);
     List<LockKeys> parts = validatedParts(lockKeys, options, store);
-    Mono<Lock> acquisition =
+    Mono<Lock> acquisition = call(lockKeys, parts, options, store, emptyIfBusy);
+    return acquisitionOperator.apply(
         new DirectMono<>(
-            subscriber ->
-                subscriber.onSubscribe(
-                    queues.newCall(
-                        newAcquisition(lockKeys, parts, options, subscriber),
-                        store,
-                        emptyIfBusy,
-                        handleFactory,
-                        subscriber)));
-    return acquisitionOperator.apply(unlessLent(lockKeys, options, emptyIfBusy, acquisition));
+            subscriber -> {
+              LockLender lender = LockLender.of(subscriber.currentContext());
+              Mono<Lock> source =
+                  lender == null
+                      ? acquisition
+                      : lender.lendOr(
+                          loanRequest(lockKeys, parts, options, emptyIfBusy), acquisition);
+              source.subscribe(subscriber);
+            }));
   }
 
-  private Mono<Lock> unlessLent(
-      LockKeys keys, LockOptions options, boolean singleAttempt, Mono<Lock> acquisition) {
+  private Mono<Lock> call(
+      LockKeys keys,
+      List<LockKeys> parts,
+      LockOptions options,
+      LockStore store,
+      boolean emptyIfBusy) {
     return new DirectMono<>(
-        subscriber -> {
-          LockLender lender = subscriber.currentContext().getOrDefault(LockLender.class, null);
-          if (lender == null) {
-            acquisition.subscribe(subscriber);
-            return;
-          }
-          LockOptions effective = singleAttempt ? options.waitAtMost(Duration.ZERO) : options;
-          lender.lendOr(this, keys.asSet(), effective, acquisition).subscribe(subscriber);
-        });
+        subscriber ->
+            subscriber.onSubscribe(
+                queues.newCall(
+                    newAcquisition(keys, parts, options, subscriber),
+                    store,
+                    emptyIfBusy,
+                    handleFactory,
+                    subscriber)));
+  }
+
+  private LockLender.Request loanRequest(
+      LockKeys keys, List<LockKeys> parts, LockOptions options, boolean emptyIfBusy) {
+    return new LockLender.Request(
+        keys.asSet(),
+        emptyIfBusy ? options.waitAtMost(Duration.ZERO) : options,
+        (token, onEnd) ->
+            engine
+                .lock()
+                .call(() -> leases.optionsForLoan(token, keys, options))
+                .map(reentry -> call(keys, parts, reentry, storeFor(reentry), emptyIfBusy))
+                .map(loan -> loan.contextWrite(Context.of(Loan.class, new Loan(onEnd)))));
   }
 
   @Override

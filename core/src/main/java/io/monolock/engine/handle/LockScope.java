@@ -78,7 +78,14 @@ public final class LockScope {
     // Mono.usingWhen would not discard the value that it holds when the subscriber cancels.
     return FatalErrorSubscriber.wrap(
         Flux.usingWhen(
-                acquisition, lock -> LockScope.<T>guard(lock, body), onComplete, onError, onCancel)
+                acquisition,
+                lock ->
+                    new DirectFlux<T>(
+                        subscriber ->
+                            GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
+                onComplete,
+                onError,
+                onCancel)
             .singleOrEmpty());
   }
 
@@ -86,32 +93,23 @@ public final class LockScope {
       Mono<Lock> acquisition, Function<? super Lock, ? extends Publisher<T>> body) {
     return Flux.usingWhen(
         acquisition,
-        lock -> LockScope.<T>guard(lock, body),
+        lock ->
+            new DirectFlux<T>(
+                subscriber -> GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
         LockScope::close,
         (lock, error) -> close(lock),
         LockScope::closeCancelled);
   }
 
-  /** A handle of another class comes from a {@code LockLender}, whose scope owns the keys. */
-  private static <T> Flux<T> guard(Lock lock, Function<? super Lock, ? extends Publisher<T>> body) {
-    return lock instanceof LockHandle handle
-        ? new DirectFlux<>(subscriber -> GuardedSubscriber.<T>runAsOwner(handle, body, subscriber))
-        : lock.whileHeldMany(Flux.defer(() -> body.apply(lock)));
-  }
-
   /** The cancellation reaches the body on another thread, but the caller may ask again at once. */
   private static Mono<Void> closeCancelled(Lock lock) {
-    if (lock instanceof LockHandle handle) {
-      handle.announceRelease();
-    }
+    ((LockHandle) lock).announceRelease();
     return close(lock);
   }
 
   /** Releases the lock once the body and all work nested in it have stopped. Never fails. */
   private static Mono<Void> close(Lock lock) {
-    if (!(lock instanceof LockHandle handle)) {
-      return lock.release().then().onErrorComplete();
-    }
+    LockHandle handle = (LockHandle) lock;
     Optional<Mono<Void>> stopping = handle.stopBodies();
     if (stopping.isPresent()) {
       return stopping.get().then(Mono.defer(() -> close(handle)));

@@ -37,6 +37,7 @@ public final class Hold implements KeyedSet.Element {
   private final Acquisition acquisition;
   private final OptionalLong fencingToken;
   private final long grantedAt;
+  private final @Nullable Loan loan;
 
   // Written under the engine lock. Volatile so that checking a valid hold needs no lock.
   private volatile long deadline;
@@ -64,6 +65,7 @@ public final class Hold implements KeyedSet.Element {
     this.lease = lease;
     this.acquisition = acquisition;
     this.fencingToken = fencingToken;
+    this.loan = acquisition.context().getOrDefault(Loan.class, null);
     this.grantedAt = engine.now();
     this.confirmedAt = requestedAt;
     this.deadline = deadline(requestedAt, acquisition.options().ttl());
@@ -162,6 +164,23 @@ public final class Hold implements KeyedSet.Element {
       lease.holdAtLeastUntil(keys(), Nanos.after(grantedAt, options().holdAtLeast()));
     }
     watchDeadline();
+    extendLender(confirmedAt, options().ttl());
+  }
+
+  boolean isLoan() {
+    return loan != null;
+  }
+
+  private Optional<Hold> lender() {
+    return isLoan() ? Loan.lenderOf(lease, keys()) : Optional.empty();
+  }
+
+  /** A lender that expires, as at its {@code maxHold}, would release the keys under its loan. */
+  private void extendLender(long requestedAt, Duration ttl) {
+    Hold lender = lender().orElse(null);
+    if (lender != null && lender.keys().equals(keys())) {
+      lender.onExtended(requestedAt, ttl);
+    }
   }
 
   /** Starts the next caller's hold on the lease of this released hold, with the same deadline. */
@@ -270,6 +289,7 @@ public final class Hold implements KeyedSet.Element {
     }
     confirmedAt = Math.max(confirmedAt, requestedAt);
     lease.verifyIfPrimaryChanged(this, requestedAt);
+    extendLender(requestedAt, ttl);
     return true;
   }
 
@@ -368,6 +388,9 @@ public final class Hold implements KeyedSet.Element {
     lease.removeHold(this);
     if (listener != null) {
       listener.onHoldEnded();
+      if (loan != null) {
+        engine.lock().afterUnlock(loan.onEnd());
+      }
     }
   }
 
@@ -408,7 +431,10 @@ public final class Hold implements KeyedSet.Element {
       end(Reason.RELEASED);
       boolean tokenMayBeReused = !lease.hasGeneratedToken() || exposedToken != null;
       Lease owner = tokenMayBeReused ? lease.current() : lease;
-      release = Release.open(owner, this, wasValid);
+      release =
+          lender().isPresent()
+              ? Release.ofLoan(this, wasValid)
+              : Release.open(owner, this, wasValid);
     }
     return release;
   }

@@ -12,6 +12,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
@@ -102,10 +104,21 @@ public final class LeaseRegistry {
 
   /** Returns whether a caller-supplied token holds any of the keys in this locker. */
   public boolean holdsAny(@Nullable String token, LockKeys keys) {
-    return token != null
-        && Stream.of(true, false)
-            .map(exclusive -> byToken.get(new TokenKey(token, exclusive)))
-            .anyMatch(lease -> lease != null && lease.holdsAny(keys));
+    return token != null && leasesOf(token).anyMatch(lease -> lease.holdsAny(keys));
+  }
+
+  /** Returns the options for a {@link Loan} from the token's hold on the keys, if there is one. */
+  public Optional<LockOptions> optionsForLoan(String token, LockKeys keys, LockOptions requested) {
+    return leasesOf(token)
+        .flatMap(lease -> Loan.lenderOf(lease, keys).stream())
+        .findFirst()
+        .flatMap(lender -> Loan.reentering(lender, requested));
+  }
+
+  private Stream<Lease> leasesOf(String token) {
+    return Stream.of(true, false)
+        .map(exclusive -> byToken.get(new TokenKey(token, exclusive)))
+        .filter(Objects::nonNull);
   }
 
   void indexByToken(Lease lease) {

@@ -121,6 +121,13 @@ public final class Release implements KeyedSet.Element {
     return new Release(lease, keys, null, false, null);
   }
 
+  /** Returns a finished release that has left the keys of a {@link Loan} to its lender. */
+  static Release ofLoan(Hold loan, boolean wasValid) {
+    Release release = new Release(loan.lease(), loan.keys(), loan, wasValid, null);
+    release.setResult(wasValid, null);
+    return release;
+  }
+
   /** Returns a release that sends nothing and reports that the keys were no longer owned. */
   static Release alreadyDone(Lease lease, LockKeys keys) {
     Release release = ofUnusedKeys(lease, keys);

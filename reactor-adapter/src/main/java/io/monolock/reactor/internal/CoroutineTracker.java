@@ -46,8 +46,7 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
     if (job instanceof Disposable) {
       track(job);
     }
-    UnjoinedWork previous = UnjoinedWork.bindToThread(work);
-    return () -> UnjoinedWork.bindToThread(previous);
+    return work.bindToThread();
   }
 
   @Override

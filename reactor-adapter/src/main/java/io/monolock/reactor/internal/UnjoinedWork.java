@@ -4,20 +4,21 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
-import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.LockLender;
-import io.monolock.reactor.ReentrantLocker;
+import io.monolock.reactor.CurrentLock;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
@@ -39,21 +40,26 @@ public final class UnjoinedWork implements LockLender {
   /** How long the body's result waits for abandoned tasks. After that, only the release waits. */
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
-  private static final LockLender NO_ACQUISITION =
-      (locker, keys, options, acquisition) -> Mono.empty();
-  private static final ThreadLocal<@Nullable UnjoinedWork> OF_THREAD = new ThreadLocal<>();
+  /** Lasts from the request until the handle has ended. */
+  private record Loan(Request request, CompletableFuture<Lock> end) {
+    boolean excludes(Request other) {
+      return !(request.options().shared() && other.options().shared())
+          && !Collections.disjoint(request.keys(), other.keys());
+    }
+  }
 
   private final Context scope;
   private final Collection<String> heldKeys;
   private final BooleanSupplier isBodyCancelled;
-  private final @Nullable UnjoinedWork enclosing;
+  private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
   private volatile boolean bodyEnded;
+  private volatile boolean finished;
 
   // Guarded by this.
   private final Map<Object, BooleanSupplier> tasks = new HashMap<>();
   private final Set<Object> waitersForOwnKeys = new HashSet<>();
-  private @Nullable Lock loan;
+  private final List<Loan> loans = new ArrayList<>();
   private boolean released;
 
   private UnjoinedWork(
@@ -78,8 +84,9 @@ public final class UnjoinedWork implements LockLender {
       BooleanSupplier isBodyCancelled,
       BooleanSupplier hasCallerLeft) {
     UnjoinedWork work = new UnjoinedWork(scope, keys, isBodyCancelled);
-    if (work.enclosing != null) {
-      work.enclosing.add(work, () -> work.bodyEnded || hasCallerLeft.getAsBoolean());
+    UnjoinedWork outer = work.enclosing();
+    if (outer != null) {
+      outer.add(work, () -> work.bodyEnded || hasCallerLeft.getAsBoolean());
     }
     return work;
   }
@@ -87,6 +94,18 @@ public final class UnjoinedWork implements LockLender {
   /** Returns the scope's context, with the entry through which nested calls find this object. */
   public Context context() {
     return scope.put(LockLender.class, this);
+  }
+
+  /**
+   * Skips finished scopes, or a job that launches its own successor would build an endless chain.
+   */
+  private @Nullable UnjoinedWork enclosing() {
+    UnjoinedWork outer = enclosing;
+    while (outer != null && outer.finished) {
+      outer = outer.enclosing;
+    }
+    enclosing = outer;
+    return outer;
   }
 
   // Tasks
@@ -107,20 +126,24 @@ public final class UnjoinedWork implements LockLender {
     return releasable;
   }
 
+  private synchronized boolean hasAbandonedTask() {
+    return tasks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
+  }
+
   private void update(Runnable change) {
-    boolean stopped;
     boolean mayRelease;
     synchronized (this) {
       change.run();
-      if (!bodyEnded) {
+      if (!bodyEnded || finished) {
         return;
       }
-      stopped = tasks.values().stream().noneMatch(BooleanSupplier::getAsBoolean);
-      released = released || (!isLent() && (stopped || !waitersForOwnKeys.isEmpty()));
+      finished = loans.isEmpty() && !hasAbandonedTask();
+      released = released || finished || (loans.isEmpty() && !waitersForOwnKeys.isEmpty());
       mayRelease = released;
     }
-    if (stopped && enclosing != null) {
-      enclosing.remove(this);
+    UnjoinedWork outer = enclosing();
+    if (finished && outer != null) {
+      outer.remove(this);
     }
     if (mayRelease) {
       releasable.complete(null);
@@ -130,61 +153,75 @@ public final class UnjoinedWork implements LockLender {
   // Cleanup that needs the keys
 
   @Override
-  public Mono<Lock> lendOr(
-      ReactiveLocker locker, Set<String> keys, LockOptions options, Mono<Lock> acquisition) {
+  public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
+    UnjoinedWork outer = enclosing();
     Mono<Lock> outside =
-        enclosing == null
-            ? acquisition
-            : Mono.defer(() -> enclosing.lendOr(locker, keys, options, acquisition));
-    if (Collections.disjoint(keys, heldKeys)) {
-      return outside;
+        outer == null ? acquisition : Mono.defer(() -> outer.lendOr(request, acquisition));
+    boolean stopping = isStopping();
+    boolean mayBeCleanup = stopping || hasAbandonedTask();
+    Mono<Lock> ownGrant =
+        mayBeCleanup && !Collections.disjoint(request.keys(), heldKeys)
+            ? asWaiter(outside)
+            : outside;
+    LockOptions options = request.options();
+    if (!stopping
+        || options.fenced()
+        || options.token().isPresent()
+        || !options.holdAtLeast().isZero()) {
+      return ownGrant;
     }
-    boolean needsOwnGrant = options.fenced() || !options.holdAtLeast().isZero();
-    if (!isStopping() || needsOwnGrant || !heldKeys.containsAll(keys)) {
-      return asWaiter(outside);
-    }
-    Mono<Lock> reentry =
-        ReentrantLocker.wrap(locker)
-            .tryAcquire(keys, options)
-            .contextWrite(caller -> scope.put(LockLender.class, NO_ACQUISITION))
-            .onErrorComplete(IllegalStateException.class); // The mode or the token does not fit.
-    return borrow(reentry, keys, options.waitAtMost()).switchIfEmpty(asWaiter(outside));
+    Loan loan = new Loan(request, new CompletableFuture<>());
+    return CurrentLock.of(scope)
+        .flatMap(lock -> request.borrower().borrowFrom(lock.token(), () -> end(loan)))
+        .flatMap(
+            reentry ->
+                enqueue(loan).map(turn -> endUnlessGranted(loan, turn.switchIfEmpty(reentry))))
+        .orElse(ownGrant);
   }
 
-  /** Is empty if there is nothing to borrow. No operator here drops a handle on cancellation. */
-  private Mono<Lock> borrow(Mono<Lock> reentry, Set<String> keys, Duration maxWait) {
-    AtomicReference<@Nullable Lock> rival = new AtomicReference<>();
-    Mono<Lock> afterRival =
-        Mono.defer(
-            () -> {
-              Lock other = rival.get();
-              return other == null || maxWait.isZero()
-                  ? Mono.empty()
-                  : other
-                      .<Lock>keepAlive()
-                      .onErrorComplete()
-                      .timeout(
-                          maxWait,
-                          Mono.error(() -> new LockNotAcquiredException(keys, 0, maxWait, null)))
-                      .switchIfEmpty(borrow(reentry, keys, maxWait));
+  private synchronized boolean isStopping() {
+    return !released && !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
+  }
+
+  /**
+   * Returns a wait for the earlier loans that exclude this one, since the store sees them all as
+   * one holder. Returns nothing if the lock is released, or if a single attempt would have to wait.
+   */
+  private synchronized Optional<Mono<Lock>> enqueue(Loan loan) {
+    Request request = loan.request();
+    Duration maxWait = request.options().waitAtMost();
+    List<Mono<Lock>> earlier =
+        loans.stream()
+            .filter(other -> other.excludes(request))
+            .map(other -> Mono.fromFuture(other.end(), true))
+            .toList();
+    if (released || (maxWait.isZero() && !earlier.isEmpty())) {
+      return Optional.empty();
+    }
+    loans.add(loan);
+    Mono<Lock> busy =
+        Mono.error(() -> new LockNotAcquiredException(request.keys(), 0, maxWait, null));
+    return Optional.of(
+        earlier.isEmpty()
+            ? Mono.empty()
+            : Mono.when(earlier).cast(Lock.class).timeout(maxWait, busy));
+  }
+
+  private Mono<Lock> endUnlessGranted(Loan loan, Mono<Lock> reentry) {
+    AtomicBoolean granted = new AtomicBoolean();
+    return reentry
+        .doOnNext(lock -> granted.set(true))
+        .doFinally(
+            signal -> {
+              if (!granted.get()) {
+                end(loan);
+              }
             });
-    return reentry.filter(handle -> lend(handle, rival::set)).switchIfEmpty(afterRival);
   }
 
-  /** Lends to one caller at a time, because concurrent cleanups must exclude each other. */
-  private boolean lend(Lock handle, Consumer<@Nullable Lock> onRival) {
-    synchronized (this) {
-      if (released) {
-        return false;
-      }
-      if (isLent()) {
-        onRival.accept(loan);
-        return false;
-      }
-      loan = handle;
-    }
-    handle.keepAlive().subscribe(null, ended -> update(() -> {}));
-    return true;
+  private void end(Loan loan) {
+    update(() -> loans.remove(loan));
+    loan.end().complete(null);
   }
 
   private Mono<Lock> asWaiter(Mono<Lock> acquisition) {
@@ -194,34 +231,5 @@ public final class UnjoinedWork implements LockLender {
         .doFirst(() -> update(() -> waitersForOwnKeys.add(waiter)))
         .doOnTerminate(leave)
         .doOnCancel(leave);
-  }
-
-  private synchronized boolean isLent() {
-    return loan != null && loan.isValid();
-  }
-
-  private synchronized boolean isStopping() {
-    return !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
-  }
-
-  // Calls without a Reactor context
-
-  /**
-   * Returns the context for an acquisition by the calling thread, which may be a task's cleanup.
-   */
-  public static ContextView contextOfThread() {
-    for (UnjoinedWork work = OF_THREAD.get(); work != null; work = work.enclosing) {
-      if (work.isStopping()) {
-        return Context.of(LockLender.class, work);
-      }
-    }
-    return Context.empty();
-  }
-
-  /** Sets the work that the calling thread runs, and returns the previous one. */
-  static @Nullable UnjoinedWork bindToThread(@Nullable UnjoinedWork work) {
-    UnjoinedWork previous = OF_THREAD.get();
-    OF_THREAD.set(work);
-    return previous;
   }
 }

@@ -8,6 +8,7 @@ import io.monolock.coroutines.withLock
 import io.monolock.reactor.ReentrantLocker
 import io.monolock.spring.Locked
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.awaitCancellation
@@ -252,6 +253,7 @@ class CancelledFunctionTest {
     orders.future(key).await()
     withContext(Dispatchers.IO) {
       orders.blocking(key)
+      orders.mono(key).block()
       BlockingLocker.of(locker.reactive).acquire(key).close()
     }
   }
@@ -298,6 +300,67 @@ class CancelledFunctionTest {
         work.cleanedUp.join()
         assertThat(ran).isTrue()
       }
+    }
+
+  @Test
+  fun nestedCleanupsReenterDifferentKeysAndShareReadLock() =
+    shop.test { key ->
+      val work =
+        SlowToStop {
+          orders.locked(key) { orders.locked("$key-2") {} }
+          orders.reading(key) { orders.reading(key) {} }
+        }
+      cancelOnceStarted(work.started) {
+        locker.withLock(listOf(key, "$key-2")) { orders.proxied(work::run) }
+      }
+      assertHeldUntilEnd(key, work)
+    }
+
+  @Test
+  fun reenteringCleanupKeepsItsOwnOptionsAndOutlivesFunction() =
+    shop.test { key ->
+      val started = Job()
+      val mayEnd = Job()
+      val ended = Job()
+      val undo: Body = {
+        started.complete()
+        mayEnd.join()
+        ended.complete()
+      }
+      val work = SlowToStop { cancelOnceStarted(started) { orders.finishing(key, undo) } }
+      work.mayEnd.complete()
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
+      work.cleanedUp.join()
+      shop.assertStaysLocked(key)
+      mayEnd.complete()
+      ended.join()
+      shop.awaitFree(key)
+    }
+
+  @Test
+  fun handleThatCleanupNeverReleasesExpires() =
+    shop.test { key ->
+      val work = SlowToStop { locker.acquire(key, 3000.milliseconds) }.apply { mayEnd.complete() }
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
+      work.cleanedUp.join()
+      shop.awaitFree(key)
+    }
+
+  @Test
+  fun earlierWaiterWithSameContextDoesNotEndLock() =
+    shop.test { key ->
+      val work = SlowToStop()
+      cancelOnceStarted(work.started) {
+        orders.locked(key) {
+          CoroutineScope(
+            currentCoroutineContext() + Job(),
+          ).launch(start = CoroutineStart.UNDISPATCHED) {
+            orders.locked(key) {}
+          }
+          work.run()
+        }
+      }
+      assertHeldUntilEnd(key, work)
     }
 
   @Test
