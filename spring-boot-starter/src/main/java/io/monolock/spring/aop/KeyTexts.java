@@ -6,6 +6,7 @@ import java.util.Date;
 import java.util.TimeZone;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.BeanUtils;
+import org.springframework.core.KotlinDetector;
 import org.springframework.core.convert.TypeDescriptor;
 import org.springframework.expression.TypeConverter;
 import org.springframework.expression.spel.support.StandardTypeConverter;
@@ -24,6 +25,13 @@ final class KeyTexts implements TypeConverter {
    */
   static String of(Object value) {
     if (!BeanUtils.isSimpleValueType(value.getClass())) {
+      Object underlying =
+          KotlinDetector.isInlineClass(value.getClass())
+              ? ValueParameter.underlyingValue(value)
+              : null;
+      if (underlying != null) {
+        return of(underlying);
+      }
       throw new IllegalArgumentException(
           "expected a string, number or other simple value, got "
               + value.getClass().getTypeName()

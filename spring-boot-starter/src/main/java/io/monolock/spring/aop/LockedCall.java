@@ -65,9 +65,14 @@ final class LockedCall {
     return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
   }
 
-  Optional<Object> proceedBlocking() throws Throwable {
+  /** Runs the remaining advice and the method, and returns their result as it is. */
+  @Nullable Object invoke() throws Throwable {
     begun = true;
-    Object result = invocation.proceed();
+    return invocation.proceed();
+  }
+
+  Optional<Object> proceedBlocking() throws Throwable {
+    Object result = invoke();
     if (method.result() == ResultType.ASYNC_FUTURE && result != null) {
       Futures.awaitEnd(
           result instanceof Future<?> future
@@ -85,9 +90,8 @@ final class LockedCall {
   }
 
   Publisher<Object> proceed() {
-    begun = true;
     try {
-      Publisher<Object> result = method.result().asPublisher(invocation.proceed());
+      Publisher<Object> result = method.result().asPublisher(invoke());
       return result == null
           ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
           : result;

@@ -8,6 +8,7 @@ import io.monolock.spring.SkipObserver;
 import io.monolock.spring.transaction.Transactions;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -17,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.Advised;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.core.KotlinDetector;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -58,7 +60,12 @@ final class LockedInterceptor implements MethodInterceptor {
       case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
       case FLUX -> defer(method, invocation).flux(this::many);
       case MONO -> defer(method, invocation).mono(this::one);
-      case SUSPENDED -> defer(method, invocation).mono(this::suspended);
+      case SUSPENDED ->
+          KotlinDetector.isSuspendingFunction(invocation.getMethod())
+              ? suspended(method, invocation, LockedCall::proceed)
+              : SuspendFunctionType.await(
+                  suspended(method, invocation, SuspendFunctionType::proceed),
+                  invocation.getArguments());
       case FUTURE ->
           defer(method, invocation)
               .mono(this::future)
@@ -84,8 +91,12 @@ final class LockedInterceptor implements MethodInterceptor {
     return new LockedCall(method, invocation, methods.lockerOf(method));
   }
 
-  private Mono<Object> suspended(LockedCall call) {
-    return new SuspendCall(call, transactions).run(work -> one(call, work));
+  private Mono<Object> suspended(
+      LockedMethod method,
+      MethodInvocation invocation,
+      Function<LockedCall, Publisher<Object>> proceed) {
+    return defer(method, invocation)
+        .mono(call -> new SuspendCall(call, proceed, transactions).run(work -> one(call, work)));
   }
 
   private Mono<Object> one(LockedCall call) {

@@ -7,6 +7,7 @@ import java.lang.reflect.Method;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.aopalliance.intercept.MethodInvocation;
@@ -19,6 +20,7 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
 import org.springframework.core.BridgeMethodResolver;
 import org.springframework.core.MethodIntrospector;
+import org.springframework.core.MethodParameter;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
@@ -126,13 +128,22 @@ final class LockedMethods {
     } catch (IllegalStateException invalidOverride) {
       // The application may call only the generic declaration, which can be valid by itself.
       LockedMethod generic = reader.read(method, method, type, locked);
-      if (new ProxyCheck(reader.beans()).exposes(override, type)) {
+      boolean hidesLazyResult = hasDeferredResult(override) && !hasDeferredResult(method);
+      if (hidesLazyResult || new ProxyCheck(reader.beans()).exposes(override, type)) {
         LOG.warn(
             "{} Until then, calls of this override may fail or run without the lock.",
             invalidOverride.getMessage());
       }
       return generic;
     }
+  }
+
+  private static boolean hasDeferredResult(Method method) {
+    return DeferredResults.isDeferred(new MethodParameter(method, -1).getParameterType());
+  }
+
+  private static Optional<ResultType> resultOf(@Nullable LockedMethod method) {
+    return Optional.ofNullable(method).map(LockedMethod::result);
   }
 
   /** Reports overrides that are not matched to their generic declaration, as in a native image. */
@@ -150,7 +161,8 @@ final class LockedMethods {
           .filter(candidate -> bridge.isSynthetic() && !candidate.isBridge())
           .filter(
               candidate ->
-                  found.containsKey(ofClass(candidate, type)) != found.containsKey(resolved))
+                  !resultOf(found.get(ofClass(candidate, type)))
+                      .equals(resultOf(found.get(resolved))))
           .forEach(
               candidate ->
                   LOG.warn(

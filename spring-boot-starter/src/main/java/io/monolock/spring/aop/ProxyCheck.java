@@ -87,7 +87,7 @@ record ProxyCheck(BeanFactory beans) {
             .anyMatch(bridge -> !returnsValueClassFromCoroutine(bridge.declaration()))) {
       throw new IllegalArgumentException(
           "Spring cannot proxy a suspend function that overrides a generic result with a value class."
-              + " Return a regular class, or name the value class in the overridden function, as in"
+              + " Return a regular class, or name the value class in the generic function, as in"
               + " Result<T>.");
     }
   }

@@ -9,10 +9,12 @@ import io.monolock.reactor.internal.UnjoinedWork;
 import io.monolock.spring.transaction.Transactions;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import kotlin.coroutines.Continuation;
 import kotlin.coroutines.CoroutineContext;
 import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Signal;
@@ -27,6 +29,7 @@ import reactor.util.context.ContextView;
 final class SuspendCall {
 
   private final LockedCall call;
+  private final Function<LockedCall, Publisher<Object>> proceed;
   private final @Nullable Transactions transactions;
 
   /** Overtakes and cancels the scope if the function has left work behind, as after a timeout. */
@@ -35,8 +38,12 @@ final class SuspendCall {
   /** Is set at once, whereas the locker cancels the body on another thread. */
   private volatile boolean callerLeft;
 
-  SuspendCall(LockedCall call, @Nullable Transactions transactions) {
+  SuspendCall(
+      LockedCall call,
+      Function<LockedCall, Publisher<Object>> proceed,
+      @Nullable Transactions transactions) {
     this.call = call;
+    this.proceed = proceed;
     this.transactions = transactions;
   }
 
@@ -64,7 +71,7 @@ final class SuspendCall {
     work.add(subscribing, cancelled::get);
     try {
       // If the caller has left, an enclosing scope may have ended without seeing this work.
-      Mono.defer(() -> callerLeft ? Mono.empty() : Mono.from(call.proceed()))
+      Mono.defer(() -> callerLeft ? Mono.empty() : Mono.from(proceed.apply(call)))
           .materialize()
           .flatMapMany(result -> deliver(result, work.onBodyEnded()))
           .dematerialize()

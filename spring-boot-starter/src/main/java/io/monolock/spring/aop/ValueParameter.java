@@ -26,6 +26,10 @@ record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
     return new ValueParameter(index, box, unbox, nullable);
   }
 
+  static @Nullable Object underlyingValue(Object instance) {
+    return of(0, instance.getClass(), false).convert(instance, false);
+  }
+
   boolean isBoxedIn(Method declaration) {
     return declaration.getGenericParameterTypes()[index] instanceof TypeVariable
         || !declaration.getParameterTypes()[index].equals(unbox.getReturnType());

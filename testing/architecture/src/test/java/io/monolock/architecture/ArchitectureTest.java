@@ -332,7 +332,7 @@ class ArchitectureTest {
           .that()
           .resideOutsideOfPackages(COROUTINES, COROUTINES_TEST)
           .and()
-          .haveNameNotMatching(".*\\.(CoroutineTracker|SuspendCall)(\\$.*)?")
+          .haveNameNotMatching(".*\\.(CoroutineTracker|SuspendCall|SuspendFunctionType)(\\$.*)?")
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage("kotlin..", "kotlinx..");
