@@ -8,6 +8,7 @@ import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.handle.AttachRequest;
+import io.monolock.engine.handle.LoanRequest;
 import io.monolock.engine.handle.LockHandle;
 import io.monolock.engine.handle.LockScope;
 import io.monolock.engine.lease.Acquisition;
@@ -34,7 +35,6 @@ import org.slf4j.LoggerFactory;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
-import reactor.util.context.Context;
 
 /**
  * The {@link ReactiveLocker} implementation. It validates each call and passes it to the engine.
@@ -127,7 +127,7 @@ final class StoreLocker implements ReactiveLocker {
     return acquisitionOperator.apply(
         new DirectMono<>(
             subscriber -> {
-              LockLender lender = LockLender.of(subscriber.currentContext());
+              LockLender lender = subscriber.currentContext().getOrDefault(LockLender.class, null);
               Mono<Lock> source =
                   lender == null
                       ? acquisition
@@ -156,15 +156,17 @@ final class StoreLocker implements ReactiveLocker {
 
   private LockLender.Request loanRequest(
       LockKeys keys, List<LockKeys> parts, LockOptions options, boolean emptyIfBusy) {
+    Function<LockOptions, Mono<Lock>> acquire =
+        with -> call(keys, parts, with, storeFor(with), emptyIfBusy);
     return new LockLender.Request(
         keys.asSet(),
         emptyIfBusy ? options.waitAtMost(Duration.ZERO) : options,
         (token, onEnd) ->
             engine
                 .lock()
-                .call(() -> leases.optionsForLoan(token, keys, options))
-                .map(reentry -> call(keys, parts, reentry, storeFor(reentry), emptyIfBusy))
-                .map(loan -> loan.contextWrite(Context.of(Loan.class, new Loan(onEnd)))));
+                .call(() -> leases.lenderOf(token, keys))
+                .flatMap(
+                    lender -> LoanRequest.of(engine, lender, new Loan(onEnd), options, acquire)));
   }
 
   @Override

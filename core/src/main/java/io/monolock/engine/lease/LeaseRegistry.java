@@ -107,12 +107,9 @@ public final class LeaseRegistry {
     return token != null && leasesOf(token).anyMatch(lease -> lease.holdsAny(keys));
   }
 
-  /** Returns the options for a {@link Loan} from the token's hold on the keys, if there is one. */
-  public Optional<LockOptions> optionsForLoan(String token, LockKeys keys, LockOptions requested) {
-    return leasesOf(token)
-        .flatMap(lease -> Loan.lenderOf(lease, keys).stream())
-        .findFirst()
-        .flatMap(lender -> Loan.reentering(lender, requested));
+  /** Returns the token's hold from which a {@link Loan} can borrow the keys. */
+  public Optional<Hold> lenderOf(String token, LockKeys keys) {
+    return leasesOf(token).flatMap(lease -> Loan.lenderOf(lease, keys).stream()).findFirst();
   }
 
   private Stream<Lease> leasesOf(String token) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
-import io.monolock.LockOptions;
 import io.monolock.store.LockKeys;
 import java.util.Optional;
 
@@ -18,17 +17,5 @@ public record Loan(Runnable onEnd) {
         .filter(hold -> !hold.isLoan() && hold.isValid())
         .filter(hold -> hold.keys().asSet().containsAll(keys.asSet()))
         .findFirst();
-  }
-
-  /** Returns the options that reenter the lender, if its mode covers the requested one. */
-  static Optional<LockOptions> reentering(Hold lender, LockOptions requested) {
-    LockOptions held = lender.options();
-    boolean covers =
-        held.permits() == 1
-            || (held.permits() == requested.permits() && held.weight() >= requested.weight());
-    return covers
-        ? Optional.of(
-            requested.permits(held.permits()).weight(held.weight()).token(lender.lease().token()))
-        : Optional.empty();
   }
 }

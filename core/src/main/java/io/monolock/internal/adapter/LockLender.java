@@ -5,18 +5,13 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import java.util.Optional;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
-import reactor.util.context.ContextView;
 
 /**
  * Intercepts the acquisitions that have it in their Reactor context, under this class as the key.
  * Every API acquires through the engine, so a scope can keep all of them from waiting for itself.
  */
 public interface LockLender {
-
-  /** For calls that do not pass the context on, such as blocking ones. */
-  ThreadLocal<@Nullable LockLender> OF_THREAD = new ThreadLocal<>();
 
   /**
    * An intercepted acquisition.
@@ -36,18 +31,6 @@ public interface LockLender {
      * @param onEnd called when an emitted handle is released or lost
      */
     Optional<Mono<Lock>> borrowFrom(String token, Runnable onEnd);
-  }
-
-  /** Returns the lender for a subscription that the calling thread makes. */
-  static @Nullable LockLender of(ContextView context) {
-    return context.getOrDefault(LockLender.class, OF_THREAD.get());
-  }
-
-  /** Makes this the lender of the calling thread, and returns the action that undoes that. */
-  default Runnable bindToThread() {
-    LockLender previous = OF_THREAD.get();
-    OF_THREAD.set(this);
-    return () -> OF_THREAD.set(previous);
   }
 
   /** Returns the acquisition, or a loan in its place. Called at subscription. */

@@ -2,6 +2,7 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
+import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
@@ -39,6 +40,8 @@ public final class UnjoinedWork implements LockLender {
 
   /** How long the body's result waits for abandoned tasks. After that, only the release waits. */
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
+
+  private static final ThreadLocal<@Nullable UnjoinedWork> OF_THREAD = new ThreadLocal<>();
 
   /** Lasts from the request until the handle has ended. */
   private record Loan(Request request, CompletableFuture<Lock> end) {
@@ -185,7 +188,8 @@ public final class UnjoinedWork implements LockLender {
 
   /**
    * Returns a wait for the earlier loans that exclude this one, since the store sees them all as
-   * one holder. Returns nothing if the lock is released, or if a single attempt would have to wait.
+   * one holder. Returns nothing if the lock is released, or if a permit or a single attempt would
+   * have to wait.
    */
   private synchronized Optional<Mono<Lock>> enqueue(Loan loan) {
     Request request = loan.request();
@@ -195,7 +199,8 @@ public final class UnjoinedWork implements LockLender {
             .filter(other -> other.excludes(request))
             .map(other -> Mono.fromFuture(other.end(), true))
             .toList();
-    if (released || (maxWait.isZero() && !earlier.isEmpty())) {
+    boolean mayWait = !maxWait.isZero() && LockMode.of(request.options()) != LockMode.PERMIT;
+    if (released || (!mayWait && !earlier.isEmpty())) {
       return Optional.empty();
     }
     loans.add(loan);
@@ -231,5 +236,27 @@ public final class UnjoinedWork implements LockLender {
         .doFirst(() -> update(() -> waitersForOwnKeys.add(waiter)))
         .doOnTerminate(leave)
         .doOnCancel(leave);
+  }
+
+  // Calls without a Reactor context
+
+  /**
+   * Returns the context for an API that has none from its caller. Other APIs must not use it: the
+   * thread may be running an unrelated coroutine that this work has resumed.
+   */
+  public static ContextView contextOfThread() {
+    for (UnjoinedWork work = OF_THREAD.get(); work != null; work = work.enclosing()) {
+      if (work.isStopping() || work.hasAbandonedTask()) {
+        return Context.of(LockLender.class, work);
+      }
+    }
+    return Context.empty();
+  }
+
+  /** Records that the calling thread runs this work, and returns the action that undoes that. */
+  Runnable bindToThread() {
+    UnjoinedWork previous = OF_THREAD.get();
+    OF_THREAD.set(this);
+    return () -> OF_THREAD.set(previous);
   }
 }

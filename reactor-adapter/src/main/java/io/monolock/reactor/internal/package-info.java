@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Code that the Kotlin adapter and the starter share. Internal API. */
+/** Code that the other adapters and the starter share. Internal API. */
 @NullMarked
 package io.monolock.reactor.internal;
 

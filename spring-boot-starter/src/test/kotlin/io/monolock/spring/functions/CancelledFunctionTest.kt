@@ -3,6 +3,7 @@ package io.monolock.spring.functions
 
 import io.monolock.LockActivity
 import io.monolock.blocking.BlockingLocker
+import io.monolock.coroutines.HeldLock
 import io.monolock.coroutines.suspending
 import io.monolock.coroutines.withLock
 import io.monolock.reactor.ReentrantLocker
@@ -253,7 +254,6 @@ class CancelledFunctionTest {
     orders.future(key).await()
     withContext(Dispatchers.IO) {
       orders.blocking(key)
-      orders.mono(key).block()
       BlockingLocker.of(locker.reactive).acquire(key).close()
     }
   }
@@ -361,6 +361,50 @@ class CancelledFunctionTest {
         }
       }
       assertHeldUntilEnd(key, work)
+    }
+
+  @Test
+  fun coroutineThatCleanupResumesOnItsThreadDoesNotReenter() =
+    shop.test { key ->
+      val work = SlowToStop()
+      val rival =
+        launch(Dispatchers.Unconfined) {
+          work.cleanedUp.join()
+          orders.locked(key) { assertThat(work.mayEnd.isCompleted).isTrue() }
+        }
+      cancelOnceStarted(work.started) {
+        orders.locked(key) { withContext(Dispatchers.IO) { work.run() } }
+      }
+      assertHeldUntilEnd(key, work)
+      rival.join()
+    }
+
+  @Test
+  fun reentryDoesNotHideLoss() =
+    shop.test { key ->
+      var valid: Boolean? = null
+      val work =
+        SlowToStop {
+          shop.delete(key)
+          orders.locked(key) {}
+          valid = HeldLock.current()?.isValid
+        }
+      work.mayEnd.complete()
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
+      work.cleanedUp.join()
+      assertThat(valid).isFalse()
+    }
+
+  @Test
+  fun nestedCleanupTakesAnotherPermit() =
+    shop.test { key ->
+      val semaphore = locker.mutex(key, locker.options { permits = 10 })
+      var ran = false
+      val work = SlowToStop { semaphore.withLock { semaphore.withLock { ran = true } } }
+      work.mayEnd.complete()
+      cancelOnceStarted(work.started) { semaphore.withLock { orders.proxied(work::run) } }
+      work.cleanedUp.join()
+      assertThat(ran).isTrue()
     }
 
   @Test

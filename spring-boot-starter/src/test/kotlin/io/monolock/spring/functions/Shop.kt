@@ -152,6 +152,8 @@ class Shop(
     assertThat(isLocked(key)).describedAs("locked").isTrue()
   }
 
+  suspend fun delete(key: String) = withContext(Dispatchers.IO) { redis.commandAsLong("DEL", key) }
+
   suspend fun awaitFree(key: String) {
     while (isLocked(key)) {
       delay(5)

@@ -339,7 +339,9 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
+      packageUsesOnly(
+          BLOCKING,
+          resideInAnyPackage(API, REACTOR, REACTOR_INTERNAL).or(equivalentTo(LockKeys.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
@@ -512,7 +514,7 @@ class ArchitectureTest {
           // blocking code has no Reactor context to carry its locks
           .doNotHaveFullyQualifiedName(BLOCKING + ".BlockingLock")
           .and()
-          .doNotHaveFullyQualifiedName(FOR_ADAPTER + ".LockLender")
+          .doNotHaveFullyQualifiedName(REACTOR_INTERNAL + ".UnjoinedWork")
           .and()
           // the standard lock interfaces are owned by a thread
           .doNotHaveFullyQualifiedName(BLOCKING + ".ThreadHolds")
