@@ -9,7 +9,7 @@ import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.reactor.ReentrantLocker;
-import io.monolock.reactor.internal.UnjoinedWork;
+import io.monolock.reactor.internal.ThreadBinding;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -513,7 +513,7 @@ public final class BlockingLocker {
       throw new LockInterruptedException(keys);
     }
     ContextView caller =
-        BlockingLock.current().map(BlockingLock::context).orElseGet(UnjoinedWork::contextOfThread);
+        BlockingLock.current().map(BlockingLock::context).orElseGet(ThreadBinding::context);
     // The thread may wake up long after the grant, for example if it is virtual. The scope reports
     // a loss.
     Disposable.Swap refresh = Disposables.swap();

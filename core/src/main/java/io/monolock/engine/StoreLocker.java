@@ -127,7 +127,7 @@ final class StoreLocker implements ReactiveLocker {
     return acquisitionOperator.apply(
         new DirectMono<>(
             subscriber -> {
-              LockLender lender = subscriber.currentContext().getOrDefault(LockLender.class, null);
+              LockLender lender = LockLender.of(subscriber.currentContext());
               Mono<Lock> source =
                   lender == null
                       ? acquisition

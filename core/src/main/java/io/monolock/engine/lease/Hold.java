@@ -57,6 +57,7 @@ public final class Hold implements KeyedSet.Element {
   private @Nullable Release release;
   private @Nullable String exposedToken;
   private boolean extended;
+  private boolean inheritedKeys;
   private boolean releaseAnnounced;
   private boolean workCancelled;
 
@@ -164,23 +165,19 @@ public final class Hold implements KeyedSet.Element {
       lease.holdAtLeastUntil(keys(), Nanos.after(grantedAt, options().holdAtLeast()));
     }
     watchDeadline();
-    extendLender(confirmedAt, options().ttl());
   }
 
   boolean isLoan() {
     return loan != null;
   }
 
-  private Optional<Hold> lender() {
-    return isLoan() ? Loan.lenderOf(lease, keys()) : Optional.empty();
+  /** Returns whether this hold keeps its keys when the other one is released. */
+  boolean outlasts(Hold other) {
+    return (isLoan() || other.isLoan()) && isDelivered() && isValid();
   }
 
-  /** A lender that expires, as at its {@code maxHold}, would release the keys under its loan. */
-  private void extendLender(long requestedAt, Duration ttl) {
-    Hold lender = lender().orElse(null);
-    if (lender != null && lender.keys().equals(keys())) {
-      lender.onExtended(requestedAt, ttl);
-    }
+  void onKeysInherited() {
+    inheritedKeys = true;
   }
 
   /** Starts the next caller's hold on the lease of this released hold, with the same deadline. */
@@ -289,7 +286,6 @@ public final class Hold implements KeyedSet.Element {
     }
     confirmedAt = Math.max(confirmedAt, requestedAt);
     lease.verifyIfPrimaryChanged(this, requestedAt);
-    extendLender(requestedAt, ttl);
     return true;
   }
 
@@ -349,6 +345,10 @@ public final class Hold implements KeyedSet.Element {
       reportLoss(reason);
       end(reason);
       lease.onKeysLost(this);
+      if (inheritedKeys && reason != Reason.TAKEN) {
+        // The keys may still have the longer TTL of the hold that left them to this one.
+        parts().forEach(lease::releaseIfUnused);
+      }
     }
   }
 
@@ -431,10 +431,7 @@ public final class Hold implements KeyedSet.Element {
       end(Reason.RELEASED);
       boolean tokenMayBeReused = !lease.hasGeneratedToken() || exposedToken != null;
       Lease owner = tokenMayBeReused ? lease.current() : lease;
-      release =
-          lender().isPresent()
-              ? Release.ofLoan(this, wasValid)
-              : Release.open(owner, this, wasValid);
+      release = Release.open(owner, this, wasValid);
     }
     return release;
   }

@@ -477,6 +477,13 @@ public final class Lease {
     return releases.toList();
   }
 
+  /** Returns the holds that keep some keys of a released hold; see {@link Loan}. */
+  List<Hold> heirsOf(Hold released) {
+    return holds.isEmpty()
+        ? List.of()
+        : holds.withAny(released.keys()).stream().filter(hold -> hold.outlasts(released)).toList();
+  }
+
   /** Makes a release responsible for its keys, and ends the other holds on any of them. */
   void addRelease(Release release) {
     for (Hold hold : holds.withAny(release.keys())) {

@@ -109,7 +109,11 @@ public final class LeaseRegistry {
 
   /** Returns the token's hold from which a {@link Loan} can borrow the keys. */
   public Optional<Hold> lenderOf(String token, LockKeys keys) {
-    return leasesOf(token).flatMap(lease -> Loan.lenderOf(lease, keys).stream()).findFirst();
+    return leasesOf(token)
+        .flatMap(lease -> lease.holds().stream())
+        .filter(hold -> !hold.isLoan() && hold.isValid())
+        .filter(hold -> hold.keys().asSet().containsAll(keys.asSet()))
+        .findFirst();
   }
 
   private Stream<Lease> leasesOf(String token) {

@@ -1,21 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
-import io.monolock.store.LockKeys;
-import java.util.Optional;
-
 /**
- * Marks, in its context, an acquisition that reenters another hold of its lease: the lender. While
- * the lender is valid, releasing the loan frees no key.
+ * Marks, in its context, an acquisition that reenters another hold of its lease: the lender. Each
+ * has its own deadline and release, and a key is freed by the last of its holds.
  *
  * @param onEnd called without the engine lock when a delivered loan has ended
  */
-public record Loan(Runnable onEnd) {
-
-  static Optional<Hold> lenderOf(Lease lease, LockKeys keys) {
-    return lease.holds().stream()
-        .filter(hold -> !hold.isLoan() && hold.isValid())
-        .filter(hold -> hold.keys().asSet().containsAll(keys.asSet()))
-        .findFirst();
-  }
-}
+public record Loan(Runnable onEnd) {}

@@ -14,6 +14,7 @@ import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -35,6 +36,7 @@ import reactor.util.context.Context;
  *
  * <p>The release of a lock with several parts sends nothing itself. It starts one release for each
  * part and combines their results, so that a failing part neither delays nor repeats the others.
+ * The keys that another hold keeps because of a {@link Loan} form parts of their own.
  */
 public final class Release implements KeyedSet.Element {
 
@@ -105,27 +107,49 @@ public final class Release implements KeyedSet.Element {
   /** Makes a new release responsible for the keys of a hold that has ended. */
   static Release open(Lease lease, Hold hold, boolean holdWasValid) {
     Release release = new Release(lease, hold.keys(), hold, holdWasValid, null);
-    if (hold.parts().size() == 1) {
+    List<Hold> heirs = lease.heirsOf(hold);
+    if (hold.parts().size() == 1 && heirs.isEmpty()) {
       lease.addRelease(release);
     } else {
-      release.parts =
-          hold.parts().stream()
-              .map(part -> new Release(lease, part, hold, holdWasValid, release))
-              .toList();
-      release.parts.forEach(lease::addRelease);
+      heirs.forEach(Hold::onKeysInherited);
+      release.parts = new ArrayList<>();
+      hold.parts().forEach(part -> release.addPart(part, heirs));
     }
     return release;
   }
 
-  static Release ofUnusedKeys(Lease lease, LockKeys keys) {
-    return new Release(lease, keys, null, false, null);
+  /** Releases the keys that no heir holds, and only checks the others. */
+  private void addPart(LockKeys part, List<Hold> heirs) {
+    List<String> freed = new ArrayList<>();
+    List<String> inherited = new ArrayList<>();
+    for (String key : part.asList()) {
+      boolean hasHeir = heirs.stream().anyMatch(heir -> heir.keys().asSet().contains(key));
+      (hasHeir ? inherited : freed).add(key);
+    }
+    if (!freed.isEmpty()) {
+      lease.addRelease(newPart(inherited.isEmpty() ? part : LockKeys.of(freed)));
+    }
+    if (!inherited.isEmpty()) {
+      newPart(LockKeys.of(inherited)).checkOwnership(part);
+    }
   }
 
-  /** Returns a finished release that has left the keys of a {@link Loan} to its lender. */
-  static Release ofLoan(Hold loan, boolean wasValid) {
-    Release release = new Release(loan.lease(), loan.keys(), loan, wasValid, null);
-    release.setResult(wasValid, null);
-    return release;
+  private Release newPart(LockKeys partKeys) {
+    Release part = new Release(lease, partKeys, hold, holdWasValid, this);
+    parts.add(part);
+    return part;
+  }
+
+  /** Starts at once, so that an heir's release cannot overtake the check. */
+  private void checkOwnership(LockKeys endedLock) {
+    started = true;
+    CheckCommand command = new CheckCommand(endedLock);
+    command.startTimeout();
+    lease.submit(command);
+  }
+
+  static Release ofUnusedKeys(Lease lease, LockKeys keys) {
+    return new Release(lease, keys, null, false, null);
   }
 
   /** Returns a release that sends nothing and reports that the keys were no longer owned. */
@@ -311,6 +335,40 @@ public final class Release implements KeyedSet.Element {
       callback.onReleaseFailed(error);
     } else {
       callback.onReleased(wasOwned);
+    }
+  }
+
+  /** Finds the result for keys that stay held. Nothing is left to do if it fails. */
+  private final class CheckCommand extends LeaseCommand<Duration> {
+
+    private final LockKeys endedLock;
+
+    CheckCommand(LockKeys endedLock) {
+      super(lease, Kind.EXTEND, keys, requireNonNull(hold).context());
+      this.endedLock = endedLock;
+    }
+
+    @Override
+    protected Mono<Duration> call() {
+      return lease.store().remaining(keys, lease.token());
+    }
+
+    @Override
+    protected void onResponse(Duration ttl) {
+      finish(!ttl.isZero());
+    }
+
+    @Override
+    protected void onFailure(StoreFailure failure) {
+      finish(true);
+    }
+
+    private void finish(boolean owned) {
+      if (!finished) {
+        foundLoss = holdWasValid && !owned;
+        setResult(holdWasValid && owned, null);
+        listener.onKeysFreed(endedLock, lease);
+      }
     }
   }
 

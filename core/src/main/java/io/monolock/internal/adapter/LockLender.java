@@ -5,13 +5,19 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
 
 /**
- * Intercepts the acquisitions that have it in their Reactor context, under this class as the key.
- * Every API acquires through the engine, so a scope can keep all of them from waiting for itself.
+ * Intercepts the acquisitions that have it in their Reactor context, under this class as the key,
+ * or else in {@link #OF_THREAD}. Every API acquires through the engine, so a scope can keep all of
+ * them from waiting for itself.
  */
 public interface LockLender {
+
+  /** For callers that block, and so drop their context. */
+  ThreadLocal<@Nullable LockLender> OF_THREAD = new ThreadLocal<>();
 
   /**
    * An intercepted acquisition.
@@ -25,8 +31,8 @@ public interface LockLender {
   interface Borrower {
 
     /**
-     * Returns an acquisition that reenters a lock, and whose release leaves the keys to that lock.
-     * The result is empty unless the token holds all keys in this locker, in a sufficient mode.
+     * Returns an acquisition that reenters a lock. The later of the two releases frees a key. The
+     * result is empty unless the token holds all keys in this locker, in a sufficient mode.
      *
      * @param onEnd called when an emitted handle is released or lost
      */
@@ -35,4 +41,9 @@ public interface LockLender {
 
   /** Returns the acquisition, or a loan in its place. Called at subscription. */
   Mono<Lock> lendOr(Request request, Mono<Lock> acquisition);
+
+  /** Returns the lender for a subscription on the calling thread. */
+  static @Nullable LockLender of(ContextView context) {
+    return context.getOrDefault(LockLender.class, OF_THREAD.get());
+  }
 }

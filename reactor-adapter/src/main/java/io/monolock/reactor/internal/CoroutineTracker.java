@@ -20,7 +20,7 @@ import reactor.core.Disposable;
  * children need no tracking, because it completes after them.
  */
 public final class CoroutineTracker extends AbstractCoroutineContextElement
-    implements ThreadContextElement<Runnable> {
+    implements ThreadContextElement<ThreadBinding> {
 
   private static final CoroutineContext.Key<CoroutineTracker> KEY = new CoroutineContext.Key<>() {};
 
@@ -41,17 +41,17 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
   }
 
   @Override
-  public Runnable updateThreadContext(CoroutineContext coroutine) {
+  public ThreadBinding updateThreadContext(CoroutineContext coroutine) {
     Job job = coroutine.get(Job.Key);
     if (job instanceof Disposable) {
       track(job);
     }
-    return work.bindToThread();
+    return ThreadBinding.open(work);
   }
 
   @Override
-  public void restoreThreadContext(CoroutineContext coroutine, Runnable restore) {
-    restore.run();
+  public void restoreThreadContext(CoroutineContext coroutine, ThreadBinding binding) {
+    binding.close();
   }
 
   private void track(Job job) {

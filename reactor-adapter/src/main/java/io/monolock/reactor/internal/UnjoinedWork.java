@@ -2,8 +2,6 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
-import io.monolock.LockMode;
-import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
 import io.monolock.reactor.CurrentLock;
@@ -12,14 +10,11 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
@@ -41,28 +36,18 @@ public final class UnjoinedWork implements LockLender {
   /** How long the body's result waits for abandoned tasks. After that, only the release waits. */
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
-  private static final ThreadLocal<@Nullable UnjoinedWork> OF_THREAD = new ThreadLocal<>();
-
-  /** Lasts from the request until the handle has ended. */
-  private record Loan(Request request, CompletableFuture<Lock> end) {
-    boolean excludes(Request other) {
-      return !(request.options().shared() && other.options().shared())
-          && !Collections.disjoint(request.keys(), other.keys());
-    }
-  }
-
   private final Context scope;
   private final Collection<String> heldKeys;
   private final BooleanSupplier isBodyCancelled;
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
+  private final LoanQueue loans = new LoanQueue(() -> update(() -> {}));
   private volatile boolean bodyEnded;
   private volatile boolean finished;
 
   // Guarded by this.
   private final Map<Object, BooleanSupplier> tasks = new HashMap<>();
-  private final Set<Object> waitersForOwnKeys = new HashSet<>();
-  private final List<Loan> loans = new ArrayList<>();
+  private final List<Request> waitersForOwnKeys = new ArrayList<>();
   private boolean released;
 
   private UnjoinedWork(
@@ -140,8 +125,9 @@ public final class UnjoinedWork implements LockLender {
       if (!bodyEnded || finished) {
         return;
       }
-      finished = loans.isEmpty() && !hasAbandonedTask();
-      released = released || finished || (loans.isEmpty() && !waitersForOwnKeys.isEmpty());
+      finished = !hasAbandonedTask();
+      // A release does not help a waiter while a loan has one of its keys.
+      released = released || finished || !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
       mayRelease = released;
     }
     UnjoinedWork outer = enclosing();
@@ -160,103 +146,43 @@ public final class UnjoinedWork implements LockLender {
     UnjoinedWork outer = enclosing();
     Mono<Lock> outside =
         outer == null ? acquisition : Mono.defer(() -> outer.lendOr(request, acquisition));
-    boolean stopping = isStopping();
-    boolean mayBeCleanup = stopping || hasAbandonedTask();
-    Mono<Lock> ownGrant =
-        mayBeCleanup && !Collections.disjoint(request.keys(), heldKeys)
-            ? asWaiter(outside)
-            : outside;
+    if (!hasKeyOf(request) || !mayRunCleanup()) {
+      return outside;
+    }
+    Mono<Lock> ownGrant = asWaiter(request, outside);
     LockOptions options = request.options();
-    if (!stopping
+    if (!isStopping()
         || options.fenced()
         || options.token().isPresent()
         || !options.holdAtLeast().isZero()) {
       return ownGrant;
     }
-    Loan loan = new Loan(request, new CompletableFuture<>());
-    return CurrentLock.of(scope)
-        .flatMap(lock -> request.borrower().borrowFrom(lock.token(), () -> end(loan)))
-        .flatMap(
-            reentry ->
-                enqueue(loan).map(turn -> endUnlessGranted(loan, turn.switchIfEmpty(reentry))))
-        .orElse(ownGrant);
+    return CurrentLock.of(scope).flatMap(lock -> loans.borrow(lock, request)).orElse(ownGrant);
+  }
+
+  boolean hasKeyOf(Request request) {
+    return !Collections.disjoint(request.keys(), heldKeys);
+  }
+
+  boolean mayRunCleanup() {
+    return isStopping() || hasAbandonedTask();
+  }
+
+  /** Tests this scope and the unfinished ones around it. */
+  boolean anyScope(Predicate<UnjoinedWork> condition) {
+    UnjoinedWork outer = enclosing();
+    return condition.test(this) || (outer != null && outer.anyScope(condition));
   }
 
   private synchronized boolean isStopping() {
     return !released && !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
   }
 
-  /**
-   * Returns a wait for the earlier loans that exclude this one, since the store sees them all as
-   * one holder. Returns nothing if the lock is released, or if a permit or a single attempt would
-   * have to wait.
-   */
-  private synchronized Optional<Mono<Lock>> enqueue(Loan loan) {
-    Request request = loan.request();
-    Duration maxWait = request.options().waitAtMost();
-    List<Mono<Lock>> earlier =
-        loans.stream()
-            .filter(other -> other.excludes(request))
-            .map(other -> Mono.fromFuture(other.end(), true))
-            .toList();
-    boolean mayWait = !maxWait.isZero() && LockMode.of(request.options()) != LockMode.PERMIT;
-    if (released || (!mayWait && !earlier.isEmpty())) {
-      return Optional.empty();
-    }
-    loans.add(loan);
-    Mono<Lock> busy =
-        Mono.error(() -> new LockNotAcquiredException(request.keys(), 0, maxWait, null));
-    return Optional.of(
-        earlier.isEmpty()
-            ? Mono.empty()
-            : Mono.when(earlier).cast(Lock.class).timeout(maxWait, busy));
-  }
-
-  private Mono<Lock> endUnlessGranted(Loan loan, Mono<Lock> reentry) {
-    AtomicBoolean granted = new AtomicBoolean();
-    return reentry
-        .doOnNext(lock -> granted.set(true))
-        .doFinally(
-            signal -> {
-              if (!granted.get()) {
-                end(loan);
-              }
-            });
-  }
-
-  private void end(Loan loan) {
-    update(() -> loans.remove(loan));
-    loan.end().complete(null);
-  }
-
-  private Mono<Lock> asWaiter(Mono<Lock> acquisition) {
-    Object waiter = new Object();
-    Runnable leave = () -> update(() -> waitersForOwnKeys.remove(waiter));
+  private Mono<Lock> asWaiter(Request request, Mono<Lock> acquisition) {
+    Runnable leave = () -> update(() -> waitersForOwnKeys.remove(request));
     return acquisition
-        .doFirst(() -> update(() -> waitersForOwnKeys.add(waiter)))
+        .doFirst(() -> update(() -> waitersForOwnKeys.add(request)))
         .doOnTerminate(leave)
         .doOnCancel(leave);
-  }
-
-  // Calls without a Reactor context
-
-  /**
-   * Returns the context for an API that has none from its caller. Other APIs must not use it: the
-   * thread may be running an unrelated coroutine that this work has resumed.
-   */
-  public static ContextView contextOfThread() {
-    for (UnjoinedWork work = OF_THREAD.get(); work != null; work = work.enclosing()) {
-      if (work.isStopping() || work.hasAbandonedTask()) {
-        return Context.of(LockLender.class, work);
-      }
-    }
-    return Context.empty();
-  }
-
-  /** Records that the calling thread runs this work, and returns the action that undoes that. */
-  Runnable bindToThread() {
-    UnjoinedWork previous = OF_THREAD.get();
-    OF_THREAD.set(this);
-    return () -> OF_THREAD.set(previous);
   }
 }

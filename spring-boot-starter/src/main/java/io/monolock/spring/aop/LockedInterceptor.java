@@ -4,7 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
-import io.monolock.reactor.internal.UnjoinedWork;
+import io.monolock.reactor.internal.ThreadBinding;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.transaction.Transactions;
 import java.util.Optional;
@@ -74,7 +74,7 @@ final class LockedInterceptor implements MethodInterceptor {
               .publishOn(Schedulers.boundedElastic())
               // No subscriber supplies a Context, so take it from the caller's thread.
               .contextCapture()
-              .contextWrite(UnjoinedWork.contextOfThread())
+              .contextWrite(ThreadBinding.context())
               .toFuture();
     };
   }

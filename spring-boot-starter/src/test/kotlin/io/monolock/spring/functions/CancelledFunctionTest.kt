@@ -22,6 +22,7 @@ import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
+import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
 import org.assertj.core.api.Assertions.assertThat
@@ -254,6 +255,10 @@ class CancelledFunctionTest {
     orders.future(key).await()
     withContext(Dispatchers.IO) {
       orders.blocking(key)
+      orders.mono(key).block()
+      orders.mono(key).toFuture().get()
+      runBlocking { orders.locked(key) {} }
+      checkNotNull(runBlocking { locker.tryWithLock(key) {} })
       BlockingLocker.of(locker.reactive).acquire(key).close()
     }
   }
@@ -313,6 +318,31 @@ class CancelledFunctionTest {
       cancelOnceStarted(work.started) {
         locker.withLock(listOf(key, "$key-2")) { orders.proxied(work::run) }
       }
+      assertHeldUntilEnd(key, work)
+    }
+
+  @Test
+  fun earlyReleaseLeavesKeyThatCleanupHasReentered() =
+    shop.test { key ->
+      val fenced = locker.options { fenced = true }
+      val work =
+        SlowToStop {
+          orders.locked(key) { locker.withLock("$key-2", fenced) { shop.assertStaysLocked(key) } }
+        }
+      cancelOnceStarted(work.started) {
+        locker.withLock(listOf(key, "$key-2")) { orders.proxied(work::run) }
+      }
+      work.cleanedUp.join()
+      shop.awaitFree(key)
+      work.mayEnd.complete()
+    }
+
+  @Test
+  fun refusedAttemptInCleanupDoesNotEndLock() =
+    shop.test { key ->
+      val work =
+        SlowToStop { orders.locked(key) { assertThat(locker.tryWithLock(key) {}).isNull() } }
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
       assertHeldUntilEnd(key, work)
     }
 

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor.internal;
+
+import io.monolock.Lock;
+import io.monolock.internal.adapter.LockLender;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
+import reactor.util.context.ContextView;
+
+/**
+ * Lasts while a thread runs a coroutine of {@link UnjoinedWork}, and finds the acquisitions of its
+ * cleanup that have no Reactor context.
+ *
+ * <p>The thread alone does not identify them, because it may be running an unrelated caller that
+ * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
+ * runBlocking} and {@code Future.get}.
+ */
+public final class ThreadBinding implements LockLender {
+
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(5);
+
+  /** A thread in a socket read looks as if it were running, so the checks need a limit. */
+  private static final int MAX_CHECKS = 100;
+
+  private enum Caller {
+    RUNNING,
+    PARKED,
+    MOVED_ON
+  }
+
+  private final UnjoinedWork work;
+  private final Thread thread = Thread.currentThread();
+  private final @Nullable LockLender previous = OF_THREAD.get();
+  private volatile boolean closed;
+
+  private ThreadBinding(UnjoinedWork work) {
+    this.work = work;
+  }
+
+  static ThreadBinding open(UnjoinedWork work) {
+    ThreadBinding binding = new ThreadBinding(work);
+    OF_THREAD.set(binding);
+    return binding;
+  }
+
+  void close() {
+    closed = true;
+    OF_THREAD.set(previous);
+  }
+
+  /** Returns the context for an API that never has one from its caller. */
+  public static ContextView context() {
+    return OF_THREAD.get() instanceof ThreadBinding bound
+            && bound.work.anyScope(UnjoinedWork::mayRunCleanup)
+        ? Context.of(LockLender.class, bound.work)
+        : Context.empty();
+  }
+
+  @Override
+  public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
+    if (!work.anyScope(scope -> scope.hasKeyOf(request) && scope.mayRunCleanup())) {
+      return acquisition;
+    }
+    Scheduler otherPool =
+        Schedulers.isInNonBlockingThread() ? Schedulers.boundedElastic() : Schedulers.parallel();
+    return Mono.fromDirect(
+        Flux.interval(CHECK_INTERVAL, otherPool)
+            .take(MAX_CHECKS)
+            .map(tick -> caller())
+            .takeWhile(caller -> caller != Caller.MOVED_ON)
+            .hasElement(Caller.PARKED)
+            .onErrorReturn(false) // The scheduler has been shut down.
+            .flatMapMany(parked -> parked ? work.lendOr(request, acquisition) : acquisition));
+  }
+
+  private Caller caller() {
+    Thread.State state = thread.getState();
+    boolean isParked = LockSupport.getBlocker(thread) != null;
+    if (closed) {
+      return Caller.MOVED_ON;
+    }
+    if (isParked) {
+      return Caller.PARKED;
+    }
+    return state == Thread.State.TIMED_WAITING ? Caller.MOVED_ON : Caller.RUNNING;
+  }
+}
