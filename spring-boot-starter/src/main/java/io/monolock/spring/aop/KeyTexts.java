@@ -32,10 +32,7 @@ final class KeyTexts implements TypeConverter {
       if (underlying != null) {
         return of(underlying);
       }
-      throw new IllegalArgumentException(
-          "expected a string, number or other simple value, got "
-              + value.getClass().getTypeName()
-              + ". Use a property such as #order.id.");
+      throw new UnsupportedTypeException(value.getClass());
     }
     if (value instanceof Enum<?> constant) {
       return constant.name();
@@ -72,5 +69,16 @@ final class KeyTexts implements TypeConverter {
     return value != null && to.getType() == String.class
         ? of(value)
         : STANDARD.convertValue(value, from, to);
+  }
+
+  static final class UnsupportedTypeException extends IllegalArgumentException {
+    private static final long serialVersionUID = 1L;
+
+    UnsupportedTypeException(Class<?> type) {
+      super(
+          "expected a string, number or other simple value, got "
+              + type.getTypeName()
+              + ". Use a property such as #order.id.");
+    }
   }
 }

@@ -9,9 +9,11 @@ import io.monolock.spring.MonolockAutoConfiguration
 import io.monolock.spring.aop.LockedAutoConfiguration
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
+import org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.extension.ExtendWith
 import org.junit.jupiter.params.ParameterizedTest
+import org.junit.jupiter.params.provider.NullAndEmptySource
 import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.boot.autoconfigure.AutoConfigurations
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
@@ -118,6 +120,58 @@ class GenericOverrideTest(
     withBean<ByProperty> { assertLocks("a") { it.execute(OrderId("a")) } }
     withBean<Inherited> { assertLocks("a") { it.execute(OrderId("a")) } }
     withBean<Overloaded> { assertLocks("overload") { it.execute(Serial(1)) } }
+  }
+
+  @JvmInline value class Note(
+    val text: String?,
+  )
+
+  open class ByText : UseCase<Note, String> {
+    @Locked(keys = ["#p0.toString()"])
+    override fun execute(id: Note) = id.text.orEmpty()
+  }
+
+  @ParameterizedTest
+  @NullAndEmptySource
+  fun missingUnderlyingValueIsRefused(text: String?) {
+    withBean<ByText> { assertRefused { it.execute(Note(text)) } }
+    withBean<UseCase<Note, String>>(ByText::class.java, classProxy = false) {
+      assertLocks("a") { it.execute(Note("a")) }
+      assertRefused { it.execute(Note(text)) }
+    }
+  }
+
+  open class Validating : UseCase<OrderId, String> {
+    @Locked(keys = ["target.checked(#p0.toString())"])
+    override fun execute(id: OrderId) = id.text
+
+    open fun checked(text: String) = text.also { require(it.length > 1) }
+  }
+
+  @Test
+  fun valueThatTheExpressionRejectsIsRefused() =
+    withBean<Validating> {
+      assertLocks("ab") { it.execute(OrderId("ab")) }
+      assertRefused { it.execute(OrderId("a")) }
+    }
+
+  @JvmInline value class Batch(
+    val ids: List<String>,
+  )
+
+  open class ByBatch : LockedCase<Batch, String> {
+    override fun execute(id: Batch) = id.ids.single()
+  }
+
+  open class ByOptionalText : UseCase<Note, String> {
+    @Locked(keys = ["#p0.text ?: 'none'"])
+    override fun execute(id: Note) = id.text ?: "none"
+  }
+
+  @Test
+  fun expressionGetsTheFormThatFitsIt() {
+    withBean<ByBatch> { assertLocks("a") { it.execute(Batch(listOf("a"))) } }
+    withBean<ByOptionalText> { assertLocks("none") { it.execute(Note(null)) } }
   }
 
   open class PlainOverload : LockedCase<OrderId, String> {
@@ -292,6 +346,12 @@ class GenericOverrideTest(
     assertThat(runBlocking { call() }).isEqualTo(key)
     assertThat(acquired).containsExactly(key)
     assertThat(output.all).doesNotContain(WARNING)
+  }
+
+  private fun assertRefused(call: () -> String) {
+    assertThatIllegalArgumentException()
+      .isThrownBy { call() }
+      .withMessageContaining("failed to produce a key")
   }
 
   private inline fun <reified T> withBean(
