@@ -5,6 +5,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -23,12 +24,37 @@ import org.springframework.util.ReflectionUtils;
  */
 record KotlinBridge(Method method, Method target, List<ValueParameter> converted) {
 
-  private static final Map<Class<?>, List<KotlinBridge>> BY_CLASS =
-      new ConcurrentReferenceHashMap<>();
+  private static final Map<Class<?>, Routes> BY_CLASS = new ConcurrentReferenceHashMap<>();
+
+  private record Signature(String name, List<Class<?>> parameters) {
+    static Signature of(Method method) {
+      return new Signature(method.getName(), Arrays.asList(method.getParameterTypes()));
+    }
+  }
+
+  /** The bridges of a class, and the method in which a call of each one ends. */
+  private record Routes(List<KotlinBridge> bridges, Map<Signature, Method> ends) {}
 
   /** Returns the declared and inherited bridges of a class whose targets are known. */
   static List<KotlinBridge> in(Class<?> type) {
-    return BY_CLASS.computeIfAbsent(type, KotlinBridge::readAll);
+    return routesIn(type).bridges();
+  }
+
+  private static Routes routesIn(Class<?> type) {
+    // Every call comes here, and only the lookup is lock-free.
+    Routes known = BY_CLASS.get(type);
+    return known != null ? known : BY_CLASS.computeIfAbsent(type, KotlinBridge::readRoutes);
+  }
+
+  private static Routes readRoutes(Class<?> type) {
+    List<KotlinBridge> bridges = readAll(type);
+    Map<Signature, Method> ends = new HashMap<>();
+    bridges.forEach(bridge -> ends.putIfAbsent(Signature.of(bridge.method), bridge.target));
+    // A subclass can turn the target into another bridge.
+    for (int step = 1; step < bridges.size(); step++) {
+      ends.replaceAll((called, reached) -> ends.getOrDefault(Signature.of(reached), reached));
+    }
+    return new Routes(bridges, Map.copyOf(ends));
   }
 
   private static List<KotlinBridge> readAll(Class<?> type) {
@@ -59,17 +85,8 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
 
   /** Returns the method that a call is forwarded to, or the argument if it reaches no bridge. */
   static Method follow(Method called, Class<?> type) {
-    List<KotlinBridge> bridges = in(type);
-    Method reached = called;
-    // A subclass can turn the target into another bridge.
-    for (int step = 0; step < bridges.size(); step++) {
-      for (KotlinBridge bridge : bridges) {
-        if (haveSameSignature(bridge.method, reached)) {
-          reached = bridge.target;
-        }
-      }
-    }
-    return reached;
+    Map<Signature, Method> ends = routesIn(type).ends();
+    return ends.isEmpty() ? called : ends.getOrDefault(Signature.of(called), called);
   }
 
   /** Returns the parameters that any bridge to the method's function converts. */
@@ -99,8 +116,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   private static boolean haveSameSignature(Method first, Method second) {
-    return first.getName().equals(second.getName())
-        && Arrays.equals(first.getParameterTypes(), second.getParameterTypes());
+    return Signature.of(first).equals(Signature.of(second));
   }
 
   private static Stream<Method> allMethods(Class<?> type) {
