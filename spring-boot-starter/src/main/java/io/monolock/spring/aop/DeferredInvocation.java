@@ -35,22 +35,27 @@ final class DeferredInvocation {
   }
 
   Mono<Object> mono(Function<LockedCall, Mono<Object>> run) {
-    return Mono.deferContextual(context -> run.apply(newCall(context)));
+    return Mono.deferContextual(context -> run.apply(newCall(invocation, context)));
   }
 
   Flux<Object> flux(Function<LockedCall, Flux<Object>> run) {
-    return Flux.deferContextual(context -> run.apply(newCall(context)));
+    return Flux.deferContextual(context -> run.apply(newCall(invocation, context)));
   }
 
-  private LockedCall newCall(ContextView context) {
+  /** Gives each subscription its own arguments, so that it can replace the continuation. */
+  Mono<Object> suspended(Function<LockedCall, Mono<Object>> run) {
+    return Mono.deferContextual(
+        context -> run.apply(newCall(AopInternals.copy(invocation), context)));
+  }
+
+  private LockedCall newCall(MethodInvocation original, ContextView context) {
     ThreadState subscriber =
         ThreadState.capture(AutomaticPropagation.isEnabled() ? context : Context.empty());
     ThreadState state = caller.overriddenBy(subscriber);
     try (var ignored = state.bind()) {
       return calls.apply(
           new RedirectedInvocation(
-              AopInternals.copy(invocation),
-              rest -> subscribedWith(subscriber, proceed(rest, state))));
+              original, rest -> subscribedWith(subscriber, proceed(rest, state))));
     }
   }
 

@@ -98,7 +98,8 @@ final class LockedInterceptor implements MethodInterceptor {
       MethodInvocation invocation,
       Function<LockedCall, Publisher<Object>> proceed) {
     return defer(method, invocation)
-        .mono(call -> new SuspendCall(call, proceed, transactions).run(work -> one(call, work)));
+        .suspended(
+            call -> new SuspendCall(call, proceed, transactions).run(work -> one(call, work)));
   }
 
   private Mono<Object> one(LockedCall call) {
