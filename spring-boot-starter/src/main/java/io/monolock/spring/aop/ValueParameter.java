@@ -3,8 +3,10 @@ package io.monolock.spring.aop;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.TypeVariable;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ConcurrentReferenceHashMap;
 import org.springframework.util.ReflectionUtils;
 
 /**
@@ -18,16 +20,27 @@ record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
   static final String BOX = "box-impl";
   static final String UNBOX = "unbox-impl";
 
+  private static final Map<Class<?>, Method> UNBOX_METHODS = new ConcurrentReferenceHashMap<>();
+
   static ValueParameter of(int index, Class<?> valueClass, boolean nullable) {
-    Method unbox = ClassUtils.getMethod(valueClass, UNBOX);
+    Method unbox = unboxMethodOf(valueClass);
     Method box = ClassUtils.getMethod(valueClass, BOX, unbox.getReturnType());
-    ReflectionUtils.makeAccessible(unbox);
     ReflectionUtils.makeAccessible(box);
     return new ValueParameter(index, box, unbox, nullable);
   }
 
   static @Nullable Object underlyingValue(Object instance) {
-    return of(0, instance.getClass(), false).convert(instance, false);
+    return ReflectionUtils.invokeMethod(unboxMethodOf(instance.getClass()), instance);
+  }
+
+  private static Method unboxMethodOf(Class<?> valueClass) {
+    Method unbox = UNBOX_METHODS.get(valueClass);
+    if (unbox == null) {
+      unbox = ClassUtils.getMethod(valueClass, UNBOX);
+      ReflectionUtils.makeAccessible(unbox);
+      UNBOX_METHODS.put(valueClass, unbox);
+    }
+    return unbox;
   }
 
   boolean isBoxedIn(Method declaration) {
