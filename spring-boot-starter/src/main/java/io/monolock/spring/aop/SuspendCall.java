@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import static java.util.Objects.requireNonNull;
-
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.internal.CoroutineTracker;
 import io.monolock.reactor.internal.UnjoinedWork;
@@ -118,7 +116,7 @@ final class SuspendCall {
   /** Spring gives the function the context of its last argument. */
   private void addToContinuation(CoroutineContext.Element element) {
     @Nullable Object[] arguments = call.arguments();
-    Continuation<?> caller = (Continuation<?>) requireNonNull(arguments[arguments.length - 1]);
+    Continuation<?> caller = SuspendFunctionType.continuationIn(arguments);
     arguments[arguments.length - 1] = new WithContext(caller, caller.getContext().plus(element));
   }
 

@@ -40,7 +40,7 @@ final class SuspendFunctionType {
   }
 
   @SuppressWarnings("unchecked")
-  private static Continuation<Object> continuationIn(@Nullable Object[] arguments) {
+  static Continuation<Object> continuationIn(@Nullable Object[] arguments) {
     return (Continuation<Object>) requireNonNull(arguments[arguments.length - 1]);
   }
 }
