@@ -7,7 +7,6 @@ import java.lang.reflect.Method;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.aopalliance.intercept.MethodInvocation;
@@ -20,7 +19,6 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
 import org.springframework.core.BridgeMethodResolver;
 import org.springframework.core.MethodIntrospector;
-import org.springframework.core.MethodParameter;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
@@ -59,7 +57,7 @@ final class LockedMethods {
   }
 
   /** The class has one for all that its interfaces declare alike, even if it is a proxy. */
-  private static Method ofClass(Method method, Class<?> type) {
+  static Method ofClass(Method method, Class<?> type) {
     Class<?> userClass = ClassUtils.getUserClass(type);
     return AopUtils.getMostSpecificMethod(
         BridgeMethodResolver.findBridgedMethod(KotlinBridge.follow(method, userClass)), userClass);
@@ -113,7 +111,7 @@ final class LockedMethods {
             (method, locked) -> methods.put(ofClass(method, type), read(method, type, locked)));
     warnAboutInherited(type, methods);
     if (!methods.isEmpty()) {
-      warnAboutUnpairedBridges(type, methods);
+      BridgeWarnings.warnAboutUnpaired(type, methods);
     }
     return Map.copyOf(methods);
   }
@@ -128,48 +126,9 @@ final class LockedMethods {
     } catch (IllegalStateException invalidOverride) {
       // The application may call only the generic declaration, which can be valid by itself.
       LockedMethod generic = reader.read(method, method, type, locked);
-      boolean hidesLazyResult = hasDeferredResult(override) && !hasDeferredResult(method);
-      if (hidesLazyResult || new ProxyCheck(reader.beans()).exposes(override, type)) {
-        LOG.warn(
-            "{} Until then, calls of this override may fail or run without the lock.",
-            invalidOverride.getMessage());
-      }
+      boolean exposed = new ProxyCheck(reader.beans()).exposes(override, type);
+      BridgeWarnings.warnAboutInvalidOverride(method, override, exposed, invalidOverride);
       return generic;
-    }
-  }
-
-  private static boolean hasDeferredResult(Method method) {
-    return DeferredResults.isDeferred(new MethodParameter(method, -1).getParameterType());
-  }
-
-  private static Optional<ResultType> resultOf(@Nullable LockedMethod method) {
-    return Optional.ofNullable(method).map(LockedMethod::result);
-  }
-
-  /** Reports overrides that are not matched to their generic declaration, as in a native image. */
-  private static void warnAboutUnpairedBridges(Class<?> type, Map<Method, LockedMethod> found) {
-    for (Method bridge : KotlinBridge.methodsIn(type).toList()) {
-      Method resolved = ofClass(bridge, type);
-      List<Method> candidates = KotlinBridge.candidatesFor(bridge).toList();
-      boolean pairedBySpring =
-          candidates.contains(resolved) || !resolved.getReturnType().equals(bridge.getReturnType());
-      if (pairedBySpring || !KotlinBridge.follow(bridge, type).equals(bridge)) {
-        continue;
-      }
-      candidates.stream()
-          // A bridge that is not synthetic only calls the default method of an interface.
-          .filter(candidate -> bridge.isSynthetic() && !candidate.isBridge())
-          .filter(
-              candidate ->
-                  !resultOf(found.get(ofClass(candidate, type)))
-                      .equals(resultOf(found.get(resolved))))
-          .forEach(
-              candidate ->
-                  LOG.warn(
-                      "{}: some calls may run without the lock, because the function cannot be matched"
-                          + " to the generic function that it overrides. Move the annotation to a"
-                          + " non-generic function of another bean, or use withLock.",
-                      LockedMethod.nameOf(candidate, type)));
     }
   }
 
