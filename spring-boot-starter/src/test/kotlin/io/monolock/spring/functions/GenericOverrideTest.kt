@@ -318,7 +318,7 @@ class GenericOverrideTest(
       assertLocks("a") { it.execute(OrderId("a")) }
     }
     runner(FinalOverride::class.java, classProxy = true).run { assertThat(it).hasNotFailed() }
-    assertThat(output.all).contains("FinalOverride.execute", "overridable", WARNING)
+    assertThat(output.all).contains("FinalOverride.execute(", "overridable", WARNING)
   }
 
   @Test
@@ -334,7 +334,7 @@ class GenericOverrideTest(
     runner(loader.loadClass(ValueHeir::class.java.name), classProxy = true)
       .withClassLoader(loader)
       .run { assertThat(it).hasNotFailed() }
-    assertThat(output.all).contains("ValueHeir.execute", "use withLock", WARNING)
+    assertThat(output.all).contains("ValueHeir.execute(", "use withLock", WARNING)
   }
 
   /** Every fixture returns the key that it expects. */

@@ -116,7 +116,7 @@ class UseCaseShapesTest {
     Shop(Rows::class.java, Wrapped::class.java).close()
 
     assertThat(output.all.lines().filter { "without the lock" in it })
-      .anyMatch { "Rows.execute" in it }
-      .anyMatch { "Wrapped.execute" in it }
+      .anyMatch { "Rows.execute(" in it }
+      .anyMatch { "Wrapped.execute(" in it }
   }
 }
