@@ -5,8 +5,6 @@ import io.monolock.LockObserver
 import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.spring.Locked
-import io.monolock.spring.MonolockAutoConfiguration
-import io.monolock.spring.aop.LockedAutoConfiguration
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.assertj.core.api.Assertions.assertThatIllegalArgumentException
@@ -15,8 +13,6 @@ import org.junit.jupiter.api.extension.ExtendWith
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.NullAndEmptySource
 import org.junit.jupiter.params.provider.ValueSource
-import org.springframework.boot.autoconfigure.AutoConfigurations
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
@@ -367,16 +363,7 @@ class GenericOverrideTest(
     classProxy: Boolean,
   ): ApplicationContextRunner {
     val locker = ReactiveLocker.builder(InMemoryLockStore.create()).observer(observer).build()
-    return ApplicationContextRunner()
-      .withConfiguration(
-        AutoConfigurations.of(
-          AopAutoConfiguration::class.java,
-          LockedAutoConfiguration::class.java,
-          MonolockAutoConfiguration::class.java,
-        ),
-      ).withBean(ReactiveLocker::class.java, { locker })
-      .withPropertyValues("spring.aop.proxy-target-class=$classProxy")
-      .withBean("subject", type)
+    return contextRunner(classProxy, locker).withBean("subject", type)
   }
 
   private companion object {

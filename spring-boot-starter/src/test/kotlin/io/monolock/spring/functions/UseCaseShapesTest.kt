@@ -113,7 +113,10 @@ class UseCaseShapesTest {
 
   @Test
   fun lazyResultBehindGenericInterfaceIsReported(output: CapturedOutput) {
-    Shop(Rows::class.java, Wrapped::class.java).close()
+    contextRunner(classProxy = false)
+      .withBean(Rows::class.java)
+      .withBean(Wrapped::class.java)
+      .run { assertThat(it).hasNotFailed() }
 
     assertThat(output.all.lines().filter { "without the lock" in it })
       .anyMatch { "Rows.execute(" in it }

@@ -4,8 +4,6 @@ package io.monolock.spring.functions
 import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.spring.Locked
-import io.monolock.spring.MonolockAutoConfiguration
-import io.monolock.spring.aop.LockedAutoConfiguration
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
@@ -14,9 +12,6 @@ import org.junit.jupiter.api.Assumptions.assumeTrue
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.CsvSource
-import org.springframework.boot.autoconfigure.AutoConfigurations
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
-import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.core.SpringVersion
 import reactor.core.scheduler.Schedulers
 import java.lang.module.ModuleDescriptor.Version
@@ -28,16 +23,7 @@ class ValueClassResultTest {
   // Without a thread switch or a delay, the result arrives before the caller suspends.
   private val locker =
     ReactiveLocker.builder(InMemoryLockStore.create()).publishOn(Schedulers.immediate()).build()
-  private val runner =
-    ApplicationContextRunner()
-      .withConfiguration(
-        AutoConfigurations.of(
-          AopAutoConfiguration::class.java,
-          LockedAutoConfiguration::class.java,
-          MonolockAutoConfiguration::class.java,
-        ),
-      ).withBean(ReactiveLocker::class.java, { locker })
-      .withBean(LockedEcho::class.java)
+  private val runner = contextRunner(classProxy = true, locker).withBean(LockedEcho::class.java)
 
   @JvmInline value class Price(
     val cents: Long,
@@ -126,7 +112,7 @@ class ValueClassResultTest {
 
   @Test
   fun overrideOfGenericResultNeedsAnInterfaceProxy() {
-    assumeTrue(springUnboxes)
+    assumeSpringUnboxes()
     val application = runner.withBean(OverridesAnyResult::class.java)
     application.run { assertThat(it.startupFailure).rootCause().hasMessageContaining("Result<T>") }
     application.withPropertyValues("spring.aop.proxy-target-class=false").run {
@@ -146,7 +132,7 @@ class ValueClassResultTest {
 
   @Test
   fun genericFunctionMayDeclareResult() {
-    assumeTrue(springUnboxes)
+    assumeSpringUnboxes()
 
     suspend fun <I> call(
       case: NamedResult<I, I>,
@@ -163,7 +149,7 @@ class ValueClassResultTest {
 
   @Test
   fun olderSpringFailsAtStartupAndNamesTheUpgrade() {
-    assumeFalse(springUnboxes)
+    assumeFalse(springUnboxes, "Spring 7.0.10 and later unbox the result, so it is accepted")
     runner.run {
       assertThat(it.startupFailure)
         .rootCause()
@@ -171,11 +157,14 @@ class ValueClassResultTest {
     }
   }
 
+  private fun assumeSpringUnboxes() =
+    assumeTrue(springUnboxes, "Spring before 7.0.10 does not unbox the result, so it is refused")
+
   private fun withEcho(
     classProxy: Boolean,
     test: suspend (Echo) -> Unit,
   ) {
-    assumeTrue(springUnboxes)
+    assumeSpringUnboxes()
     runner.withPropertyValues("spring.aop.proxy-target-class=$classProxy").run {
       runBlocking { test(it.getBean(Echo::class.java)) }
     }
