@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.monolock.Lock;
 import io.monolock.LockActivity;
+import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.handle.AttachRequest;
@@ -161,6 +162,10 @@ final class StoreLocker implements ReactiveLocker {
     return new LockLender.Request(
         keys.asSet(),
         emptyIfBusy ? options.waitAtMost(Duration.ZERO) : options,
+        emptyIfBusy
+            ? Mono.empty()
+            : Mono.error(
+                () -> new LockNotAcquiredException(keys.asSet(), 0, options.waitAtMost(), null)),
         (token, onEnd) ->
             engine
                 .lock()

@@ -23,8 +23,9 @@ public interface LockLender {
    * An intercepted acquisition.
    *
    * @param options with a zero wait for a single attempt
+   * @param refusal the result if the wait ends without the lock
    */
-  record Request(Set<String> keys, LockOptions options, Borrower borrower) {}
+  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {}
 
   /** Acquires the keys of a request as a loan. */
   @FunctionalInterface

@@ -3,7 +3,6 @@ package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
 import io.monolock.LockMode;
-import io.monolock.LockNotAcquiredException;
 import io.monolock.internal.adapter.LockLender.Request;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,19 +43,19 @@ final class LoanQueue {
 
   /**
    * Returns a loan, which must be subscribed once. Returns nothing if the lender does not cover the
-   * request, or if a permit or a single attempt would have to wait for another loan.
+   * request, or if a permit would have to wait for another loan.
    */
   Optional<Mono<Lock>> borrow(Lock lender, Request request) {
     Entry entry = new Entry(request, new CompletableFuture<>());
     return request
         .borrower()
         .borrowFrom(lender.token(), () -> end(entry))
-        .flatMap(
-            loan -> enqueue(entry).map(turn -> endUnlessGranted(entry, turn.switchIfEmpty(loan))));
+        .flatMap(loan -> enqueue(entry, loan))
+        .map(loan -> endUnlessGranted(entry, loan));
   }
 
-  /** Returns a wait for the earlier loans that exclude this one. */
-  private synchronized Optional<Mono<Lock>> enqueue(Entry entry) {
+  /** Delays a loan until the earlier ones that exclude it have ended. */
+  private synchronized Optional<Mono<Lock>> enqueue(Entry entry, Mono<Lock> loan) {
     Request request = entry.request();
     Duration maxWait = request.options().waitAtMost();
     List<Mono<Lock>> earlier =
@@ -64,17 +63,16 @@ final class LoanQueue {
             .filter(other -> other.excludes(request))
             .map(other -> Mono.fromFuture(other.end(), true))
             .toList();
-    boolean mayWait = !maxWait.isZero() && LockMode.of(request.options()) != LockMode.PERMIT;
-    if (!mayWait && !earlier.isEmpty()) {
+    if (!earlier.isEmpty() && LockMode.of(request.options()) == LockMode.PERMIT) {
       return Optional.empty();
     }
     entries.add(entry);
-    Mono<Lock> busy =
-        Mono.error(() -> new LockNotAcquiredException(request.keys(), 0, maxWait, null));
-    return Optional.of(
-        earlier.isEmpty()
-            ? Mono.empty()
-            : Mono.when(earlier).cast(Lock.class).timeout(maxWait, busy));
+    if (earlier.isEmpty()) {
+      return Optional.of(loan);
+    }
+    Mono<Mono<Lock>> next =
+        Mono.when(earlier).thenReturn(loan).timeout(maxWait, Mono.just(request.refusal()));
+    return Optional.of(Mono.fromDirect(next.flatMapMany(chosen -> chosen)));
   }
 
   private Mono<Lock> endUnlessGranted(Entry entry, Mono<Lock> loan) {

@@ -44,7 +44,7 @@ final class LockedCall {
     return locker;
   }
 
-  /** Returns the array that the method receives, which belongs to this call alone. */
+  /** Returns the array that the method receives. Only a suspend call has its own. */
   @Nullable Object[] arguments() {
     return invocation.getArguments();
   }
