@@ -97,12 +97,13 @@ class LoanTest extends InVirtualTime {
   void lenderDoesNotProlongLoan() {
     Lock lender = acquire(LONG);
     borrow(lender, SHORT);
+    run(locker.acquire("b", LONG).transform(borrowingFrom(lender)));
     run(lender.release());
-    assertThat(heldKeys()).containsExactly("a1");
+    assertThat(heldKeys()).containsExactly("a1", "b");
 
     advanceTime(ofSeconds(2));
 
-    assertThat(heldKeys()).isEmpty();
+    assertThat(heldKeys()).containsExactly("b");
   }
 
   @Test

@@ -31,8 +31,9 @@ public final class LoanRequest {
       LockOptions requested,
       Function<LockOptions, Mono<Lock>> acquire) {
     LockOptions held = lender.options();
-    if (held.permits() > 1
-        && (held.permits() != requested.permits() || held.weight() < requested.weight())) {
+    boolean sameMode = held.permits() == requested.permits() && held.weight() >= requested.weight();
+    boolean readUnderWrite = held.permits() == 1 && requested.shared();
+    if (!sameMode && !readUnderWrite) {
       return Optional.empty();
     }
     LockOptions reentry =

@@ -347,7 +347,7 @@ public final class Hold implements KeyedSet.Element {
       lease.onKeysLost(this);
       if (inheritedKeys && reason != Reason.TAKEN) {
         // The keys may still have the longer TTL of the hold that left them to this one.
-        parts().forEach(lease::releaseIfUnused);
+        lease.current().releaseUnlessHeld(parts());
       }
     }
   }

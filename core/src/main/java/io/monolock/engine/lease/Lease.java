@@ -590,6 +590,12 @@ public final class Lease {
     owner.advance();
   }
 
+  /** Like {@link #releaseIfUnused}, but does not wait for the holds on other keys to end. */
+  void releaseUnlessHeld(List<LockKeys> parts) {
+    parts.forEach(acquiredKeys::add);
+    releaseUnusedKeys();
+  }
+
   /** Sends unblocked commands, releases unused keys, and settles the lease if nothing is left. */
   void advance() {
     engine.lock().assertHeld();

@@ -57,7 +57,6 @@ final class LoanQueue {
   /** Delays a loan until the earlier ones that exclude it have ended. */
   private synchronized Optional<Mono<Lock>> enqueue(Entry entry, Mono<Lock> loan) {
     Request request = entry.request();
-    Duration maxWait = request.options().waitAtMost();
     List<Mono<Lock>> earlier =
         entries.stream()
             .filter(other -> other.excludes(request))
@@ -70,6 +69,9 @@ final class LoanQueue {
     if (earlier.isEmpty()) {
       return Optional.of(loan);
     }
+    // Even a single attempt waits briefly, because an earlier loan may just have been cancelled.
+    Duration maxWait =
+        Collections.max(List.of(request.options().waitAtMost(), UnjoinedWork.RESULT_DELAY));
     Mono<Mono<Lock>> next =
         Mono.when(earlier).thenReturn(loan).timeout(maxWait, Mono.just(request.refusal()));
     return Optional.of(Mono.fromDirect(next.flatMapMany(chosen -> chosen)));

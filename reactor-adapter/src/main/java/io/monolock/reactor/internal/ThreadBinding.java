@@ -19,7 +19,7 @@ import reactor.util.context.ContextView;
  *
  * <p>The thread alone does not identify them, because it may be running an unrelated caller that
  * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
- * runBlocking} and {@code Future.get}.
+ * runBlocking} and {@code Future.get}. And nothing is lent while the scope's body is still running.
  */
 public final class ThreadBinding implements LockLender {
 
@@ -62,21 +62,45 @@ public final class ThreadBinding implements LockLender {
         : Context.empty();
   }
 
+  /** Continues a request beyond the outermost scope of its context, as in {@code runBlocking}. */
+  static Mono<Lock> lendFromOutside(
+      UnjoinedWork outermost, Request request, Mono<Lock> acquisition) {
+    LockLender lender = OF_THREAD.get();
+    while (lender instanceof ThreadBinding bound && bound.work.anyScope(outermost::equals)) {
+      lender = bound.previous;
+    }
+    return lender == null ? acquisition : lender.lendOr(request, acquisition);
+  }
+
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
     if (!work.anyScope(scope -> scope.hasKeyOf(request) && scope.mayRunCleanup())) {
-      return acquisition;
+      return previous == null ? acquisition : previous.lendOr(request, acquisition);
     }
+    return Mono.fromDirect(
+        watchCaller(request)
+            .flatMapMany(
+                caller ->
+                    caller == Caller.PARKED
+                        ? work.lendOr(
+                            mayBorrow(request) ? request : request.withoutLoan(), acquisition)
+                        : acquisition));
+  }
+
+  private boolean mayBorrow(Request request) {
+    return work.anyScope(scope -> scope.hasKeyOf(request) && scope.hasBodyEnded());
+  }
+
+  private Mono<Caller> watchCaller(Request request) {
     Scheduler otherPool =
         Schedulers.isInNonBlockingThread() ? Schedulers.boundedElastic() : Schedulers.parallel();
-    return Mono.fromDirect(
-        Flux.interval(CHECK_INTERVAL, otherPool)
-            .take(MAX_CHECKS)
-            .map(tick -> caller())
-            .takeWhile(caller -> caller != Caller.MOVED_ON)
-            .hasElement(Caller.PARKED)
-            .onErrorReturn(false) // The scheduler has been shut down.
-            .flatMapMany(parked -> parked ? work.lendOr(request, acquisition) : acquisition));
+    return Flux.interval(CHECK_INTERVAL, otherPool)
+        .take(MAX_CHECKS)
+        .map(tick -> caller())
+        .takeUntil(
+            caller -> caller == Caller.MOVED_ON || (caller == Caller.PARKED && mayBorrow(request)))
+        .last()
+        .onErrorReturn(Caller.MOVED_ON); // The scheduler has been shut down.
   }
 
   private Caller caller() {

@@ -145,7 +145,11 @@ public final class UnjoinedWork implements LockLender {
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
     UnjoinedWork outer = enclosing();
     Mono<Lock> outside =
-        outer == null ? acquisition : Mono.defer(() -> outer.lendOr(request, acquisition));
+        Mono.defer(
+            () ->
+                outer == null
+                    ? ThreadBinding.lendFromOutside(this, request, acquisition)
+                    : outer.lendOr(request, acquisition));
     if (!hasKeyOf(request) || !mayRunCleanup()) {
       return outside;
     }
@@ -162,6 +166,10 @@ public final class UnjoinedWork implements LockLender {
 
   boolean hasKeyOf(Request request) {
     return !Collections.disjoint(request.keys(), heldKeys);
+  }
+
+  boolean hasBodyEnded() {
+    return bodyEnded;
   }
 
   boolean mayRunCleanup() {

@@ -35,6 +35,7 @@ import org.springframework.beans.factory.getBean
 import org.springframework.scheduling.annotation.EnableScheduling
 import org.springframework.scheduling.annotation.Scheduled
 import reactor.core.publisher.Mono
+import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
 import kotlin.random.Random
 import kotlin.time.Duration.Companion.milliseconds
@@ -257,7 +258,7 @@ class CancelledFunctionTest {
       orders.blocking(key)
       orders.mono(key).block()
       orders.mono(key).toFuture().get()
-      runBlocking { orders.locked(key) {} }
+      runBlocking { orders.locked("$key-3") { orders.locked(key) {} } }
       checkNotNull(runBlocking { locker.tryWithLock(key) {} })
       BlockingLocker.of(locker.reactive).acquire(key).close()
     }
@@ -288,6 +289,10 @@ class CancelledFunctionTest {
         "fencing",
       ) { key, body -> locker.withLock(key, locker.options { fenced = true }) { body() } },
       scope("more keys") { key, body -> locker.withLock(listOf(key, "$key-2")) { body() } },
+      scope("permits") { key, body ->
+        val semaphore = locker.mutex(key, locker.options { permits = 3 })
+        semaphore.withLock { semaphore.withLock { body() } }
+      },
       scope("minimum hold") { key, body ->
         locker.withLock(
           key,
@@ -407,6 +412,29 @@ class CancelledFunctionTest {
       }
       assertHeldUntilEnd(key, work)
       rival.join()
+    }
+
+  @Test
+  fun callThatCancelledBlockOnlyStartsDoesNotReenter() =
+    shop.test { key ->
+      val child = SlowToStop()
+      var overlapped: Boolean? = null
+      val block =
+        SlowToStop {
+          withContext(Dispatchers.IO) {
+            val other = orders.mono(key).toFuture()
+            overlapped = runCatching { other.get(300, MILLISECONDS) }.isSuccess
+          }
+        }
+      block.mayEnd.complete()
+      cancelOnceStarted(child.started) {
+        locker.withLock(key) {
+          launch { orders.proxied(child::run) }
+          block.run()
+        }
+      }
+      child.mayEnd.complete()
+      assertThat(overlapped).isFalse()
     }
 
   @Test
