@@ -5,6 +5,8 @@ import io.monolock.Lock;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -30,7 +32,7 @@ public final class ThreadBinding implements LockLender {
 
   private enum Caller {
     RUNNING,
-    PARKED,
+    WAITING,
     MOVED_ON
   }
 
@@ -54,12 +56,14 @@ public final class ThreadBinding implements LockLender {
     OF_THREAD.set(previous);
   }
 
-  /** Returns the context for an API that never has one from its caller. */
+  /** Returns the context for a call that returns a future, which a coroutine awaits unparked. */
   public static ContextView context() {
-    return OF_THREAD.get() instanceof ThreadBinding bound
-            && bound.work.anyScope(UnjoinedWork::mayRunCleanup)
-        ? Context.of(LockLender.class, bound.work)
-        : Context.empty();
+    if (OF_THREAD.get() instanceof ThreadBinding bound
+        && bound.work.anyScope(UnjoinedWork::mayRunCleanup)) {
+      LockLender lender = (request, own) -> bound.lendIfWaiting(() -> Caller.WAITING, request, own);
+      return Context.of(LockLender.class, lender);
+    }
+    return Context.empty();
   }
 
   /** Continues a request beyond the outermost scope of its context, as in {@code runBlocking}. */
@@ -74,31 +78,42 @@ public final class ThreadBinding implements LockLender {
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
-    if (!work.anyScope(scope -> scope.hasKeyOf(request) && scope.mayRunCleanup())) {
+    return lendIfWaiting(this::caller, request, acquisition);
+  }
+
+  private Mono<Lock> lendIfWaiting(
+      Supplier<Caller> check, Request request, Mono<Lock> acquisition) {
+    if (!anyHolder(request, UnjoinedWork::mayRunCleanup)) {
       return previous == null ? acquisition : previous.lendOr(request, acquisition);
     }
     return Mono.fromDirect(
-        watchCaller(request)
+        watch(check, request)
             .flatMapMany(
-                caller ->
-                    caller == Caller.PARKED
-                        ? work.lendOr(
-                            mayBorrow(request) ? request : request.withoutLoan(), acquisition)
-                        : acquisition));
+                caller -> caller == Caller.WAITING ? lend(request, acquisition) : acquisition));
   }
 
-  private boolean mayBorrow(Request request) {
-    return work.anyScope(scope -> scope.hasKeyOf(request) && scope.hasBodyEnded());
+  private Mono<Lock> lend(Request request, Mono<Lock> acquisition) {
+    boolean mayBorrow = anyHolder(request, UnjoinedWork::hasBodyEnded);
+    return work.lendOr(mayBorrow ? request : request.withoutLoan(), acquisition);
   }
 
-  private Mono<Caller> watchCaller(Request request) {
+  private boolean anyHolder(Request request, Predicate<UnjoinedWork> condition) {
+    return work.anyScope(scope -> scope.hasKeyOf(request) && condition.test(scope));
+  }
+
+  /** Returns what the caller does next. A cancelled body also gets some time to end. */
+  private Mono<Caller> watch(Supplier<Caller> check, Request request) {
     Scheduler otherPool =
         Schedulers.isInNonBlockingThread() ? Schedulers.boundedElastic() : Schedulers.parallel();
     return Flux.interval(CHECK_INTERVAL, otherPool)
         .take(MAX_CHECKS)
-        .map(tick -> caller())
+        .map(tick -> check.get())
+        .scan((before, now) -> before == Caller.WAITING && !closed ? before : now)
         .takeUntil(
-            caller -> caller == Caller.MOVED_ON || (caller == Caller.PARKED && mayBorrow(request)))
+            caller ->
+                caller == Caller.MOVED_ON
+                    || (caller == Caller.WAITING
+                        && !anyHolder(request, UnjoinedWork::isBodyEnding)))
         .last()
         .onErrorReturn(Caller.MOVED_ON); // The scheduler has been shut down.
   }
@@ -110,7 +125,7 @@ public final class ThreadBinding implements LockLender {
       return Caller.MOVED_ON;
     }
     if (isParked) {
-      return Caller.PARKED;
+      return Caller.WAITING;
     }
     return state == Thread.State.TIMED_WAITING ? Caller.MOVED_ON : Caller.RUNNING;
   }

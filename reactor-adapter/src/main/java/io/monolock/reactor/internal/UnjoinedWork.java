@@ -172,6 +172,10 @@ public final class UnjoinedWork implements LockLender {
     return bodyEnded;
   }
 
+  boolean isBodyEnding() {
+    return !bodyEnded && isBodyCancelled.getAsBoolean();
+  }
+
   boolean mayRunCleanup() {
     return isStopping() || hasAbandonedTask();
   }

@@ -35,6 +35,7 @@ import org.springframework.beans.factory.getBean
 import org.springframework.scheduling.annotation.EnableScheduling
 import org.springframework.scheduling.annotation.Scheduled
 import reactor.core.publisher.Mono
+import java.util.concurrent.CompletableFuture
 import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
 import kotlin.random.Random
@@ -422,7 +423,7 @@ class CancelledFunctionTest {
       val block =
         SlowToStop {
           withContext(Dispatchers.IO) {
-            val other = orders.mono(key).toFuture()
+            val other = CompletableFuture.anyOf(orders.mono(key).toFuture(), orders.future(key))
             overlapped = runCatching { other.get(300, MILLISECONDS) }.isSuccess
           }
         }
