@@ -140,6 +140,11 @@ class Shop(
   val port = context.getBean<Port>()
   val locker = context.getBean<SuspendingLocker>()
 
+  init {
+    // The first await reads a service file, which BlockHound forbids on a locker's thread.
+    runBlocking { orders.proxied {} }
+  }
+
   fun test(steps: suspend CoroutineScope.(key: String) -> Unit) =
     runBlocking { withTimeout(1.minutes) { steps(UUID.randomUUID().toString()) } }
 
