@@ -9,6 +9,7 @@ import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.reactor.ReentrantLocker;
+import io.monolock.reactor.internal.ThreadBinding;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -511,7 +512,8 @@ public final class BlockingLocker {
     if (Thread.currentThread().isInterrupted()) {
       throw new LockInterruptedException(keys);
     }
-    ContextView caller = BlockingLock.current().map(BlockingLock::context).orElse(Context.empty());
+    ContextView caller =
+        BlockingLock.current().map(BlockingLock::context).orElseGet(ThreadBinding::context);
     // The thread may wake up long after the grant, for example if it is virtual. The scope reports
     // a loss.
     Disposable.Swap refresh = Disposables.swap();

@@ -56,7 +56,10 @@ public final class ThreadBinding implements LockLender {
     OF_THREAD.set(previous);
   }
 
-  /** Returns the context for a call that returns a future, which a coroutine awaits unparked. */
+  /**
+   * Returns the context for a call whose caller is assumed to wait: one that blocks or returns a
+   * future. Its acquisition may start on another thread.
+   */
   public static ContextView context() {
     if (OF_THREAD.get() instanceof ThreadBinding bound
         && bound.work.anyScope(UnjoinedWork::mayRunCleanup)) {

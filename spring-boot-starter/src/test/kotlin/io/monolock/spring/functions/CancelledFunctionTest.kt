@@ -35,6 +35,7 @@ import org.springframework.beans.factory.getBean
 import org.springframework.scheduling.annotation.EnableScheduling
 import org.springframework.scheduling.annotation.Scheduled
 import reactor.core.publisher.Mono
+import reactor.core.scheduler.Schedulers
 import java.util.concurrent.CompletableFuture
 import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
@@ -257,6 +258,13 @@ class CancelledFunctionTest {
     orders.future(key).await()
     withContext(Dispatchers.IO) {
       orders.blocking(key)
+      BlockingLocker.of(locker.reactive).acquire("$key-3").use {
+        orders
+          .mono(key)
+          .subscribeOn(Schedulers.parallel())
+          .contextWrite(it.context())
+          .block()
+      }
       orders.mono(key).block()
       orders.mono(key).toFuture().get()
       runBlocking { orders.locked("$key-3") { orders.locked(key) {} } }

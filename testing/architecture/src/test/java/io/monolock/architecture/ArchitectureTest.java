@@ -339,7 +339,9 @@ class ArchitectureTest {
 
   @ArchTest
   static final ArchRule blockingAdapterUsesOnlyTheApiAndTheReactorAdapter =
-      packageUsesOnly(BLOCKING, resideInAnyPackage(API, REACTOR).or(equivalentTo(LockKeys.class)));
+      packageUsesOnly(
+          BLOCKING,
+          resideInAnyPackage(API, REACTOR, REACTOR_INTERNAL).or(equivalentTo(LockKeys.class)));
 
   @ArchTest
   static final ArchRule coroutinesAdapterUsesOnlyTheApiAndTheReactorAdapter =
