@@ -72,9 +72,9 @@ final class LockedInterceptor implements MethodInterceptor {
               .mono(this::future)
               // Stages that the caller adds may block.
               .publishOn(Schedulers.boundedElastic())
+              .contextWrite(ThreadBinding.context())
               // No subscriber supplies a Context, so take it from the caller's thread.
               .contextCapture()
-              .contextWrite(ThreadBinding.context())
               .toFuture();
     };
   }
