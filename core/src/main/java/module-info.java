@@ -3,11 +3,11 @@
  * Reactive, non-blocking distributed locks on Redis. Start with {@link io.monolock.ReactiveLocker}.
  *
  * <p>Only the API packages are exported. The module is open so that frameworks can call and proxy
- * the implementations of its interfaces by reflection.
+ * the implementations of its interfaces by reflection, and so that the Reactor adapter can link to
+ * {@code internal.adapter}.
  */
 // Reactor and Lettuce have no descriptors, but declare stable automatic module names.
-// The Reactor adapter is compiled after this module.
-@SuppressWarnings({"module", "requires-automatic", "requires-transitive-automatic"})
+@SuppressWarnings({"requires-automatic", "requires-transitive-automatic"})
 open module io.monolock {
   requires transitive lettuce.core;
   requires transitive org.reactivestreams;
@@ -23,6 +23,4 @@ open module io.monolock {
   exports io.monolock.memory;
   exports io.monolock.redis;
   exports io.monolock.store;
-  exports io.monolock.internal.adapter to
-      io.monolock.reactor;
 }
