@@ -20,7 +20,7 @@ import reactor.core.Disposable;
  * children need no tracking, because it completes after them.
  */
 public final class CoroutineTracker extends AbstractCoroutineContextElement
-    implements ThreadContextElement<ThreadBinding> {
+    implements ThreadContextElement<Runnable> {
 
   private static final CoroutineContext.Key<CoroutineTracker> KEY = new CoroutineContext.Key<>() {};
 
@@ -41,7 +41,7 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
   }
 
   @Override
-  public ThreadBinding updateThreadContext(CoroutineContext coroutine) {
+  public Runnable updateThreadContext(CoroutineContext coroutine) {
     Job job = coroutine.get(Job.Key);
     if (job instanceof Disposable) {
       track(job);
@@ -50,8 +50,8 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
   }
 
   @Override
-  public void restoreThreadContext(CoroutineContext coroutine, ThreadBinding binding) {
-    binding.close();
+  public void restoreThreadContext(CoroutineContext coroutine, Runnable restore) {
+    restore.run();
   }
 
   private void track(Job job) {

@@ -38,22 +38,35 @@ public final class ThreadBinding implements LockLender {
 
   private final UnjoinedWork work;
   private final Thread thread = Thread.currentThread();
-  private final @Nullable LockLender previous = OF_THREAD.get();
   private volatile boolean closed;
 
-  private ThreadBinding(UnjoinedWork work) {
+  /** The cleanup further down this thread's stack, as around {@code runBlocking}. */
+  private volatile @Nullable ThreadBinding outer;
+
+  private ThreadBinding(UnjoinedWork work, @Nullable ThreadBinding outer) {
     this.work = work;
+    this.outer = outer;
   }
 
-  static ThreadBinding open(UnjoinedWork work) {
-    ThreadBinding binding = new ThreadBinding(work);
+  /** Binds the calling thread, and returns the action that undoes that. */
+  static Runnable open(UnjoinedWork work) {
+    LockLender previous = OF_THREAD.get();
+    ThreadBinding binding =
+        new ThreadBinding(work, previous instanceof ThreadBinding bound ? bound.asOuter() : null);
     OF_THREAD.set(binding);
-    return binding;
+    return () -> {
+      binding.closed = true;
+      OF_THREAD.set(previous);
+    };
   }
 
-  void close() {
-    closed = true;
-    OF_THREAD.set(previous);
+  /** A locked flow can leave its binding on a thread, so bindings must form no chain. */
+  private @Nullable ThreadBinding asOuter() {
+    if (!work.anyScope(UnjoinedWork::mayRunCleanup)) {
+      return outer;
+    }
+    outer = null;
+    return this;
   }
 
   /**
@@ -74,7 +87,7 @@ public final class ThreadBinding implements LockLender {
       UnjoinedWork outermost, Request request, Mono<Lock> acquisition) {
     LockLender lender = OF_THREAD.get();
     while (lender instanceof ThreadBinding bound && bound.work.anyScope(outermost::equals)) {
-      lender = bound.previous;
+      lender = bound.outer;
     }
     return lender == null ? acquisition : lender.lendOr(request, acquisition);
   }
@@ -87,7 +100,8 @@ public final class ThreadBinding implements LockLender {
   private Mono<Lock> lendIfWaiting(
       Supplier<Caller> check, Request request, Mono<Lock> acquisition) {
     if (!anyHolder(request, UnjoinedWork::mayRunCleanup)) {
-      return previous == null ? acquisition : previous.lendOr(request, acquisition);
+      ThreadBinding next = outer;
+      return next == null ? acquisition : next.lendOr(request, acquisition);
     }
     return Mono.fromDirect(
         watch(check, request)

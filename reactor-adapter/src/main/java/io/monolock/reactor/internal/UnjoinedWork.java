@@ -177,7 +177,7 @@ public final class UnjoinedWork implements LockLender {
   }
 
   boolean mayRunCleanup() {
-    return isStopping() || hasAbandonedTask();
+    return !finished && (isStopping() || hasAbandonedTask());
   }
 
   /** Tests this scope and the unfinished ones around it. */
