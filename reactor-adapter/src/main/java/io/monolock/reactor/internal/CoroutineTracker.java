@@ -46,7 +46,8 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
     if (job instanceof Disposable) {
       track(job);
     }
-    return ThreadBinding.open(work);
+    // A locked flow starts without tasks. Its flowOn does not restore the thread when it suspends.
+    return work.anyScope(UnjoinedWork::hasTasks) ? ThreadBinding.open(work) : () -> {};
   }
 
   @Override

@@ -60,7 +60,7 @@ public final class ThreadBinding implements LockLender {
     };
   }
 
-  /** A locked flow can leave its binding on a thread, so bindings must form no chain. */
+  /** A {@code flowOn} can leave its binding on a thread, so bindings must form no chain. */
   private @Nullable ThreadBinding asOuter() {
     if (!work.anyScope(UnjoinedWork::mayRunCleanup)) {
       return outer;

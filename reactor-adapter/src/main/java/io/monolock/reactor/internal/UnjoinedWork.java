@@ -114,6 +114,10 @@ public final class UnjoinedWork implements LockLender {
     return releasable;
   }
 
+  synchronized boolean hasTasks() {
+    return !tasks.isEmpty();
+  }
+
   private synchronized boolean hasAbandonedTask() {
     return tasks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
   }
@@ -187,7 +191,7 @@ public final class UnjoinedWork implements LockLender {
   }
 
   private synchronized boolean isStopping() {
-    return !released && !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
+    return !released && hasTasks() && (bodyEnded || isBodyCancelled.getAsBoolean());
   }
 
   private Mono<Lock> asWaiter(Request request, Mono<Lock> acquisition) {

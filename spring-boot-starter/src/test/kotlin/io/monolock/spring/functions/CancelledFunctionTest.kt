@@ -447,6 +447,19 @@ class CancelledFunctionTest {
     }
 
   @Test
+  fun laterCallOnThreadOfCancelledFlowDoesNotReenter() =
+    shop.test { key ->
+      val work = SlowToStop()
+      val collector =
+        launch { flow { emit(orders.proxied(work::run)) }.withLock(locker, key).collect() }
+      work.started.join()
+      collector.cancelAndJoin()
+      val rival = launch { orders.locked(key) { assertThat(work.mayEnd.isCompleted).isTrue() } }
+      assertHeldUntilEnd(key, work)
+      rival.join()
+    }
+
+  @Test
   fun reentryDoesNotHideLoss() =
     shop.test { key ->
       var valid: Boolean? = null
