@@ -3,7 +3,7 @@ package io.monolock.spring.aop
 
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.spring.Locked
-import io.monolock.spring.MonolockAutoConfiguration
+import io.monolock.spring.functions.lockedSupport
 import io.monolock.store.LockStore
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.runBlocking
@@ -14,8 +14,6 @@ import org.springframework.aop.Advisor
 import org.springframework.aop.support.DefaultPointcutAdvisor
 import org.springframework.aop.support.NameMatchMethodPointcut
 import org.springframework.beans.factory.config.BeanDefinition
-import org.springframework.boot.autoconfigure.AutoConfigurations
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.cache.annotation.Cacheable
@@ -30,13 +28,8 @@ import java.util.concurrent.atomic.AtomicInteger
 class LockedSuspendAdviceTest {
   private val runner =
     ApplicationContextRunner()
-      .withConfiguration(
-        AutoConfigurations.of(
-          AopAutoConfiguration::class.java,
-          LockedAutoConfiguration::class.java,
-          MonolockAutoConfiguration::class.java,
-        ),
-      ).withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
+      .withConfiguration(lockedSupport)
+      .withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
 
   open class Prices {
     val calls = AtomicInteger()

@@ -6,7 +6,7 @@ import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.reactor.CurrentLock
 import io.monolock.spring.Locked
-import io.monolock.spring.MonolockAutoConfiguration
+import io.monolock.spring.functions.lockedSupport
 import io.monolock.store.LockStore
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
@@ -24,8 +24,6 @@ import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
-import org.springframework.boot.autoconfigure.AutoConfigurations
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.test.util.AopTestUtils
@@ -38,13 +36,8 @@ import kotlin.coroutines.coroutineContext
 class LockedSuspendTest {
   private val runner =
     ApplicationContextRunner()
-      .withConfiguration(
-        AutoConfigurations.of(
-          AopAutoConfiguration::class.java,
-          LockedAutoConfiguration::class.java,
-          MonolockAutoConfiguration::class.java,
-        ),
-      ).withPropertyValues("monolock.wait-at-most=0s")
+      .withConfiguration(lockedSupport)
+      .withPropertyValues("monolock.wait-at-most=0s")
       .withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
 
   open class SuspendOrders {

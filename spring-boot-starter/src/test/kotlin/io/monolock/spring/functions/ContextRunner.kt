@@ -9,17 +9,19 @@ import org.springframework.boot.autoconfigure.AutoConfigurations
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 
+val lockedSupport: AutoConfigurations =
+  AutoConfigurations.of(
+    AopAutoConfiguration::class.java,
+    LockedAutoConfiguration::class.java,
+    MonolockAutoConfiguration::class.java,
+  )
+
 /** An application that supports `@Locked` and, unlike [Shop], needs no Redis. */
 fun contextRunner(
   classProxy: Boolean,
   locker: ReactiveLocker = ReactiveLocker.builder(InMemoryLockStore.create()).build(),
 ): ApplicationContextRunner =
   ApplicationContextRunner()
-    .withConfiguration(
-      AutoConfigurations.of(
-        AopAutoConfiguration::class.java,
-        LockedAutoConfiguration::class.java,
-        MonolockAutoConfiguration::class.java,
-      ),
-    ).withBean(ReactiveLocker::class.java, { locker })
+    .withConfiguration(lockedSupport)
+    .withBean(ReactiveLocker::class.java, { locker })
     .withPropertyValues("spring.aop.proxy-target-class=$classProxy")
