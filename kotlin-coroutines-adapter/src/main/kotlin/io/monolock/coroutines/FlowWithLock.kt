@@ -67,9 +67,11 @@ public fun <T> Flow<T>.withLock(
     val scope = LockScope(locker, lock, reactorContext())
     // nothing is added to the context here, as elements have to be emitted in the collector's
     scope.run(EmptyCoroutineContext) {
-      upstream.flowOn(scope.context).collect { element ->
-        scope.ensureHeld()
-        emit(element)
+      scope.unjoined.onBoundThread {
+        upstream.flowOn(scope.context).collect { element ->
+          scope.ensureHeld()
+          scope.unjoined.onBoundThread { emit(element) }
+        }
       }
     }
   }

@@ -53,7 +53,7 @@ internal class LockScope(
 
   @Volatile
   private var body: Job? = null
-  private val unjoined =
+  val unjoined =
     UnjoinedWork.open(scope.context(), keys, {
       body?.isCancelled == true
     }, { false })

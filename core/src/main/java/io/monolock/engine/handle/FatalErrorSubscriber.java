@@ -2,8 +2,10 @@
 package io.monolock.engine.handle;
 
 import io.monolock.engine.runtime.DirectMono;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
+import reactor.core.Scannable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
@@ -11,7 +13,7 @@ import reactor.util.context.Context;
  * Signals what the downstream throws from {@code onNext}. Reactor's operators rethrow fatal errors
  * such as {@link LinkageError}, which would leave the subscriber without a terminal signal.
  */
-final class FatalErrorSubscriber<T> implements CoreSubscriber<T> {
+final class FatalErrorSubscriber<T> implements CoreSubscriber<T>, Scannable {
 
   private final CoreSubscriber<? super T> downstream;
   private boolean failed;
@@ -54,5 +56,11 @@ final class FatalErrorSubscriber<T> implements CoreSubscriber<T> {
     if (!failed) {
       downstream.onComplete();
     }
+  }
+
+  @Override
+  @SuppressWarnings("rawtypes")
+  public @Nullable Object scanUnsafe(Attr key) {
+    return key == Attr.ACTUAL ? downstream : null;
   }
 }

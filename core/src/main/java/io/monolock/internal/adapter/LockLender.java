@@ -50,6 +50,6 @@ public interface LockLender {
 
   /** Returns the lender for a subscription on the calling thread. */
   static @Nullable LockLender of(ContextView context) {
-    return context.getOrDefault(LockLender.class, OF_THREAD.get());
+    return context.hasKey(LockLender.class) ? context.get(LockLender.class) : OF_THREAD.get();
   }
 }

@@ -5,7 +5,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import kotlin.Unit;
 import kotlin.coroutines.AbstractCoroutineContextElement;
+import kotlin.coroutines.ContinuationInterceptor;
 import kotlin.coroutines.CoroutineContext;
+import kotlinx.coroutines.CoroutineDispatcher;
 import kotlinx.coroutines.Job;
 import kotlinx.coroutines.ThreadContextElement;
 import reactor.core.Disposable;
@@ -46,8 +48,10 @@ public final class CoroutineTracker extends AbstractCoroutineContextElement
     if (job instanceof Disposable) {
       track(job);
     }
-    // A locked flow starts without tasks. Its flowOn does not restore the thread when it suspends.
-    return work.anyScope(UnjoinedWork::hasTasks) ? ThreadBinding.open(work) : () -> {};
+    // Without a dispatcher, nothing restores the thread when the coroutine suspends in a flowOn.
+    boolean isDispatched =
+        coroutine.get(ContinuationInterceptor.Key) instanceof CoroutineDispatcher;
+    return isDispatched ? ThreadBinding.open(work) : () -> {};
   }
 
   @Override

@@ -4,10 +4,13 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import reactor.core.CoreSubscriber;
+import reactor.core.Scannable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -21,7 +24,8 @@ import reactor.util.context.ContextView;
  *
  * <p>The thread alone does not identify them, because it may be running an unrelated caller that
  * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
- * runBlocking} and {@code Future.get}. And nothing is lent while the scope's body is still running.
+ * runBlocking} and {@code Future.get}, or the caller must await a future of the result. Nothing is
+ * lent while the scope's body is still running.
  */
 public final class ThreadBinding implements LockLender {
 
@@ -29,6 +33,9 @@ public final class ThreadBinding implements LockLender {
 
   /** A thread in a socket read looks as if it were running, so the checks need a limit. */
   private static final int MAX_CHECKS = 100;
+
+  /** Bounds the memory of a thread on which bindings are opened but never closed. */
+  private static final int MAX_DEPTH = 64;
 
   private enum Caller {
     RUNNING,
@@ -40,33 +47,37 @@ public final class ThreadBinding implements LockLender {
   private final Thread thread = Thread.currentThread();
   private volatile boolean closed;
 
-  /** The cleanup further down this thread's stack, as around {@code runBlocking}. */
-  private volatile @Nullable ThreadBinding outer;
+  /** The binding further down this thread's stack, as around {@code runBlocking}. */
+  private final @Nullable ThreadBinding outer;
+
+  private final int depth;
 
   private ThreadBinding(UnjoinedWork work, @Nullable ThreadBinding outer) {
     this.work = work;
     this.outer = outer;
+    this.depth = outer == null ? 1 : outer.depth + 1;
   }
 
-  /** Binds the calling thread, and returns the action that undoes that. */
-  static Runnable open(UnjoinedWork work) {
-    LockLender previous = OF_THREAD.get();
+  /** Binds the calling thread unless it is bound to the work, and returns the inverse action. */
+  public static Runnable open(UnjoinedWork work) {
+    ThreadBinding previous = current();
+    if (previous != null && previous.work == work) {
+      return () -> {};
+    }
     ThreadBinding binding =
-        new ThreadBinding(work, previous instanceof ThreadBinding bound ? bound.asOuter() : null);
+        new ThreadBinding(work, previous != null && previous.depth < MAX_DEPTH ? previous : null);
     OF_THREAD.set(binding);
     return () -> {
       binding.closed = true;
-      OF_THREAD.set(previous);
+      // A flowOn may call this late, when the previous binding has ended, and on any thread.
+      if (binding.thread == Thread.currentThread() && (previous == null || !previous.closed)) {
+        OF_THREAD.set(previous);
+      }
     };
   }
 
-  /** A {@code flowOn} can leave its binding on a thread, so bindings must form no chain. */
-  private @Nullable ThreadBinding asOuter() {
-    if (!work.anyScope(UnjoinedWork::mayRunCleanup)) {
-      return outer;
-    }
-    outer = null;
-    return this;
+  private static @Nullable ThreadBinding current() {
+    return OF_THREAD.get() instanceof ThreadBinding bound && !bound.closed ? bound : null;
   }
 
   /**
@@ -74,8 +85,8 @@ public final class ThreadBinding implements LockLender {
    * future. Its acquisition may start on another thread.
    */
   public static ContextView context() {
-    if (OF_THREAD.get() instanceof ThreadBinding bound
-        && bound.work.anyScope(UnjoinedWork::mayRunCleanup)) {
+    ThreadBinding bound = current();
+    if (bound != null && bound.work.anyScope(UnjoinedWork::mayRunCleanup)) {
       LockLender lender = (request, own) -> bound.lendIfWaiting(() -> Caller.WAITING, request, own);
       return Context.of(LockLender.class, lender);
     }
@@ -85,23 +96,30 @@ public final class ThreadBinding implements LockLender {
   /** Continues a request beyond the outermost scope of its context, as in {@code runBlocking}. */
   static Mono<Lock> lendFromOutside(
       UnjoinedWork outermost, Request request, Mono<Lock> acquisition) {
-    LockLender lender = OF_THREAD.get();
-    while (lender instanceof ThreadBinding bound && bound.work.anyScope(outermost::equals)) {
-      lender = bound.outer;
+    ThreadBinding bound = current();
+    while (bound != null && bound.work.anyScope(outermost::equals)) {
+      bound = bound.outer;
     }
-    return lender == null ? acquisition : lender.lendOr(request, acquisition);
+    return bound == null ? acquisition : bound.lendOr(request, acquisition);
   }
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
-    return lendIfWaiting(this::caller, request, acquisition);
+    if (closed) {
+      return acquisition;
+    }
+    return new Mono<>() {
+      @Override
+      public void subscribe(CoreSubscriber<? super Lock> subscriber) {
+        lendIfWaiting(() -> caller(subscriber), request, acquisition).subscribe(subscriber);
+      }
+    };
   }
 
   private Mono<Lock> lendIfWaiting(
       Supplier<Caller> check, Request request, Mono<Lock> acquisition) {
     if (!anyHolder(request, UnjoinedWork::mayRunCleanup)) {
-      ThreadBinding next = outer;
-      return next == null ? acquisition : next.lendOr(request, acquisition);
+      return outer == null ? acquisition : outer.lendOr(request, acquisition);
     }
     return Mono.fromDirect(
         watch(check, request)
@@ -135,15 +153,24 @@ public final class ThreadBinding implements LockLender {
         .onErrorReturn(Caller.MOVED_ON); // The scheduler has been shut down.
   }
 
-  private Caller caller() {
+  private Caller caller(CoreSubscriber<?> subscriber) {
     Thread.State state = thread.getState();
     boolean isParked = LockSupport.getBlocker(thread) != null;
     if (closed) {
-      return Caller.MOVED_ON;
+      return endsInAwaitedFuture(subscriber) ? Caller.WAITING : Caller.MOVED_ON;
     }
     if (isParked) {
       return Caller.WAITING;
     }
     return state == Thread.State.TIMED_WAITING ? Caller.MOVED_ON : Caller.RUNNING;
+  }
+
+  /** The last subscriber of {@code toFuture()} is the future itself. */
+  private static boolean endsInAwaitedFuture(CoreSubscriber<?> subscriber) {
+    Object last = subscriber;
+    while (last instanceof Scannable operator) {
+      last = operator.scanUnsafe(Scannable.Attr.ACTUAL);
+    }
+    return last instanceof CompletableFuture<?> future && future.getNumberOfDependents() > 0;
   }
 }

@@ -114,10 +114,6 @@ public final class UnjoinedWork implements LockLender {
     return releasable;
   }
 
-  synchronized boolean hasTasks() {
-    return !tasks.isEmpty();
-  }
-
   private synchronized boolean hasAbandonedTask() {
     return tasks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
   }
@@ -191,7 +187,7 @@ public final class UnjoinedWork implements LockLender {
   }
 
   private synchronized boolean isStopping() {
-    return !released && hasTasks() && (bodyEnded || isBodyCancelled.getAsBoolean());
+    return !released && !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
   }
 
   private Mono<Lock> asWaiter(Request request, Mono<Lock> acquisition) {

@@ -8,10 +8,12 @@ import io.monolock.coroutines.suspending
 import io.monolock.coroutines.withLock
 import io.monolock.reactor.ReentrantLocker
 import io.monolock.spring.Locked
+import kotlinx.coroutines.CoroutineName
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
+import kotlinx.coroutines.asCoroutineDispatcher
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
@@ -19,9 +21,11 @@ import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
+import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
@@ -37,8 +41,10 @@ import org.springframework.scheduling.annotation.Scheduled
 import reactor.core.publisher.Mono
 import reactor.core.scheduler.Schedulers
 import java.util.concurrent.CompletableFuture
+import java.util.concurrent.Executors
 import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
+import kotlin.coroutines.ContinuationInterceptor
 import kotlin.random.Random
 import kotlin.time.Duration.Companion.milliseconds
 
@@ -446,17 +452,70 @@ class CancelledFunctionTest {
       assertThat(overlapped).isFalse()
     }
 
+  @TestFactory
+  fun otherCallOnThreadOfCancelledFlowDoesNotReenter() =
+    listOf(
+      scope("one lock") { key, body -> flow { emit(body()) }.withLock(locker, key).collect() },
+      scope("two locks and a slow collector") { key, body ->
+        flow {
+          repeat(2) { emit(it) }
+          body()
+        }.withLock(locker, "$key-2").withLock(locker, key).collect { delay(1) }
+      },
+      scope("inside a Mono") { key, body ->
+        val dispatcher = checkNotNull(currentCoroutineContext()[ContinuationInterceptor])
+        val rows = flow { emit(body()) }.withLock(locker, "$key-2")
+        orders.locked(key) { mono(dispatcher) { rows.collect() }.awaitSingle() }
+      },
+    ).each { key, scope ->
+      Executors.newSingleThreadExecutor().asCoroutineDispatcher().use { thread ->
+        val work = SlowToStop()
+        val collector = launch(thread) { scope(key) { orders.proxied(work::run) } }
+        work.started.join()
+        collector.cancelAndJoin()
+        val rival =
+          launch(thread) {
+            orders.future(key).await()
+            assertThat(work.mayEnd.isCompleted).isTrue()
+          }
+        assertHeldUntilEnd(key, work)
+        rival.join()
+      }
+    }
+
   @Test
-  fun laterCallOnThreadOfCancelledFlowDoesNotReenter() =
+  fun blockingCleanupReentersAfterFlowOn() =
     shop.test { key ->
-      val work = SlowToStop()
-      val collector =
-        launch { flow { emit(orders.proxied(work::run)) }.withLock(locker, key).collect() }
-      work.started.join()
-      collector.cancelAndJoin()
-      val rival = launch { orders.locked(key) { assertThat(work.mayEnd.isCompleted).isTrue() } }
+      val work =
+        SlowToStop {
+          withContext(Dispatchers.IO) {
+            flow { emit(delay(1)) }.flowOn(CoroutineName("undo")).collect()
+            orders.mono(key).block()
+          }
+        }
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
       assertHeldUntilEnd(key, work)
-      rival.join()
+    }
+
+  @Test
+  fun cleanupReentersOnlyThroughFutureThatItAwaits() =
+    shop.test { key ->
+      lateinit var ignored: CompletableFuture<*>
+      val work =
+        SlowToStop {
+          ignored = orders.mono(key).toFuture()
+          orders.mono(key).toFuture().await()
+          locker.reactive
+            .withLock(key, locker.options {}) { Mono.just(1) }
+            .toFuture()
+            .await()
+        }
+      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
+      work.cleanedUp.join()
+      shop.assertStaysLocked(key)
+      assertThat(ignored.isDone).isFalse()
+      work.mayEnd.complete()
+      ignored.await()
     }
 
   @Test
