@@ -2,10 +2,8 @@
 package io.monolock.engine.handle;
 
 import io.monolock.engine.runtime.DirectMono;
-import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
-import reactor.core.Scannable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
@@ -13,7 +11,7 @@ import reactor.util.context.Context;
  * Signals what the downstream throws from {@code onNext}. Reactor's operators rethrow fatal errors
  * such as {@link LinkageError}, which would leave the subscriber without a terminal signal.
  */
-final class FatalErrorSubscriber<T> implements CoreSubscriber<T>, Scannable {
+final class FatalErrorSubscriber<T> implements CoreSubscriber<T> {
 
   private final CoreSubscriber<? super T> downstream;
   private boolean failed;
@@ -56,11 +54,5 @@ final class FatalErrorSubscriber<T> implements CoreSubscriber<T>, Scannable {
     if (!failed) {
       downstream.onComplete();
     }
-  }
-
-  @Override
-  @SuppressWarnings("rawtypes")
-  public @Nullable Object scanUnsafe(Attr key) {
-    return key == Attr.ACTUAL ? downstream : null;
   }
 }

@@ -4,13 +4,10 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import reactor.core.CoreSubscriber;
-import reactor.core.Scannable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -24,8 +21,11 @@ import reactor.util.context.ContextView;
  *
  * <p>The thread alone does not identify them, because it may be running an unrelated caller that
  * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
- * runBlocking} and {@code Future.get}, or the caller must await a future of the result. Nothing is
- * lent while the scope's body is still running.
+ * runBlocking} and {@code Future.get}. An awaited future is no such evidence, because the unrelated
+ * caller may await one too. Nothing is lent while the scope's body is still running.
+ *
+ * <p>The {@code flowOn} of kotlinx.coroutines 1.11 restores a thread only when it ends, not when it
+ * suspends. It must therefore run inside a binding that is closed in time, which it then reuses.
  */
 public final class ThreadBinding implements LockLender {
 
@@ -105,15 +105,7 @@ public final class ThreadBinding implements LockLender {
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
-    if (closed) {
-      return acquisition;
-    }
-    return new Mono<>() {
-      @Override
-      public void subscribe(CoreSubscriber<? super Lock> subscriber) {
-        lendIfWaiting(() -> caller(subscriber), request, acquisition).subscribe(subscriber);
-      }
-    };
+    return closed ? acquisition : lendIfWaiting(this::caller, request, acquisition);
   }
 
   private Mono<Lock> lendIfWaiting(
@@ -153,24 +145,15 @@ public final class ThreadBinding implements LockLender {
         .onErrorReturn(Caller.MOVED_ON); // The scheduler has been shut down.
   }
 
-  private Caller caller(CoreSubscriber<?> subscriber) {
+  private Caller caller() {
     Thread.State state = thread.getState();
     boolean isParked = LockSupport.getBlocker(thread) != null;
     if (closed) {
-      return endsInAwaitedFuture(subscriber) ? Caller.WAITING : Caller.MOVED_ON;
+      return Caller.MOVED_ON;
     }
     if (isParked) {
       return Caller.WAITING;
     }
     return state == Thread.State.TIMED_WAITING ? Caller.MOVED_ON : Caller.RUNNING;
-  }
-
-  /** The last subscriber of {@code toFuture()} is the future itself. */
-  private static boolean endsInAwaitedFuture(CoreSubscriber<?> subscriber) {
-    Object last = subscriber;
-    while (last instanceof Scannable operator) {
-      last = operator.scanUnsafe(Scannable.Attr.ACTUAL);
-    }
-    return last instanceof CompletableFuture<?> future && future.getNumberOfDependents() > 0;
   }
 }

@@ -413,14 +413,20 @@ class CancelledFunctionTest {
       assertHeldUntilEnd(key, work)
     }
 
-  @Test
+  @TestFactory
   fun coroutineThatCleanupResumesOnItsThreadDoesNotReenter() =
-    shop.test { key ->
+    listOf(
+      locked,
+      scope("awaited future") { key, body ->
+        orders.mono(key).toFuture().await()
+        body()
+      },
+    ).each { key, call ->
       val work = SlowToStop()
       val rival =
         launch(Dispatchers.Unconfined) {
           work.cleanedUp.join()
-          orders.locked(key) { assertThat(work.mayEnd.isCompleted).isTrue() }
+          call(key) { assertThat(work.mayEnd.isCompleted).isTrue() }
         }
       cancelOnceStarted(work.started) {
         orders.locked(key) { withContext(Dispatchers.IO) { work.run() } }
@@ -495,27 +501,6 @@ class CancelledFunctionTest {
         }
       cancelOnceStarted(work.started) { orders.locked(key, work::run) }
       assertHeldUntilEnd(key, work)
-    }
-
-  @Test
-  fun cleanupReentersOnlyThroughFutureThatItAwaits() =
-    shop.test { key ->
-      lateinit var ignored: CompletableFuture<*>
-      val work =
-        SlowToStop {
-          ignored = orders.mono(key).toFuture()
-          orders.mono(key).toFuture().await()
-          locker.reactive
-            .withLock(key, locker.options {}) { Mono.just(1) }
-            .toFuture()
-            .await()
-        }
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      work.cleanedUp.join()
-      shop.assertStaysLocked(key)
-      assertThat(ignored.isDone).isFalse()
-      work.mayEnd.complete()
-      ignored.await()
     }
 
   @Test
