@@ -21,8 +21,9 @@ import reactor.util.context.ContextView;
  *
  * <p>The thread alone does not identify them, because it may be running an unrelated caller that
  * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
- * runBlocking} and {@code Future.get}. An awaited future is no such evidence, because the unrelated
- * caller may await one too. Nothing is lent while the scope's body is still running.
+ * runBlocking} and {@code Future.get}. An awaited {@code toFuture()} is no such evidence, because
+ * the unrelated caller may await one too. Only the calls that use {@link #context} are assumed to
+ * wait. Nothing is lent while the scope's body is still running.
  *
  * <p>The {@code flowOn} of kotlinx.coroutines 1.11 restores a thread only when it ends, not when it
  * suspends. It must therefore run inside a binding that is closed in time, which it then reuses.

@@ -274,6 +274,7 @@ class CancelledFunctionTest {
       orders.mono(key).block()
       orders.mono(key).toFuture().get()
       runBlocking { orders.locked("$key-3") { orders.locked(key) {} } }
+      runBlocking { locker.withLock("$key-3") { orders.future(key).await() } }
       checkNotNull(runBlocking { locker.tryWithLock(key) {} })
       BlockingLocker.of(locker.reactive).acquire(key).close()
     }
