@@ -23,7 +23,7 @@ final class Member {
   final int number;
 
   /** The name of the server, or of this member until the server has reported one. */
-  volatile String server;
+  private volatile String server;
 
   private final AtomicBoolean mayReconnect = new AtomicBoolean(true);
   private volatile boolean wasAsked;
@@ -40,6 +40,10 @@ final class Member {
     this.retries = new ReleaseRetries(settings);
     this.server = toString();
     this.openBy = settings.now();
+  }
+
+  String server() {
+    return server;
   }
 
   /** Determines whether the response to an attempt counts as a vote. */

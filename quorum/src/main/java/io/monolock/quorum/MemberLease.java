@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.quorum.ReleaseRetries.PendingRelease;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.StoreFailure;
-import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -106,7 +103,7 @@ final class MemberLease {
     Supplier<Mono<Boolean>> request =
         () -> store.release(release.keys, lease.token, release.keepFor(member.settings.now()));
     MemberCall<Boolean> call = MemberCall.begin(member, request, context);
-    release.call = call;
+    release.onCallBegun(call);
     call.whenOver(() -> released(release, call));
     return call;
   }
@@ -149,8 +146,8 @@ final class MemberLease {
 
   private @Nullable MemberCall<?> dueRelease() {
     for (PendingRelease release : pendingReleases.values()) {
-      MemberCall<Boolean> call = release.call;
-      if (release.isDue && call != null) {
+      MemberCall<Boolean> call = release.call();
+      if (release.isDue() && call != null) {
         return call.isOver() ? begin(release, call.context) : call;
       }
     }
@@ -167,26 +164,17 @@ final class MemberLease {
   }
 
   private void released(PendingRelease release, MemberCall<Boolean> call) {
-    StoreFailure failure = call.failure();
-    boolean isUnknownReply =
-        failure != null && failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
     synchronized (this) {
-      release.isDue = !call.isSent();
-      release.wasInDoubt |= call.isInDoubt() && !isUnknownReply;
-      if (release.wasInDoubt) {
+      if (!release.onCallEnded(call)) {
+        pendingReleases.remove(release.keys, release);
+      }
+      if (release.wasInDoubt()) {
         lateReleaseUntil =
             Math.max(lateReleaseUntil, release.mayArriveUntil(member.settings.now()));
       }
-      boolean isRetried =
-          isUnknownReply
-              ? ++release.unknownReplies <= ReleaseRetries.UNKNOWN_REPLY_REPEATS
-              : failure != null && failure.isTransient();
-      if (call.isSent() && !isRetried) {
-        pendingReleases.remove(release.keys, release);
-      }
     }
     if (call.isSent()) {
-      member.retries.answered(this, failure != null);
+      member.retries.answered(this, call.failure() != null);
     }
     ended(call);
   }
@@ -206,7 +194,7 @@ final class MemberLease {
       if (!lease.isBusy()
           && !lease.isHolding(keys)
           && !pendingReleases.containsKey(keys)
-          && !lease.quorum.isClosed) {
+          && !lease.quorum.isClosed()) {
         var unused = addRelease(keys, Duration.ZERO, context);
       }
     }
@@ -220,8 +208,8 @@ final class MemberLease {
       long largestTtl = member.settings.largestTtl().toNanos();
       pendingReleases
           .values()
-          .removeIf(release -> lease.quorum.isClosed || release.age(now) >= largestTtl);
-      pendingReleases.values().forEach(release -> release.isDue = true);
+          .removeIf(release -> lease.quorum.isClosed() || release.age(now) >= largestTtl);
+      pendingReleases.values().forEach(PendingRelease::makeDue);
     }
     next();
     return pendingReleaseCount() > 0;
@@ -231,7 +219,7 @@ final class MemberLease {
   synchronized Mono<Void> released() {
     return Mono.when(
         pendingReleases.values().stream()
-            .flatMap(release -> Stream.ofNullable(release.call))
+            .flatMap(release -> Stream.ofNullable(release.call()))
             .map(MemberCall::outcome)
             .toList());
   }

@@ -26,9 +26,9 @@ final class Quorum {
   final QuorumLeases shared = new QuorumLeases(this, true);
 
   /** Whether an attempt has checked whether two members are the same server. */
-  volatile boolean membersChecked;
+  private volatile boolean membersChecked;
 
-  volatile boolean isClosed;
+  private volatile boolean isClosed;
 
   Quorum(List<LockStore> stores, QuorumSettings settings) {
     this.members =
@@ -36,6 +36,14 @@ final class Quorum {
             .mapToObj(index -> new Member(stores.get(index), index + 1, settings))
             .toList();
     this.settings = settings;
+  }
+
+  boolean areMembersChecked() {
+    return membersChecked;
+  }
+
+  boolean isClosed() {
+    return isClosed;
   }
 
   /** Returns the smallest number of members that is more than half. */
@@ -63,7 +71,7 @@ final class Quorum {
     membersChecked = true;
     Map<String, Member> servers = new HashMap<>();
     for (Member member : members) {
-      Member other = servers.putIfAbsent(member.server, member);
+      Member other = servers.putIfAbsent(member.server(), member);
       if (other != null) {
         String why =
             String.format(

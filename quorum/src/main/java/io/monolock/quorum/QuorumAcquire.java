@@ -203,7 +203,7 @@ final class QuorumAcquire {
   private boolean shouldCheckMembers() {
     Duration longest =
         quorum.settings.memberTimeout().multipliedBy(QuorumSettings.FIRST_CALL_FACTOR);
-    return !quorum.membersChecked && ttl.compareTo(longest.multipliedBy(2)) >= 0;
+    return !quorum.areMembersChecked() && ttl.compareTo(longest.multipliedBy(2)) >= 0;
   }
 
   private boolean isBusy(Broadcast<MemberGrant> broadcast) {
@@ -241,7 +241,7 @@ final class QuorumAcquire {
           keys,
           RESTORE_DELAY,
           () -> {
-            if (isPartial.getAsBoolean() && lease.isHolding(keys) && !quorum.isClosed) {
+            if (isPartial.getAsBoolean() && lease.isHolding(keys) && !quorum.isClosed()) {
               new QuorumExtend(lease, keys, ttl)
                   .restoreOnly()
                   .contextWrite(context)

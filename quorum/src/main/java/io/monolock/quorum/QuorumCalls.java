@@ -60,7 +60,7 @@ abstract class QuorumCalls implements LockStore {
   private <T> Mono<T> open(Supplier<Mono<T>> call) {
     return Mono.defer(
         () ->
-            quorum.isClosed
+            quorum.isClosed()
                 ? Mono.error(new StoreFailure(UNAVAILABLE, false, "The store is closed", null))
                 : call.get());
   }

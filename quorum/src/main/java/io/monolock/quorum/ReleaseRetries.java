@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Schedules the retries of the releases that one member has not confirmed. While the member fails,
@@ -17,51 +15,8 @@ final class ReleaseRetries {
 
   static final int MAX_TOKENS = 10_000;
 
-  /** The same limit as the locker's, for an error reply that the member cannot classify. */
-  static final int UNKNOWN_REPLY_REPEATS = 3;
-
   private static final long FIRST_PAUSE = 50;
   private static final long MAX_PAUSE = 1_000;
-
-  /** How long TCP keeps sending the data of a closed connection. */
-  private static final long MAX_DELIVERY_TIME = Duration.ofMinutes(2).toNanos();
-
-  /** An unconfirmed release. Guarded by its {@link MemberLease}. */
-  static final class PendingRelease {
-    final LockKeys keys;
-    private final long startedAt;
-    private final long keepUntil;
-    boolean isDue = true; // whether to send it as the next call
-    boolean wasInDoubt; // whether a response was lost
-    int unknownReplies;
-    @Nullable MemberCall<Boolean> call; // the latest try
-
-    PendingRelease(LockKeys keys, Duration keepFor, long now) {
-      this.keys = keys;
-      this.startedAt = now;
-      this.keepUntil = now + keepFor.toNanos();
-    }
-
-    /** Returns how much longer the keys must be kept, in whole milliseconds. */
-    Duration keepFor(long now) {
-      return Duration.ofMillis(Math.max(0, keepUntil - now) / 1_000_000);
-    }
-
-    /** Returns the time since the release was requested. */
-    long age(long now) {
-      return now - startedAt;
-    }
-
-    /**
-     * Returns until when a release whose response was lost may still arrive, once a retry has
-     * ended. That is 2 s, or the release's age if that is longer: TCP may deliver the data of a
-     * broken connection, with exponential backoff.
-     */
-    long mayArriveUntil(long now) {
-      long more = age(now) > MAX_DELIVERY_TIME ? 0 : age(now);
-      return now + Math.max(more, QuorumSettings.TIMEOUT.toNanos());
-    }
-  }
 
   private final QuorumSettings settings;
   private final Set<MemberLease> retrying = new LinkedHashSet<>(); // guarded by this

@@ -216,11 +216,11 @@ class ArchitectureTest {
           .resideInAPackage(ENGINE_INTERNALS);
 
   @ArchTest
-  static final ArchRule mutableEngineFieldsArePrivate =
+  static final ArchRule mutableFieldsOfEngineAndQuorumArePrivate =
       fields()
           .that()
           .areDeclaredInClassesThat()
-          .resideInAPackage(WHOLE_ENGINE)
+          .resideInAnyPackage(WHOLE_ENGINE, QUORUM)
           .and()
           .areNotFinal()
           .should()
