@@ -1172,8 +1172,8 @@ public interface ReactiveLocker {
    *
    * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended,
    * is idle in its pool or is the subscribing thread; an adapter names that thread in the
-   * acquisition's context, under the key {@code Thread.class}. A locker that wraps another one
-   * should forward this method.
+   * acquisition's context, under the key {@code Thread.class}. An idle thread is recognized only in
+   * the pools of the JDK and Tomcat. A locker that wraps another one should forward this method.
    *
    * @return a {@code Mono} that completes when the bodies have ended or the close timeout has
    *     passed; by default at once

@@ -8,8 +8,6 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import reactor.core.publisher.Mono;
 
 /**
@@ -20,10 +18,6 @@ import reactor.core.publisher.Mono;
 final class Drain {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
-
-  /** Where the threads of the JDK's and Tomcat's pools wait for their next task. */
-  private static final Pattern IDLE_FRAME =
-      Pattern.compile(".*\\.(ThreadPoolExecutor\\.getTask|ForkJoinPool\\.awaitWork)");
 
   private final EngineContext engine;
   private final Queue<Hold> holds;
@@ -75,11 +69,6 @@ final class Drain {
   /** A handle whose thread has moved on is being kept for later, as a leader keeps its lock. */
   private boolean isKeptForLater(Hold hold) {
     Thread worker = hold.context().getOrDefault(Thread.class, null);
-    return worker != null
-        && (worker.equals(caller)
-            || Stream.of(worker.getStackTrace())
-                .map(frame -> frame.getClassName() + "." + frame.getMethodName())
-                .anyMatch(IDLE_FRAME.asMatchPredicate())
-            || !worker.isAlive());
+    return worker != null && (worker.equals(caller) || IdleThreads.isIdleOrEnded(worker));
   }
 }
