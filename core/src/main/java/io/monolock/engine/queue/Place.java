@@ -333,7 +333,7 @@ final class Place {
     wasRefused = true;
     unknownReplies = 0;
     entryConfirmed |= latest == entry;
-    int ahead = latest == entry ? busy.ahead() : AttemptSchedule.NOT_QUEUED;
+    int ahead = latest == entry ? busy.ahead() : QueuePosition.NOT_QUEUED;
     schedule.allowParking(mayPark(attempt, busy));
     boolean movedUp = schedule.isMoveUp(ahead);
     schedule.onRefused(now, Math.min(untilExpiry, maxDelay(now)), ahead);
@@ -352,7 +352,7 @@ final class Place {
 
   void onFailed(long now) {
     schedule.allowParking(false);
-    schedule.onRefused(now, maxDelay(now), AttemptSchedule.NOT_QUEUED);
+    schedule.onRefused(now, maxDelay(now), QueuePosition.NOT_QUEUED);
   }
 
   /** Polling keeps the entry alive. A plain attempt does not renew it, and so does not count. */

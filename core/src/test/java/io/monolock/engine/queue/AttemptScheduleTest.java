@@ -16,7 +16,7 @@ class AttemptScheduleTest {
 
   private void refuse(long now) {
     schedule.onAttemptStarted();
-    schedule.onRefused(now, Nanos.NEVER, AttemptSchedule.NOT_QUEUED);
+    schedule.onRefused(now, Nanos.NEVER, QueuePosition.NOT_QUEUED);
   }
 
   @Test
@@ -45,7 +45,7 @@ class AttemptScheduleTest {
     schedule.onWakeUp(0, true);
     assertThat(schedule.isDue(MS)).isFalse();
 
-    schedule.onRefused(MS, Nanos.NEVER, AttemptSchedule.NOT_QUEUED);
+    schedule.onRefused(MS, Nanos.NEVER, QueuePosition.NOT_QUEUED);
 
     assertThat(schedule.isDue(2 * MS)).isTrue();
     assertThat(schedule.isUncounted()).isTrue();

@@ -39,9 +39,9 @@ enum Mutation {
       "if false then"),
   DEFAULT_WAITERS_DO_NOT_QUEUE("engine/queue/QueueingPolicy.java", "&& notified &&", "&& false &&"),
   WAKE_UPS_ARE_DEFERRED(
-      "engine/queue/AttemptSchedule.java",
-      "Math.max(MIN_WAKE_UP_GAP, Math.min(gap",
-      "Math.max(POLL_INTERVAL, Math.min(gap");
+      "engine/queue/WakeUpBackoff.java",
+      "Math.max(MIN_GAP, Math.min(half",
+      "Math.max(AttemptSchedule.POLL_INTERVAL, Math.min(half");
 
   /** Relative to the package {@code io.monolock}. */
   final String file;
