@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * Everything that one token owns, or may own, in the store.
  *
  * <p>A lease sends the token's commands in a safe order and tracks who needs its keys: requesters
- * (whoever is acquiring with the token), {@linkplain Hold holds} and {@linkplain Release releases}.
- * After each change, {@link #advance} releases acquired keys that are no longer needed. This one
- * rule cleans up after cancellations, timeouts and late responses. When nothing is left, the lease
- * is <em>settled</em> and leaves the registry.
+ * (whoever is acquiring with the token), {@linkplain Hold holds} and {@linkplain KeyRelease
+ * releases}. After each change, {@link #advance} releases acquired keys that are no longer needed.
+ * This one rule cleans up after cancellations, timeouts and late responses. When nothing is left,
+ * the lease is <em>settled</em> and leaves the registry.
  *
  * <p>A generated token usually has one hold, or several in sequence through local handoff. A
  * caller-supplied token can have many holds at once, and other processes may use it too. Its keys
@@ -60,7 +60,7 @@ public final class Lease {
   private final AcquiredKeys acquiredKeys = new AcquiredKeys();
   private final SmallSet<Object> requesters = new SmallSet<>();
   private final KeyedSet<Hold> holds = new KeyedSet<>();
-  private final KeyedSet<Release> releases = new KeyedSet<>();
+  private final KeyedSet<KeyRelease> releases = new KeyedSet<>();
   private final KeyedSet<PendingReleases.Entry> announcements = new KeyedSet<>();
 
   /** The latest acquisition that was attempted. Supplies the TTL and context for cleanup. */
@@ -197,7 +197,7 @@ public final class Lease {
   public void submit(LeaseCommand<?> command) {
     commands.add(command);
     if (!trySend(command) && command.kind() != Kind.RELEASE) {
-      releases.toList().forEach(Release::retryNow);
+      releases.toList().forEach(KeyRelease::retryNow);
     }
   }
 
@@ -473,7 +473,7 @@ public final class Lease {
     return registry.areReleasesAbandoned();
   }
 
-  List<Release> releases() {
+  List<KeyRelease> releases() {
     return releases.toList();
   }
 
@@ -485,7 +485,7 @@ public final class Lease {
   }
 
   /** Makes a release responsible for its keys, and ends the other holds on any of them. */
-  void addRelease(Release release) {
+  void addRelease(KeyRelease release) {
     for (Hold hold : holds.withAny(release.keys())) {
       hold.onReleasedByOtherHold();
       hold.parts().forEach(acquiredKeys::add);
@@ -496,16 +496,16 @@ public final class Lease {
     acquiredKeys.remove(release.keys());
   }
 
-  void removeRelease(Release release) {
+  void removeRelease(KeyRelease release) {
     releases.remove(release);
     acquiredKeys.checkAgain(release.keys());
     advance();
     endAnnouncements(release.keys());
   }
 
-  void onReleaseResponse(Release release, boolean wasOwned) {
+  void onReleaseResponse(KeyRelease release, boolean wasOwned) {
     if (wasOwned) {
-      for (Release other : releases.withAny(release.keys())) {
+      for (KeyRelease other : releases.withAny(release.keys())) {
         if (other != release) {
           other.onFreedByOtherRelease();
         }
@@ -532,7 +532,7 @@ public final class Lease {
   }
 
   /** Handles the end of a release that went to the store. */
-  void onReleaseFinished(Release release) {
+  void onReleaseFinished(KeyRelease release) {
     removeRelease(release);
     boolean mayBeReacquired = inDoubt || commands.hasAcquisitionInFlight(release.keys());
     // An exposed token may be in use elsewhere by the time holdAtLeast ends.
@@ -620,11 +620,11 @@ public final class Lease {
   }
 
   private void releaseUnusedKeys() {
-    List<Release> cleanups =
+    List<KeyRelease> cleanups =
         acquiredKeys.removeUnneeded(this::needsAny).stream()
-            .map(keys -> Release.ofUnusedKeys(this, keys))
+            .map(keys -> KeyRelease.ofUnusedKeys(this, keys))
             .toList();
     cleanups.forEach(this::addRelease);
-    cleanups.forEach(Release::start);
+    cleanups.forEach(KeyRelease::start);
   }
 }

@@ -21,7 +21,8 @@ import reactor.core.publisher.Signal;
 
 /**
  * Lets a lease extend and read keys of several partitions as if they were one lock. Each call goes
- * to all parts at once. Releases need no such help, because each part has its own {@link Release}.
+ * to all parts at once. Releases need no such help, because each part has its own {@link
+ * KeyRelease}.
  */
 final class PartitionedStore extends DelegatingLockStore {
 

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.engine.runtime.EngineContext;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts one release for each part of a lock and combines their results, so that a failing part
+ * neither delays nor repeats the others. The keys that another hold keeps because of a {@link Loan}
+ * form parts of their own.
+ */
+final class CompositeRelease extends Release {
+
+  private final List<Release> parts = new ArrayList<>();
+  private int finishedParts;
+
+  private CompositeRelease(EngineContext engine, Hold hold) {
+    super(engine, hold.keys(), hold, null);
+  }
+
+  /** Releases the keys that no heir holds, and only checks the others. */
+  static CompositeRelease of(Lease lease, Hold hold, boolean holdWasValid, List<Hold> heirs) {
+    CompositeRelease whole = new CompositeRelease(lease.engine(), hold);
+    Set<String> keysOfHeirs = new HashSet<>();
+    for (Hold heir : heirs) {
+      heir.onKeysInherited();
+      keysOfHeirs.addAll(heir.keys().asSet());
+    }
+    for (LockKeys part : hold.parts()) {
+      List<String> freed = new ArrayList<>();
+      List<String> inherited = new ArrayList<>();
+      part.asList().forEach(key -> (keysOfHeirs.contains(key) ? inherited : freed).add(key));
+      if (!freed.isEmpty()) {
+        LockKeys keys = inherited.isEmpty() ? part : LockKeys.of(freed);
+        lease.addRelease(whole.add(new KeyRelease(lease, keys, hold, holdWasValid, whole)));
+      }
+      if (!inherited.isEmpty()) {
+        LockKeys keys = LockKeys.of(inherited);
+        // Starts at once, so that an heir's release cannot overtake the check.
+        whole.add(new InheritedKeysCheck(lease, keys, part, hold, holdWasValid, whole)).start();
+      }
+    }
+    return whole;
+  }
+
+  private <R extends Release> R add(R part) {
+    parts.add(part);
+    return part;
+  }
+
+  @Override
+  void onStart() {
+    parts.forEach(Release::start);
+  }
+
+  @Override
+  @Nullable StoreFailure lastFailure() {
+    for (Release part : parts) {
+      if (part.lastFailure() != null && (!part.isFinished() || hasFailed(part))) {
+        return part.lastFailure();
+      }
+    }
+    return null;
+  }
+
+  void onPartFinished() {
+    if (++finishedParts == parts.size()) {
+      finish(
+          new Result(
+              parts.stream().allMatch(part -> part.hasResult(Result::wasOwned)),
+              parts.stream().anyMatch(part -> part.hasResult(Result::foundLoss)),
+              parts.stream().anyMatch(CompositeRelease::hasFailed) ? currentError() : null));
+    }
+  }
+
+  private static boolean hasFailed(Release part) {
+    return part.hasResult(result -> result.error() != null);
+  }
+}
