@@ -25,7 +25,7 @@ final class CompositeRelease extends Release {
   }
 
   /** Releases the keys that no heir holds, and only checks the others. */
-  static CompositeRelease of(Lease lease, Hold hold, boolean holdWasValid, List<Hold> heirs) {
+  static CompositeRelease open(Lease lease, Hold hold, boolean holdWasValid, List<Hold> heirs) {
     CompositeRelease whole = new CompositeRelease(lease.engine(), hold);
     Set<String> keysOfHeirs = new HashSet<>();
     for (Hold heir : heirs) {

@@ -36,7 +36,7 @@ final class InheritedKeysCheck extends Release {
     lease.submit(command);
   }
 
-  /** Nothing is left to do if the check fails, so the caller is not told. */
+  /** Nothing is left to do if the command fails, so the caller is not told. */
   @Override
   @Nullable StoreFailure lastFailure() {
     return null;

@@ -74,7 +74,7 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   static Release open(Lease lease, Hold hold, boolean holdWasValid) {
     List<Hold> heirs = lease.heirsOf(hold);
     if (hold.parts().size() > 1 || !heirs.isEmpty()) {
-      return CompositeRelease.of(lease, hold, holdWasValid, heirs);
+      return CompositeRelease.open(lease, hold, holdWasValid, heirs);
     }
     KeyRelease release = new KeyRelease(lease, hold.keys(), hold, holdWasValid, null);
     lease.addRelease(release);

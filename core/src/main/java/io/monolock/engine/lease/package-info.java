@@ -11,7 +11,7 @@
  *   <li>A {@link Hold} is one caller's use of a lease. It is granted, then delivered, and ends
  *       once, as released or lost. Its {@link Renewal} moves its deadline, together with the others
  *       of a {@link RefreshGroup}.
- *   <li>A {@link Release} takes the keys of a hold that has ended, and passes them to a local
+ *   <li>A {@link KeyRelease} takes the keys of a hold that has ended, and passes them to a local
  *       waiter or back to the store. It finishes with a response, a permanent error or the expiry
  *       of the keys.
  *   <li>A {@link LeaseCommand} is one store call of a token. {@link PendingCommands} blocks it

@@ -9,10 +9,12 @@ final class QueuePosition {
   /** The position of a place that has no entry in the store's queue. */
   static final int NOT_QUEUED = -1;
 
+  private static final long INITIAL_TIME_PER_POSITION = MICROSECONDS.toNanos(250);
+
   private int waitersAhead = NOT_QUEUED;
   private long changedAt;
   private boolean hasMovedUp;
-  private long timePerPosition = MICROSECONDS.toNanos(250);
+  private long timePerPosition = INITIAL_TIME_PER_POSITION;
 
   int waitersAhead() {
     return waitersAhead;
