@@ -5,7 +5,12 @@ import static org.springframework.context.ConfigurableApplicationContext.ENVIRON
 
 import io.monolock.LockObserver;
 import io.monolock.ReactiveLocker;
+import io.monolock.spring.properties.PropertyUnits;
+import io.monolock.spring.properties.PropertyWarnings;
 import io.monolock.spring.redis.RedisStoreConfiguration;
+import io.monolock.spring.shutdown.DestructionOrder;
+import io.monolock.spring.shutdown.LockerDrain;
+import io.monolock.spring.shutdown.LockerShutdown;
 import io.monolock.store.LockStore;
 import java.util.List;
 import org.springframework.beans.factory.ObjectProvider;
@@ -66,7 +71,11 @@ public final class MonolockAutoConfiguration {
   /** Runs before other beans are created, because a misspelled name may be why they fail. */
   @Bean
   static BeanFactoryPostProcessor monolockPropertyWarnings() {
-    return beans -> PropertyWarnings.log(beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class));
+    return beans ->
+        PropertyWarnings.log(
+            beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class),
+            environment ->
+                MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS);
   }
 
   /** A prototype, because each builder creates one locker. */
@@ -110,6 +119,8 @@ public final class MonolockAutoConfiguration {
 
   @Bean(name = LockerShutdown.BEAN_NAME, destroyMethod = "close")
   LockerShutdown monolockShutdown(ConfigurableApplicationContext context) {
-    return new LockerShutdown(context);
+    List<Class<?>> provided = List.of(LockObserver.class, LockerBuilderCustomizer.class);
+    return new LockerShutdown(
+        context, new DestructionOrder(context.getBeanFactory(), Locked.class, provided));
   }
 }

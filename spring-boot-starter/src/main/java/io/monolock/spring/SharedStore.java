@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import io.monolock.spring.shutdown.LockerShutdown;
 import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.LockStore;
 import org.jspecify.annotations.Nullable;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.spring.properties.PropertyNames;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;

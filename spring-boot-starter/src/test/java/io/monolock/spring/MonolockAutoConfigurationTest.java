@@ -230,7 +230,7 @@ class MonolockAutoConfigurationTest {
     context.getBeanFactory().registerSingleton("locker", locker);
     context.refresh();
 
-    new LockerShutdown(context).close().join();
+    new MonolockAutoConfiguration().monolockShutdown(context).close().join();
 
     assertThat(events).containsExactly("locker", "store");
   }

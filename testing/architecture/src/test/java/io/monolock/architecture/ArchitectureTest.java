@@ -145,7 +145,9 @@ class ArchitectureTest {
           "io.monolock.spring.aop",
           "io.monolock.spring.coroutines",
           "io.monolock.spring.metrics",
+          "io.monolock.spring.properties",
           "io.monolock.spring.redis",
+          "io.monolock.spring.shutdown",
           "io.monolock.spring.test",
           SPRING_TRANSACTION,
           "io.monolock.spring.web");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.properties;
 
 import java.util.Collections;
 import java.util.Comparator;
@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 
 /** The {@code monolock.*} property names. A test compares them with the generated metadata. */
-final class PropertyNames {
+public final class PropertyNames {
 
   static final List<String> CURRENT =
       List.of(
@@ -60,7 +60,7 @@ final class PropertyNames {
           "monolock.endpoint.force-release-enabled");
 
   /** Each deprecated name with its remaining effect. */
-  static final Map<String, String> DEPRECATED =
+  public static final Map<String, String> DEPRECATED =
       Map.of(
           "monolock.hand-overs", "0 means a turn of 0s, and other values have no effect",
           "monolock.hand-over-time", "its value is used as the turn",
@@ -88,7 +88,7 @@ final class PropertyNames {
 
   private PropertyNames() {}
 
-  static Stream<String> all() {
+  public static Stream<String> all() {
     return Stream.concat(CURRENT.stream(), DEPRECATED.keySet().stream());
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.properties;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -7,6 +7,7 @@ import io.monolock.store.LockKeys;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -30,7 +31,7 @@ import org.springframework.core.io.Resource;
  */
 final class TextPropertyWarnings {
 
-  private static final Logger LOG = LoggerFactory.getLogger(PropertyWarnings.class);
+  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.PropertyWarnings");
 
   private static final String KEY_PREFIX = "monolock.key-prefix";
   private static final List<String> CONNECTION =
@@ -59,9 +60,9 @@ final class TextPropertyWarnings {
 
   private TextPropertyWarnings() {}
 
-  static void log(Environment environment) {
+  static void log(Environment environment, Predicate<Environment> usesRedis) {
     check("monolock.metadata", environment);
-    if (MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS) {
+    if (usesRedis.test(environment)) {
       CONNECTION.forEach(name -> check(name, environment));
       checkKeyPrefix(environment);
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.properties;
 
 import java.time.Duration;
 import java.util.regex.Pattern;
@@ -19,7 +19,7 @@ import org.springframework.util.unit.DataSize;
  * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader. It also adds the
  * accepted spelling to the error for a malformed time or size.
  */
-final class PropertyUnits
+public final class PropertyUnits
     implements ConfigurationPropertiesBindHandlerAdvisor, AopInfrastructureBean {
 
   private static final ConfigurationPropertyName OURS = ConfigurationPropertyName.of("monolock");

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.properties;
 
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,9 +19,9 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /** Warns about properties that are unknown, misplaced, deprecated or probably mistyped. */
-final class PropertyWarnings {
+public final class PropertyWarnings {
 
-  private static final Logger LOG = LoggerFactory.getLogger(PropertyWarnings.class);
+  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.PropertyWarnings");
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("monolock");
 
   /** Names that are checked elsewhere, or in which the word is part of a logger or a meter. */
@@ -32,7 +33,7 @@ final class PropertyWarnings {
 
   private PropertyWarnings() {}
 
-  static void log(Environment environment) {
+  public static void log(Environment environment, Predicate<Environment> usesRedis) {
     List<Listed> properties = properties(environment);
     properties.stream()
         .filter(property -> isUnknown(property.name(), property.source()))
@@ -62,7 +63,7 @@ final class PropertyWarnings {
                 "{} is deprecated: {}. Use monolock.turn, which takes precedence.", name, effect);
           }
         });
-    TextPropertyWarnings.log(environment);
+    TextPropertyWarnings.log(environment, usesRedis);
   }
 
   /** The value is not part of the warning: it may be a password. */

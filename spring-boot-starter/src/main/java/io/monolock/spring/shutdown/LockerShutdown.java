@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.shutdown;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockStore;
@@ -25,14 +25,16 @@ import reactor.core.publisher.Mono;
  * a locker or store that is built on a connection factory must close earlier, before the factory
  * stops. A context that is merely stopped or paused keeps its lockers, as they cannot be reopened.
  */
-final class LockerShutdown implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+public final class LockerShutdown
+    implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
 
-  static final String BEAN_NAME = "monolockShutdown";
+  public static final String BEAN_NAME = "monolockShutdown";
 
-  private static final Logger LOG = LoggerFactory.getLogger(LockerShutdown.class);
+  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.LockerShutdown");
   private static final Duration STORE_CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
   private final ConfigurableApplicationContext context;
+  private final DestructionOrder order;
   private final Collection<ReactiveLocker> lockers;
   private final Mono<Void> close;
   private volatile boolean running;
@@ -40,8 +42,9 @@ final class LockerShutdown implements SmartLifecycle, ApplicationListener<Contex
   /** Present once the context is closing, if the lockers must close in a lifecycle phase. */
   private volatile OptionalInt closingPhase = OptionalInt.empty();
 
-  LockerShutdown(ConfigurableApplicationContext context) {
+  public LockerShutdown(ConfigurableApplicationContext context, DestructionOrder order) {
     this.context = context;
+    this.order = order;
     this.lockers = context.getBeansOfType(ReactiveLocker.class).values();
     Collection<LockStore> stores = context.getBeansOfType(LockStore.class).values();
     // Each locker limits its own shutdown with its close timeout.
@@ -62,7 +65,6 @@ final class LockerShutdown implements SmartLifecycle, ApplicationListener<Contex
   @Override
   public void onApplicationEvent(ContextClosedEvent event) {
     if (context.equals(event.getApplicationContext())) {
-      DestructionOrder order = new DestructionOrder(context.getBeanFactory());
       order.placeBetweenLockersAndTheirUsers(BEAN_NAME);
       closingPhase = order.phaseBeforeStoresLoseTheirConnection();
       lockers.forEach(ReactiveLocker::announceShutdown);
@@ -75,7 +77,7 @@ final class LockerShutdown implements SmartLifecycle, ApplicationListener<Contex
   }
 
   /** The bean's destroy method. Spring waits for the result. */
-  CompletableFuture<?> close() {
+  public CompletableFuture<?> close() {
     return close.toFuture();
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.shutdown;
 
 import io.monolock.LockActivity;
 import io.monolock.ReactiveLocker;
@@ -20,12 +20,12 @@ import reactor.core.publisher.Mono;
  * Lets running bodies finish while the clients that they use are still open. The lockers stay open
  * for later work, until {@link LockerShutdown} closes them.
  */
-final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+public final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
 
   /** After web servers, listeners and executors, and before clients, which use phase 0 or lower. */
   private static final int PHASE = Integer.MAX_VALUE / 2 - 1;
 
-  private static final Logger LOG = LoggerFactory.getLogger(LockerDrain.class);
+  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.LockerDrain");
 
   private final ApplicationContext context;
   private final Collection<ReactiveLocker> lockers;
@@ -36,7 +36,7 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
 
   private volatile Disposable drain = Disposables.disposed();
 
-  LockerDrain(ApplicationContext context) {
+  public LockerDrain(ApplicationContext context) {
     this.context = context;
     this.lockers = context.getBeansOfType(ReactiveLocker.class).values();
   }
@@ -83,7 +83,7 @@ final class LockerDrain implements SmartLifecycle, ApplicationListener<ContextCl
   }
 
   /** Returns a bean for the next phase, which notices if Spring has given up on this one. */
-  SmartLifecycle nextPhase() {
+  public SmartLifecycle nextPhase() {
     return new SmartLifecycle() {
       private volatile boolean started;
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.shutdown;
 
-import io.monolock.LockObserver;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockStore;
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -28,23 +28,34 @@ import org.springframework.util.ClassUtils;
  * Tells Spring about the dependencies on lockers that injection does not reveal. Spring destroys a
  * bean after its dependents, and otherwise in the reverse order of creation.
  */
-final class DestructionOrder {
+public final class DestructionOrder {
 
   private static final String CONNECTION_FACTORY =
       "org.springframework.data.redis.connection.RedisConnectionFactory";
 
   private final ConfigurableListableBeanFactory beans;
+  private final Class<? extends Annotation> lockAnnotation;
+  private final List<Class<?>> providedTypes;
 
-  DestructionOrder(ConfigurableListableBeanFactory beans) {
+  /**
+   * @param lockAnnotation marks the methods that lock
+   * @param providedTypes what lockers obtain through an {@code ObjectProvider}, which registers no
+   *     dependency
+   */
+  public DestructionOrder(
+      ConfigurableListableBeanFactory beans,
+      Class<? extends Annotation> lockAnnotation,
+      List<Class<?>> providedTypes) {
     this.beans = beans;
+    this.lockAnnotation = lockAnnotation;
+    this.providedTypes = providedTypes;
   }
 
   /** Has a bean destroyed before the lockers and stores, but after every bean that may lock. */
   void placeBetweenLockersAndTheirUsers(String name) {
     List<String> lockersAndStores = namesOf(ReactiveLocker.class, LockStore.class);
     Set<String> needed = withDependencies(lockersAndStores);
-    // The starter obtains these through an ObjectProvider, which registers no dependency.
-    needed.addAll(withDependencies(namesOf(LockObserver.class, LockerBuilderCustomizer.class)));
+    providedTypes.forEach(type -> needed.addAll(withDependencies(namesOf(type))));
     needed.addAll(withDependencies(connectionFactories()));
     Set<String> injected = new HashSet<>();
     lockersAndStores.forEach(each -> injected.addAll(List.of(beans.getDependentBeans(each))));
@@ -78,11 +89,12 @@ final class DestructionOrder {
     return bean instanceof Executor || bean instanceof TaskScheduler || hasLockedMethods(bean);
   }
 
-  private static boolean hasLockedMethods(@Nullable Object bean) {
+  private boolean hasLockedMethods(@Nullable Object bean) {
     return bean instanceof Advised
         && !MethodIntrospector.selectMethods(
                 AopUtils.getTargetClass(bean),
-                (Method method) -> AnnotatedElementUtils.findMergedAnnotation(method, Locked.class))
+                (Method method) ->
+                    AnnotatedElementUtils.findMergedAnnotation(method, lockAnnotation))
             .isEmpty();
   }
 
