@@ -48,11 +48,6 @@ public abstract class ForwardingLockStore extends DelegatingLockStore {
     super(store);
   }
 
-  /** A generated proxy has a dollar sign in its name although it is not nested. */
-  private static boolean isGenerated(Class<?> type) {
-    return type.getName().contains("$") && type.getEnclosingClass() == null;
-  }
-
   /**
    * Decorates a view from the delegate's {@link #in} or {@link #weighted}, typically with {@code
    * new MyStore(view, state)}. It can be called for every lock and must not perform I/O.
@@ -109,7 +104,7 @@ public abstract class ForwardingLockStore extends DelegatingLockStore {
    */
   @Override
   public Flux<Extension.Result> extendAll(List<Extension> extensions) {
-    boolean isIntercepted = OVERRIDES_ONLY_EXTEND.get(getClass()) || isGenerated(store.getClass());
+    boolean isIntercepted = OVERRIDES_ONLY_EXTEND.get(getClass()) || !Extension.canBatch(store);
     return isIntercepted ? super.extendAll(extensions) : store.extendAll(extensions);
   }
 }

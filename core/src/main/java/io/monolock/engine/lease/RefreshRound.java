@@ -80,15 +80,7 @@ final class RefreshRound extends StoreCommand<Boolean> {
     if (hasSeveralParts) {
       return new PartitionedStore(view);
     }
-    return isGenerated(view.getClass()) ? new DelegatingLockStore(view) {} : view;
-  }
-
-  /**
-   * A generated proxy forwards even methods that its author did not know, past its advice for
-   * {@code extend}. Such a class has a dollar sign in its name although it is not nested.
-   */
-  private static boolean isGenerated(Class<?> type) {
-    return type.getName().contains("$") && type.getEnclosingClass() == null;
+    return Extension.canBatch(view) ? view : new DelegatingLockStore(view) {};
   }
 
   @Override
