@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
+import static java.util.Objects.requireNonNull;
+
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  * LockStoreException}, adding the keys and the operation.
  */
 public final class StoreFailure extends RuntimeException implements StoreProblem {
+
+  private static final long serialVersionUID = 3086447764420327700L;
 
   /** The category of the failure. */
   private final Reason reason;
@@ -17,6 +23,9 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
 
   /** Whether the operation may have been partly applied. */
   private final boolean isHalfDone;
+
+  /** The node that the call was for, if the store has named it. */
+  private final @Nullable String node;
 
   /**
    * Creates a failure.
@@ -28,7 +37,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public StoreFailure(
       Reason reason, boolean isTransient, String message, @Nullable Throwable cause) {
-    this(reason, isTransient, message, cause, false);
+    this(reason, isTransient, message, cause, false, null);
   }
 
   private StoreFailure(
@@ -36,11 +45,35 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
       boolean isTransient,
       String message,
       @Nullable Throwable cause,
-      boolean isHalfDone) {
+      boolean isHalfDone,
+      @Nullable String node) {
     super(message, cause);
     this.reason = reason;
     this.isTransient = isTransient;
     this.isHalfDone = isHalfDone;
+    this.node = node;
+  }
+
+  /**
+   * Creates the failure for an error reply that the store cannot classify. Callers see it as
+   * permanent. The locker first repeats an attempt or a release a few times, because a managed
+   * service may use such a reply for a fault that passes.
+   *
+   * @param message the reply, without tokens or passwords
+   * @param cause the driver's exception, or null
+   * @return a failure for which {@link #isUnknownReply} is true
+   */
+  public static StoreFailure unknownReply(String message, @Nullable Throwable cause) {
+    return new StoreFailure(Reason.SERVER_STATE, false, message, cause, true, null);
+  }
+
+  /**
+   * Returns whether the store {@linkplain #unknownReply could not classify} an error reply.
+   *
+   * @return {@code true} for a permanent {@code SERVER_STATE} failure that is in doubt
+   */
+  public boolean isUnknownReply() {
+    return reason == Reason.SERVER_STATE && !isTransient && isHalfDone;
   }
 
   /**
@@ -68,7 +101,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * the keys of such an acquisition.
    *
    * @return {@code true} for {@code TIMEOUT}, {@code UNKNOWN_OUTCOME}, {@code NOT_REPLICATED} and
-   *     failures created by {@link #halfDone}
+   *     failures created by {@link #halfDone} or {@link #unknownReply}
    */
   public boolean isInDoubt() {
     return switch (reason) {
@@ -84,7 +117,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure halfDone() {
-    return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true);
+    return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true, node);
   }
 
   /**
@@ -97,6 +130,36 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   public StoreFailure inDoubt() {
     return isInDoubt() || !isTransient
         ? this
-        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this);
+        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, false, node);
+  }
+
+  /**
+   * Names the node that the call was for, in a store that spreads its keys over several nodes.
+   *
+   * @param node a stable name without credentials, such as {@code host:port}
+   * @return a copy with that {@link #node}
+   */
+  public StoreFailure withNode(String node) {
+    StoreFailure copy =
+        new StoreFailure(
+            reason,
+            isTransient,
+            "" + getMessage(),
+            getCause(),
+            isHalfDone,
+            requireNonNull(node, "node"));
+    Stream.of(getSuppressed()).forEach(copy::addSuppressed);
+    return copy;
+  }
+
+  /**
+   * Identifies the failing node. The locker repeats its ownership checks for each node separately,
+   * so that one that stays down does not delay the others.
+   *
+   * @return the name from {@link #withNode}; otherwise the message, unless the failure is in doubt,
+   *     because all timeouts read alike
+   */
+  public Optional<String> node() {
+    return Optional.ofNullable(node != null || isInDoubt() ? node : getMessage());
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
-import io.monolock.engine.runtime.EngineContext;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.util.ArrayList;
@@ -20,13 +19,13 @@ final class CompositeRelease extends Release {
   private final List<Release> parts = new ArrayList<>();
   private int finishedParts;
 
-  private CompositeRelease(EngineContext engine, Hold hold) {
-    super(engine, hold.keys(), hold, null);
+  private CompositeRelease(Lease lease, Hold hold, boolean holdWasValid) {
+    super(lease, hold.keys(), hold, holdWasValid, null);
   }
 
   /** Releases the keys that no heir holds, and only checks the others. */
   static CompositeRelease open(Lease lease, Hold hold, boolean holdWasValid, List<Hold> heirs) {
-    CompositeRelease whole = new CompositeRelease(lease.engine(), hold);
+    CompositeRelease whole = new CompositeRelease(lease, hold, holdWasValid);
     Set<String> keysOfHeirs = new HashSet<>();
     for (Hold heir : heirs) {
       heir.onKeysInherited();

@@ -11,16 +11,6 @@ import org.jspecify.annotations.Nullable;
 /** Holds that wait for an ownership check to be sent, by age and by the prospect of a response. */
 final class DueChecks {
 
-  /**
-   * A hold that waits for a check.
-   *
-   * @param changedAt the time of the change that made it due
-   * @param wasSilent whether its last check took long to fail
-   * @param outage why its checks have failed, or {@link Outage#NONE}
-   * @param number its position among all that are due
-   */
-  record DueCheck(Hold hold, long changedAt, boolean wasSilent, Outage outage, long number) {}
-
   private static final Comparator<DueCheck> OLDEST_FIRST =
       Comparator.comparingLong(DueCheck::number);
 
@@ -30,8 +20,7 @@ final class DueChecks {
    */
   private static final Comparator<DueCheck> MOST_PROMISING_FIRST =
       Comparator.comparing(DueCheck::wasSilent)
-          .thenComparing(
-              Comparator.comparingLong((DueCheck due) -> due.outage().since()).reversed())
+          .thenComparing(Comparator.comparingLong(DueCheck::failingSince).reversed())
           .thenComparing(OLDEST_FIRST);
 
   private final Map<Hold, DueCheck> byHold = new HashMap<>();

@@ -12,9 +12,7 @@ import reactor.core.publisher.Mono;
 /** Finds the result of a release for keys that stay held because of a {@link Loan}. */
 final class InheritedKeysCheck extends Release {
 
-  private final Lease lease;
   private final LockKeys endedLock;
-  private final boolean holdWasValid;
 
   InheritedKeysCheck(
       Lease lease,
@@ -23,10 +21,8 @@ final class InheritedKeysCheck extends Release {
       Hold hold,
       boolean holdWasValid,
       CompositeRelease whole) {
-    super(lease.engine(), keys, hold, whole);
-    this.lease = lease;
+    super(lease, keys, hold, holdWasValid, whole);
     this.endedLock = endedLock;
-    this.holdWasValid = holdWasValid;
   }
 
   @Override
@@ -36,7 +32,7 @@ final class InheritedKeysCheck extends Release {
     lease.submit(command);
   }
 
-  /** Nothing is left to do if the command fails, so the caller is not told. */
+  /** A failed check is not reported, because the keys stay held either way. */
   @Override
   @Nullable StoreFailure lastFailure() {
     return null;

@@ -34,9 +34,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
   private static final long FIRST_RETRY_DELAY = MILLISECONDS.toNanos(50);
   private static final long MAX_RETRY_DELAY = SECONDS.toNanos(1);
 
-  private final Lease lease;
   private final LeaseListener listener;
-  private final boolean holdWasValid;
 
   /** The parts of all locks that this release ends, including those of the token's other holds. */
   private final SmallSet<LockKeys> endedLocks = new SmallSet<>();
@@ -59,10 +57,8 @@ final class KeyRelease extends Release implements KeyedSet.Element {
       @Nullable Hold hold,
       boolean holdWasValid,
       @Nullable CompositeRelease whole) {
-    super(lease.engine(), keys, hold, whole);
-    this.lease = lease;
+    super(lease, keys, hold, holdWasValid, whole);
     this.listener = lease.listener();
-    this.holdWasValid = holdWasValid;
     endedLocks.add(keys);
   }
 
@@ -148,8 +144,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
     if (wasTransfer) {
       submitCommand();
     } else if (failure.isTransient()
-        || (Failures.isUnknownReply(failure)
-            && ++unknownReplies <= Failures.UNKNOWN_REPLY_REPEATS)) {
+        || (failure.isUnknownReply() && ++unknownReplies <= Failures.UNKNOWN_REPLY_REPEATS)) {
       scheduleRetry();
     } else {
       lease.onReleaseRejected();
@@ -221,8 +216,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
     protected void onResponse(Boolean owned) {
       lease.onReleaseResponse(KeyRelease.this, owned);
       if (!isFinished()) {
-        boolean wasOwned = owned || possiblyFreed;
-        finish(new Result(wasOwned, holdWasValid && !wasOwned, null));
+        finish(owned || possiblyFreed ? Result.OWNED : new Result(false, holdWasValid, null));
         lease.onReleaseFinished(KeyRelease.this);
       }
     }

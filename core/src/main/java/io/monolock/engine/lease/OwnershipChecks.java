@@ -4,7 +4,7 @@ package io.monolock.engine.lease;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import io.monolock.engine.lease.DueChecks.DueCheck;
+import io.monolock.engine.lease.DueCheck.State;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.TimerWheel;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * small burst and grows with each response, or after a pause if none arrives.
  *
  * <p>Neither an outage nor a flapping link may crowd out the refreshes of many locks. Failed checks
- * are therefore repeated in small bursts, which rotate over the {@link Outage}s because no change
+ * are therefore repeated in small bursts, which rotate over the failing nodes because no change
  * announces that a node has restarted. A response sends further checks. Sweeps, which make all
  * holds due again, are spaced out too.
  */
@@ -101,8 +101,7 @@ final class OwnershipChecks {
       earlier.isOutdated = true;
     } else {
       DueCheck due = failed.remove(hold);
-      untried.add(
-          due != null ? due : new DueCheck(hold, changedAt, false, Outage.NONE, ++lastNumber));
+      untried.add(due != null ? due : new DueCheck(hold, changedAt, ++lastNumber));
     }
   }
 
@@ -110,8 +109,8 @@ final class OwnershipChecks {
     send(failed::next, count - sendUntried(count));
   }
 
-  private int repeat(Outage outage, int count) {
-    return send(() -> failed.oldestOf(outage), count);
+  private int repeatLike(DueCheck due, int count) {
+    return send(() -> failed.oldestLike(due), count);
   }
 
   /** Returns the number of checks sent. The remaining ones do not wait long for a silent node. */
@@ -150,7 +149,7 @@ final class OwnershipChecks {
       untried.remove(hold);
       failed.remove(hold);
       if (hold.isValid() && !hold.hasDeadlineConfirmedAfter(changedAt)) {
-        Check check = new Check(hold, due.outage(), due.changedAt());
+        Check check = new Check(due);
         inFlight.put(hold, check);
         check.startTimeout();
         hold.lease().submit(check);
@@ -179,45 +178,45 @@ final class OwnershipChecks {
   }
 
   private final class Check extends ExtendCommand {
-    private final Hold hold;
-    private final Outage outage;
-    private final long dueSince;
+    private final DueCheck due;
 
     /** Whether the primary may have changed again since this check was sent. */
     private boolean isOutdated;
 
-    Check(Hold hold, Outage outage, long dueSince) {
-      super(hold.lease(), hold.keys(), ttlCovering(hold.remaining()), hold.context());
-      this.hold = hold;
-      this.outage = outage;
-      this.dueSince = dueSince;
+    Check(DueCheck due) {
+      super(
+          due.hold().lease(),
+          due.hold().keys(),
+          ttlCovering(due.hold().remaining()),
+          due.hold().context());
+      this.due = due;
     }
 
     @Override
     protected void onResponse(Boolean owned) {
       if (!owned) {
-        hold.onOwnershipDenied(requestedAt());
+        due.hold().onOwnershipDenied(requestedAt());
       }
-      if (inFlight.remove(hold, this)) {
+      if (inFlight.remove(due.hold(), this)) {
         if (isOutdated) {
-          makeDue(hold);
+          makeDue(due.hold());
         }
-        sendDue(2 - repeat(outage, 2));
+        sendDue(2 - repeatLike(due, 2));
       }
     }
 
     @Override
     protected void onFailure(StoreFailure failure) {
-      inFlight.remove(hold);
+      inFlight.remove(due.hold());
       boolean wasSilent = engine.now() - requestedAt() >= MIN_PAUSE;
-      Outage current = outage.after(failure, dueSince);
-      failed.add(new DueCheck(hold, dueSince, wasSilent, current, ++lastNumber));
+      DueCheck next = due.after(failure, wasSilent ? State.SILENT : State.FAILED, ++lastNumber);
+      failed.add(next);
       if (isOutdated) {
-        makeDue(hold);
+        makeDue(due.hold());
       }
-      if (sendUntried(1) == 0 && !current.equals(outage)) {
+      if (sendUntried(1) == 0 && !next.node().equals(due.node())) {
         // This failure identified the hold's node, so try the next hold whose node is unknown.
-        repeat(outage, 1);
+        repeatLike(due, 1);
       }
       scheduleBurst();
     }

@@ -50,8 +50,10 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   }
 
   final EngineContext engine;
+  final Lease lease;
   final LockKeys keys;
   final @Nullable Hold hold;
+  final boolean holdWasValid;
 
   /** The release that this one is a part of. It reports to the callers and the observer. */
   private final @Nullable CompositeRelease whole;
@@ -62,10 +64,16 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   private @Nullable Result result;
 
   Release(
-      EngineContext engine, LockKeys keys, @Nullable Hold hold, @Nullable CompositeRelease whole) {
-    this.engine = engine;
+      Lease lease,
+      LockKeys keys,
+      @Nullable Hold hold,
+      boolean holdWasValid,
+      @Nullable CompositeRelease whole) {
+    this.engine = lease.engine();
+    this.lease = lease;
     this.keys = keys;
     this.hold = hold;
+    this.holdWasValid = holdWasValid;
     this.whole = whole;
     this.startedAt = engine.now();
   }

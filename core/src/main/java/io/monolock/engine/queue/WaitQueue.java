@@ -576,7 +576,7 @@ final class WaitQueue implements OverlappingQueue {
         place.leaveStoreQueue();
       }
       repeat(place, attempt, false);
-    } else if (Failures.isUnknownReply(failure)
+    } else if (failure.isUnknownReply()
         && attempt.waiter().call().waitsForStore()
         && (!place.awaits(attempt) || place.tryRepeatAfterUnknownReply(engine.now()))) {
       lastResponse = lastResponse.withFailure(engine.now(), failure);

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 public final class Failures {
 
   /**
-   * How often an attempt or a release is repeated after {@linkplain #isUnknownReply unknown
-   * replies}.
+   * How often an attempt or a release is repeated after {@linkplain StoreFailure#isUnknownReply
+   * unknown replies}.
    */
   public static final int UNKNOWN_REPLY_REPEATS = 3;
 
@@ -84,16 +84,6 @@ public final class Failures {
         "some keys expired or were deleted while the others were being acquired;"
             + " check the store's latency, or use a longer TTL",
         null);
-  }
-
-  /**
-   * Returns whether the store could not classify an error reply. It is reported as permanent, but a
-   * managed service may use it for a fault that passes.
-   */
-  public static boolean isUnknownReply(StoreFailure failure) {
-    return failure.reason() == StoreProblem.Reason.SERVER_STATE
-        && !failure.isTransient()
-        && failure.isInDoubt();
   }
 
   public static LockerClosedException closed(LockKeys keys) {

@@ -91,11 +91,12 @@ public final class ErrorMapping {
    */
   public static StoreFailure ofScript(Throwable thrown, String[] keys, String[] args) {
     StoreFailure failure = ofCall(thrown, args);
-    boolean isUnknown = failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
-    if (isUnknown
-        || ErrorReply.isSlotUnavailable(thrown)
-        || (failure.reason() == Reason.PERMISSION
-            && messageContains(unwrapped(thrown), "script"))) {
+    Throwable error = unwrapped(thrown);
+    if (ErrorReply.isUnknown(error) || error instanceof NoSuchElementException) {
+      return StoreFailure.unknownReply("" + failure.getMessage(), failure.getCause());
+    }
+    if (ErrorReply.isSlotUnavailable(thrown)
+        || (failure.reason() == Reason.PERMISSION && messageContains(error, "script"))) {
       return failure.halfDone(); // Redis does not roll back a script's writes.
     }
     return failure.reason() == Reason.MISUSE && keys.length > 1

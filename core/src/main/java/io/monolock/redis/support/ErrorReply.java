@@ -185,6 +185,11 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
     return SLOT_UNAVAILABLE.equals(in(error));
   }
 
+  /** Returns whether the error is a reply that no rule recognizes. */
+  static boolean isUnknown(Throwable error) {
+    return ANY.equals(in(error));
+  }
+
   /** Whether the server replied that it is a replica or is becoming one. */
   public static boolean isFromReplica(Throwable error) {
     return READ_ONLY_REPLICA.equals(in(error));

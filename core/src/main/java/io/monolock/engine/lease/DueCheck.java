@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.lease;
+
+import io.monolock.engine.runtime.Nanos;
+import io.monolock.store.StoreFailure;
+import java.util.Optional;
+
+/**
+ * A hold that waits for an ownership check.
+ *
+ * @param changedAt the time of the change that made it due
+ * @param node the {@linkplain StoreFailure#node node} on which its checks fail, if known
+ * @param number its position among all that are due
+ */
+record DueCheck(Hold hold, long changedAt, State state, Optional<String> node, long number) {
+
+  enum State {
+    NEW,
+    FAILED,
+    /** The last check took long to fail. */
+    SILENT
+  }
+
+  DueCheck(Hold hold, long changedAt, long number) {
+    this(hold, changedAt, State.NEW, Optional.empty(), number);
+  }
+
+  /** Keeps the first node, because later failures may say only that the cluster is down. */
+  DueCheck after(StoreFailure failure, State state, long number) {
+    return new DueCheck(hold, changedAt, state, node.or(failure::node), number);
+  }
+
+  boolean wasSilent() {
+    return state == State.SILENT;
+  }
+
+  long failingSince() {
+    return state == State.NEW ? Nanos.NEVER : changedAt;
+  }
+}
