@@ -3,7 +3,6 @@ package io.monolock.quorum;
 
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
-import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -53,8 +52,7 @@ final class PendingRelease {
   /** Records the end of a try, and returns whether the release is still pending. */
   boolean onCallEnded(MemberCall<Boolean> ended) {
     StoreFailure failure = ended.failure();
-    boolean isUnknownReply =
-        failure != null && failure.reason() == Reason.SERVER_STATE && !failure.isTransient();
+    boolean isUnknownReply = failure != null && failure.isUnknownReply();
     isDue = !ended.isSent();
     wasInDoubt |= ended.isInDoubt() && !isUnknownReply;
     boolean isRetried =

@@ -953,6 +953,17 @@ class QuorumMajorityTest {
   }
 
   @Test
+  void releaseIsNotRepeatedAfterDefiniteRejection() {
+    assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
+    quorum.member(2).is(TestMember.fails(Reason.SERVER_STATE, false));
+
+    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    quorum.advanceTime(SECOND.multipliedBy(2));
+
+    assertThat(quorum.member(2).count("release")).isOne();
+  }
+
+  @Test
   void waiterRepeatsUnknownReplyOfMajorityForLimitedTime() {
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(quorum.time).publishOn(quorum.time).build();
