@@ -40,6 +40,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     boolean areOthersSlow;
     boolean doFailuresNameShard;
     boolean doMessagesVary;
+    boolean doFailuresHaveNode;
     int leaderFailureMillis = 1;
     int failedChecks;
 
@@ -68,8 +69,15 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
 
     private Mono<Boolean> failAfter(int millis, String shard) {
       String message = doFailuresNameShard ? shard + " is down" : "down";
-      return Mono.delay(ofMillis(millis), time)
-          .then(Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, message, null)));
+      StoreFailure failure =
+          doFailuresHaveNode
+              ? new StoreFailure(
+                      StoreProblem.Reason.UNAVAILABLE, true, "call " + failedChecks, null)
+                  .withNode(shard)
+                  .inDoubt()
+                  .halfDone()
+              : new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, message, null);
+      return Mono.delay(ofMillis(millis), time).then(Mono.error(failure));
     }
   }
 
@@ -196,6 +204,13 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     advanceTime(ofMillis(2_100));
 
     assertThat(leader.isValid()).isFalse();
+  }
+
+  @Test
+  void nodeTellsShardsApartWhateverTheMessageAndReason() {
+    shards.doFailuresHaveNode = true;
+
+    restartIsNoticedBesideShardThatFailedAtTheSameTime(3_000, 100);
   }
 
   @Test

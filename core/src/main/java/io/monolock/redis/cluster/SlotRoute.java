@@ -143,13 +143,18 @@ final class SlotRoute implements Route {
   @Override
   public StoreFailure describe(StoreFailure failure) {
     Primary target = this.target;
-    return target == null || !failure.isTransient() || failure.isInDoubt()
-        ? failure
-        : new StoreFailure(
-            failure.reason(),
-            true,
-            failure.getMessage() + "; the key's primary is " + target.address(),
-            failure.getCause());
+    if (target == null) {
+      return failure;
+    }
+    StoreFailure described =
+        !failure.isTransient() || failure.isInDoubt()
+            ? failure
+            : new StoreFailure(
+                failure.reason(),
+                true,
+                failure.getMessage() + "; the key's primary is " + target.address(),
+                failure.getCause());
+    return described.withNode(target.address().toString());
   }
 
   private static StoreFailure clusterUnstable(String what) {
