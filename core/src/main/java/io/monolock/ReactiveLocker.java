@@ -1194,7 +1194,9 @@ public interface ReactiveLocker {
    * stay locked because of {@link LockOptions#holdAtLeast(Duration)}.
    *
    * @return a {@code Mono} that completes after shutdown, within the close timeout plus one second
-   *     for final releases and one command timeout for closing the store
+   *     for final releases and one command timeout for closing the store. Cancelling bodies and
+   *     starting releases cannot be cut short, so with tens of thousands of locks or slow
+   *     cancellation handlers, add the time that this takes beyond the close timeout.
    */
   Mono<Void> close();
 

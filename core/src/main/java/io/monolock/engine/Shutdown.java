@@ -39,6 +39,7 @@ final class Shutdown {
   private final @Nullable Disposable ownedTimer;
   private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
+  private final Sinks.Empty<Void> closingStore = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
 
   /**
@@ -72,6 +73,11 @@ final class Shutdown {
     return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
   }
 
+  /** Completes just before the locker closes its store. */
+  Mono<Void> closingStore() {
+    return closingStore.asMono();
+  }
+
   /** Completes when the locker is closed. */
   Mono<Void> finished() {
     return finished.asMono();
@@ -83,12 +89,16 @@ final class Shutdown {
     if (!lock.call(engine::markClosed)) {
       return;
     }
+    long startedAt = engine.now();
     queues.failPendingCalls();
     leases.closeAll(false);
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
+    Duration left = closeTimeout.minusNanos(engine.now() - startedAt);
     settled
         .asMono()
-        .timeout(engine.timers().delay(closeTimeout), Mono.defer(this::abortRemainingBodies))
+        .timeout(
+            engine.timers().delay(left.isNegative() ? Duration.ZERO : left),
+            Mono.defer(this::abortRemainingBodies))
         .then(closeStore())
         .subscribe(
             null,
@@ -114,6 +124,7 @@ final class Shutdown {
         Mono.create(
             sink -> {
               try {
+                closingStore.tryEmitEmpty();
                 engine.store().close().subscribe(null, sink::error, sink::success);
               } catch (Throwable e) {
                 sink.error(e);

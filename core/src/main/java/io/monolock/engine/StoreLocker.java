@@ -44,9 +44,6 @@ final class StoreLocker implements ReactiveLocker {
 
   private static final Logger LOG = LoggerFactory.getLogger(StoreLocker.class);
 
-  /** The Redis store's signal among its primary changes, which every wrapping store forwards. */
-  private static final String CLIENT_SHUT_DOWN = "the client was shut down";
-
   private final EngineContext engine;
   private final WaitQueues queues;
   private final LeaseRegistry leases;
@@ -76,10 +73,10 @@ final class StoreLocker implements ReactiveLocker {
     this.acquisitionOperator = acquisitionOperator;
   }
 
-  /** Verifies all held locks whenever the store may have lost some, until the locker is closed. */
+  /** Verifies all held locks whenever the store may have lost some, until the locker closes it. */
   void watchPrimaryChanges() {
     Flux.defer(engine.store()::primaryChanges)
-        .takeUntilOther(shutdown.finished())
+        .takeUntilOther(shutdown.closingStore())
         .subscribe(
             this::onStoreChange,
             error ->
@@ -90,7 +87,7 @@ final class StoreLocker implements ReactiveLocker {
   }
 
   private void onStoreChange(String change) {
-    if (change.equals(CLIENT_SHUT_DOWN)) {
+    if (change.equals(LockStore.CLIENT_SHUT_DOWN)) {
       leases.warnAboutKeysAtClientShutdown();
     } else {
       engine.lock().run(leases::onPrimaryChanged);

@@ -519,11 +519,11 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Also emits when the client shuts down before this store is closed.
+   * <p>Emits {@link LockStore#CLIENT_SHUT_DOWN} when this store is closed or its client shuts down.
    */
   @Override
   public Flux<String> primaryChanges() {
-    return topology.primaryChanges();
+    return topology.primaryChanges().asFlux();
   }
 
   @Override
@@ -540,6 +540,7 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Void> close() {
     return Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
+        .doFirst(topology.primaryChanges()::publishShutdown)
         .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty())
         .onErrorStop();
   }

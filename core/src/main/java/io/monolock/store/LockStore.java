@@ -37,6 +37,12 @@ public interface LockStore {
   /** The maximum number of elements that {@link #holders} emits: {@value}. */
   int MOST_HOLDERS = 1_000;
 
+  /**
+   * The element of {@link #primaryChanges} which says that the store has been closed or its client
+   * shut down. It is compared with {@code equals}, so a decorator must forward it unchanged.
+   */
+  String CLIENT_SHUT_DOWN = "the client was shut down";
+
   // Required operations
 
   /**
@@ -383,6 +389,10 @@ public interface LockStore {
    * <p>The stream is hot and never fails. Subscribing opens no connection. An element is emitted
    * after the switch or the loss, on any thread; subscribers must request unbounded demand and must
    * not block. One event may cause several elements.
+   *
+   * <p>The element {@link #CLIENT_SHUT_DOWN} is not a change: it makes the locker warn about the
+   * keys that it can no longer release. Emit it before the shutdown returns, because the process
+   * may then end.
    *
    * @return a description of each new or disconnected primary for logging, such as {@code
    *     host:port}, without credentials; by default never emits

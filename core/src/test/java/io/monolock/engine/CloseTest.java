@@ -372,4 +372,19 @@ class CloseTest {
       assertThat(memory.inspect("k" + i).blockOptional()).as("k" + i).isEmpty();
     }
   }
+
+  @Test
+  void timeSpentCancellingBodiesCountsTowardsCloseTimeout() {
+    Mono<Object> slowToCancel =
+        Mono.never().doOnCancel(() -> env.advanceTime(Duration.ofSeconds(3)));
+    env.run(env.locker.withLock("a", TTL, slowToCancel));
+    env.run(env.locker.withLock("b", FINISHING, lock -> Mono.never()));
+    SignalProbe<Void> closing = close();
+    assertThat(isCompleted(closing)).isFalse();
+
+    env.advanceTime(Duration.ofMillis(2_100));
+
+    assertThat(isCompleted(closing)).isTrue();
+    assertThat(env.isFree("b")).isTrue();
+  }
 }

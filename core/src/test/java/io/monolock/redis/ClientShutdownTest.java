@@ -13,6 +13,8 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.FaultProxy;
@@ -25,6 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Mono;
+import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** The warning must be logged when the shutdown returns, because the process may then end. */
 class ClientShutdownTest {
@@ -42,8 +45,12 @@ class ClientShutdownTest {
   }
 
   private static List<String> warningsAtShutdownOf(AbstractRedisClient client) {
+    return warningsDuring(client::shutdown);
+  }
+
+  private static List<String> warningsDuring(Runnable action) {
     try (CapturedLog log = new CapturedLog()) {
-      client.shutdown();
+      action.run();
       return log.lines("WARN").stream().filter(line -> line.contains("io.monolock")).toList();
     }
   }
@@ -123,5 +130,56 @@ class ClientShutdownTest {
 
     assertThat(warningsAtShutdownOf(client)).isEmpty();
     get(locker.close());
+  }
+
+  @Test
+  void storeThatIsClosedBeforeItsLockerIsReportedThroughDecorator() {
+    LockStore store = RedisLockStore.create(lockers.closing(clientOfNewServer()));
+    ReactiveLocker locker = lockerOver(new DelegatingLockStore(store) {});
+    Lock unused = get(locker.acquire("order:42", OPTIONS));
+
+    List<String> warnings = warningsDuring(() -> get(store.close()));
+
+    get(locker.close());
+    assertThat(warnings).singleElement().asString().contains("[order:42]", "store was closed");
+  }
+
+  private static LockStore withoutReleases(RedisClient client) {
+    return new DelegatingLockStore(RedisLockStore.create(client)) {
+      @Override
+      public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+        return Mono.never();
+      }
+    };
+  }
+
+  @Test
+  void closeThatHasNotFinishedIsReported() {
+    RedisClient client = clientOfNewServer();
+    VirtualTimeScheduler time = VirtualTimeScheduler.create();
+    ReactiveLocker locker = ReactiveLocker.builder(withoutReleases(client)).timer(time).build();
+    Lock unused = get(locker.acquire("order:42", OPTIONS));
+    locker.close().subscribe();
+
+    assertThat(warningsAtShutdownOf(client))
+        .singleElement()
+        .asString()
+        .contains("[order:42]", "wait for it");
+    time.advanceTimeBy(Duration.ofMinutes(1));
+  }
+
+  @Test
+  void lockerThatClosesItsOwnStoreIsNotBlamedForUnansweredAttempt() {
+    RedisServer server = lockers.closing(RedisServer.start());
+    FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+    ReactiveLocker locker =
+        lockerOver(RedisLockStore.create(lockers.closing(RedisClient.create(proxy.uri()))));
+    get(locker.acquire("loads the script", OPTIONS).flatMap(Lock::release));
+    proxy.dropReplies(true);
+    locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
+    await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
+
+    assertThat(warningsDuring(() -> get(locker.close())))
+        .noneMatch(line -> line.contains("ReactiveLocker.close()"));
   }
 }

@@ -4,6 +4,8 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -11,6 +13,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 class EvictionPolicyTest extends RedisStoreTestBase {
 
@@ -28,7 +32,17 @@ class EvictionPolicyTest extends RedisStoreTestBase {
   }
 
   private List<String> warnings() {
-    return result(store.warnings().collectList());
+    return result(answerOf(store));
+  }
+
+  /** A busy machine may exceed the fixed time limits. */
+  private static Mono<List<String>> answerOf(RedisLockStore store) {
+    return store
+        .warnings()
+        .collectList()
+        .retryWhen(
+            Retry.indefinitely()
+                .filter(error -> ((StoreFailure) error).reason() == Reason.TIMEOUT));
   }
 
   @ParameterizedTest
@@ -58,5 +72,26 @@ class EvictionPolicyTest extends RedisStoreTestBase {
     assertThat(failure(store.acquire(A, ALICE, "", LONG, false)))
         .hasMessageContaining("raise maxmemory")
         .hasMessageNotContaining("evict");
+  }
+
+  @Test
+  void serverThatIsDownIsAnError() {
+    server.kill();
+
+    assertThat(failure(store.warnings().collectList()).isTransient()).isTrue();
+  }
+
+  @Test
+  void silentServerIsAnError() {
+    server.pause();
+
+    assertThat(failure(store.warnings().collectList()).reason()).isEqualTo(Reason.TIMEOUT);
+  }
+
+  @Test
+  void rejectedLoginIsAnError() {
+    server.configure("requirepass", "secret");
+
+    assertThat(failure(answerOf(storeOn(server))).reason()).isEqualTo(Reason.PERMISSION);
   }
 }

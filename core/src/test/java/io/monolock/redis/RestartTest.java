@@ -76,7 +76,7 @@ class RestartTest {
     Topology topology =
         lockers.closing(new Closing(PrimaryTopology.ofUnknownUri(client, new WakeUps()))).topology;
     get(topology.warmUp(false));
-    CompletableFuture<String> signal = topology.primaryChanges().next().toFuture();
+    CompletableFuture<String> signal = topology.primaryChanges().asFlux().next().toFuture();
 
     server.kill();
 

@@ -205,9 +205,7 @@ public final class LeaseRegistry {
   public List<LockActivity> activity() {
     return collect(
         lease ->
-            Stream.concat(
-                    lease.holds().stream(),
-                    lease.releases().stream().flatMap(release -> release.hold().stream()))
+            Stream.concat(lease.holds().stream(), holdsBeingReleased(lease))
                 .flatMap(hold -> hold.activity().stream())
                 .toList());
   }
@@ -217,7 +215,7 @@ public final class LeaseRegistry {
     return collect(lease -> lease.holds().stream().filter(Hold::hasFinishingWork).toList());
   }
 
-  /** Reports the keys that may remain locked when the store's client shuts down. */
+  /** Reports the keys that may remain locked when the store or its client shuts down. */
   public void warnAboutKeysAtClientShutdown() {
     Set<String> keys = new TreeSet<>();
     collect(LeaseRegistry::keysInUse).forEach(each -> keys.addAll(each.asSet()));
@@ -229,7 +227,13 @@ public final class LeaseRegistry {
   private static List<LockKeys> keysInUse(Lease lease) {
     return lease.mayHaveUndeliveredGrant()
         ? List.of(lease.lastAcquisition().keys())
-        : lease.holds().stream().filter(Hold::isValid).map(Hold::keys).toList();
+        : Stream.concat(lease.holds().stream().filter(Hold::isValid), holdsBeingReleased(lease))
+            .map(Hold::keys)
+            .toList();
+  }
+
+  private static Stream<Hold> holdsBeingReleased(Lease lease) {
+    return lease.releases().stream().flatMap(release -> release.hold().stream());
   }
 
   void forEachHold(Consumer<Hold> action) {

@@ -81,10 +81,10 @@ public final class Warnings {
 
   public void clientShutDown(Collection<String> keys) {
     warnOnce(
-        "The Redis client was shut down while a locker holds or is acquiring {}. Running work may"
-            + " be cut off, and the keys may remain until their TTL expires. Subscribe to"
-            + " the Mono that ReactiveLocker.close() returns, and wait for it before"
-            + " shutting the client down.",
+        "The store was closed or the Redis client was shut down while a locker holds or is"
+            + " acquiring {}. Running work may be cut off, and the keys may remain until their TTL"
+            + " expires. Subscribe to the Mono that ReactiveLocker.close() returns, which also"
+            + " closes the store, and wait for it before shutting the client down.",
         LockKeys.shown(keys));
   }
 

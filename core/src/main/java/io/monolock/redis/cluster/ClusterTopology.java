@@ -20,6 +20,7 @@ import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
+import reactor.core.Exceptions;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -98,12 +99,15 @@ public final class ClusterTopology implements Topology {
 
   @Override
   public Flux<String> warnings() {
-    return owners().flatMap(RedisNode::warnings).distinct().onErrorComplete();
+    return owners()
+        .flatMapDelayError(RedisNode::warnings, Integer.MAX_VALUE, 1)
+        .distinct()
+        .onErrorMap(error -> Exceptions.unwrapMultiple(error).get(0));
   }
 
   @Override
-  public Flux<String> primaryChanges() {
-    return changes.asFlux();
+  public PrimaryChanges primaryChanges() {
+    return changes;
   }
 
   @Override

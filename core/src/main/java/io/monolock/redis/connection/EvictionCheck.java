@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -12,18 +14,23 @@ final class EvictionCheck {
 
   private static final Pattern POLICY =
       Pattern.compile("(?m)^maxmemory_policy:((?:allkeys|volatile)-[\\w-]+)");
-  private static final Duration TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(1);
 
   private EvictionCheck() {}
 
   /**
    * Emits a warning if the server has an evicting policy, and nothing if it does not reveal its
-   * policy. Reads {@code INFO}, because most managed services disable {@code CONFIG}.
+   * policy. Fails if it cannot be asked. Reads {@code INFO}, because most managed services disable
+   * {@code CONFIG}.
    */
   static Mono<String> warning(ReconnectingConnection server) {
-    return Commands.send(server, redis -> redis.info("memory"))
-        .onErrorComplete()
-        .timeout(SharedTimer.delay(TIMEOUT), Mono.empty())
+    Mono<String> info =
+        Commands.send(server, redis -> redis.info("memory"))
+            .onErrorComplete(
+                error -> error instanceof StoreFailure failure && !failure.isTransient());
+    return within(CONNECT_TIMEOUT, Commands.whenReady(server))
+        .then(within(REPLY_TIMEOUT, info))
         .map(POLICY::matcher)
         .filter(Matcher::find)
         .map(
@@ -31,5 +38,9 @@ final class EvictionCheck {
                 "Redis has maxmemory-policy "
                     + policy.group(1)
                     + ": when it reaches maxmemory it can evict a held lock and grant it again. Set maxmemory-policy to noeviction");
+  }
+
+  private static <T> Mono<T> within(Duration limit, Mono<T> step) {
+    return step.timeout(SharedTimer.delay(limit), Mono.error(() -> ErrorMapping.timeout(limit)));
   }
 }

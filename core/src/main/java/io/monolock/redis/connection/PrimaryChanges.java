@@ -2,17 +2,15 @@
 package io.monolock.redis.connection;
 
 import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.LockStore;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Sinks;
 
 /**
  * Publishes changes of primary and lost connections, one at a time and never on the thread that
- * detected them. It also publishes the shutdown of the client.
+ * detected them. It also publishes the shutdown of the store or its client.
  */
 public final class PrimaryChanges {
-
-  /** The locker recognizes this text. */
-  private static final String CLIENT_SHUT_DOWN = "the client was shut down";
 
   private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
   private final Sinks.Many<String> shutdowns = Sinks.many().multicast().directBestEffort();
@@ -25,8 +23,8 @@ public final class PrimaryChanges {
   }
 
   /** Emits on the calling thread, for which the shutdown waits. The process may end right after. */
-  void publishClientShutdown() {
-    Sinks.EmitResult unused = shutdowns.tryEmitNext(CLIENT_SHUT_DOWN);
+  public void publishShutdown() {
+    Sinks.EmitResult unused = shutdowns.tryEmitNext(LockStore.CLIENT_SHUT_DOWN);
   }
 
   /** A slow subscriber receives only the latest change. */

@@ -102,7 +102,7 @@ public final class RedisNode implements Topology {
 
           @Override
           public void onClosedExternally() {
-            changes.publishClientShutdown();
+            changes.publishShutdown();
           }
 
           @Override
@@ -115,8 +115,8 @@ public final class RedisNode implements Topology {
   }
 
   @Override
-  public Flux<String> primaryChanges() {
-    return changes.asFlux();
+  public PrimaryChanges primaryChanges() {
+    return changes;
   }
 
   public ReconnectingConnection connectionFor(Purpose purpose) {

@@ -43,11 +43,13 @@ public interface Topology {
   Flux<ReconnectingConnection> primaries();
 
   /** Emits after calls have moved to another primary, or a connection was lost. Never fails. */
-  Flux<String> primaryChanges();
+  PrimaryChanges primaryChanges();
 
-  /** Describes the unsafe settings that the primaries reveal. Never fails. */
+  /**
+   * Describes the unsafe settings that the primaries reveal, and then fails if one is unreachable.
+   */
   default Flux<String> warnings() {
-    return primaries().flatMap(EvictionCheck::warning).distinct().onErrorComplete();
+    return primaries().flatMap(EvictionCheck::warning);
   }
 
   /** Pings all primaries, and fails if one does not reply. */

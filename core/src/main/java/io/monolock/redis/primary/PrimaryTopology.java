@@ -128,8 +128,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
-  public Flux<String> primaryChanges() {
-    return changes.asFlux();
+  public PrimaryChanges primaryChanges() {
+    return changes;
   }
 
   @Override
