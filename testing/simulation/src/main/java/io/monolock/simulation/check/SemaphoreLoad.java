@@ -34,6 +34,7 @@ final class SemaphoreLoad extends ProgressInvariant {
   private static final long UNTIL_NEXT_ATTEMPT = SECOND;
 
   private final Map<SimulatedProcess, Long> activeAt = new HashMap<>();
+  private final Map<SimulatedProcess, Long> transferredAt = new HashMap<>();
   private final Set<SimulatedProcess> granted = new HashSet<>();
   private long windowStart;
   private int commands;
@@ -67,6 +68,9 @@ final class SemaphoreLoad extends ProgressInvariant {
   @Override
   void sent(Command command) {
     commands++;
+    if (command.kind() == Command.Kind.TRANSFER) {
+      transferredAt.put(command.process(), checker.world.now());
+    }
   }
 
   @Override
@@ -94,6 +98,12 @@ final class SemaphoreLoad extends ProgressInvariant {
         + (hasSuppliedTokens || granted.contains(process) ? UNTIL_NEXT_ATTEMPT : 0);
   }
 
+  /** A refused transfer creates an entry, which the locker removes when it gets the reply. */
+  private boolean isTransferring(SimulatedProcess process, long now) {
+    return transferredAt.getOrDefault(process, Long.MIN_VALUE)
+        > now - Load.switchTime(load.latencies());
+  }
+
   private void checkEntries(long now) {
     String key = waiting().get(0).keys.asList().get(0);
     checker.servers.get(0).data().waitersFor(key).stream()
@@ -103,6 +113,7 @@ final class SemaphoreLoad extends ProgressInvariant {
         .entrySet()
         .stream()
         .filter(entries -> entries.getValue() > MAX_ENTRIES)
+        .filter(entries -> !isTransferring(entries.getKey(), now))
         .filter(
             entries ->
                 now - activeAt.getOrDefault(entries.getKey(), now) > settledIn(entries.getKey()))
