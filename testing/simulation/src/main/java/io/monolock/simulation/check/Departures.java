@@ -35,9 +35,7 @@ final class Departures {
   boolean inheritsFromOlder(Handle handle, long latestRequestTime) {
     long hops = 4 * checker.settings.maxSchedulingDelay();
     long roundTrip = 2 * handle.instance().normalLatency() + hops;
-    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
-    long grant = checker.settings.capabilities().isReplicated() ? 3 * roundTrip : roundTrip;
-    long sentAt = handle.deliveredAt - grant - Math.max(roundTrip, UNTIL_ENTRY_MOVES);
+    long sentAt = attemptedAt(handle, roundTrip) - Math.max(roundTrip, UNTIL_ENTRY_MOVES);
     return byTime.subMap(sentAt, true, handle.deliveredAt + hops, true).values().stream()
         .flatMap(List::stream)
         .anyMatch(
@@ -45,6 +43,20 @@ final class Departures {
                 call.requestedAt <= latestRequestTime
                     && call.instance.equals(handle.instance())
                     && sharesQueue(call, handle));
+  }
+
+  /** Returns the earliest time at which the attempt that took the handle's keys was sent. */
+  private long attemptedAt(Handle handle, long roundTrip) {
+    long lastSentAt = handle.deliveredAt - roundTrip;
+    if (!checker.settings.capabilities().isReplicated()) {
+      return lastSentAt;
+    }
+    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
+    // The keys stay taken while an unconfirmed grant is retried, which delays only the delivery.
+    boolean isFirstHolder = handle.history.handles.indexOf(handle) == 0;
+    long takenAt =
+        isFirstHolder ? Math.min(lastSentAt, handle.history.freshlyGrantedAt) : lastSentAt;
+    return takenAt - 2 * roundTrip;
   }
 
   /** A lock across slots waits in the queue of each of its keys, like a lock on that key alone. */
