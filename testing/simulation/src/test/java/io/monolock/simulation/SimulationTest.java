@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.simulation.redis.LuaAvailable;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -59,7 +62,11 @@ class SimulationTest {
   @MethodSource("io.monolock.simulation.Catalog#pinnedSeeds")
   @Tag("thorough")
   void invariantsHoldInRegressionSeeds(long seed) {
-    assertNoViolation(seed, seed);
+    // A known failure excuses only its own seed, so that it cannot hide a regression.
+    Map<String, Long> known = KnownFailures.seedsBySignature();
+    Predicate<String> tolerated = signature -> Objects.equals(known.get(signature), seed);
+    assertThat(SimulationRun.run(Plan.of(seed), false, tolerated, InjectedBug.NONE).violation())
+        .isNull();
   }
 
   @Test
