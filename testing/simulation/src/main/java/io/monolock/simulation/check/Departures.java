@@ -54,8 +54,7 @@ final class Departures {
     // With replicas, an attempt finds the keys free, takes them on another connection and waits.
     // The keys stay taken while an unconfirmed grant is retried, which delays only the delivery.
     boolean isFirstHolder = handle.history.handles.indexOf(handle) == 0;
-    long takenAt =
-        isFirstHolder ? Math.min(lastSentAt, handle.history.freshlyGrantedAt) : lastSentAt;
+    long takenAt = isFirstHolder ? Math.min(lastSentAt, handle.takenAt) : lastSentAt;
     return takenAt - 2 * roundTrip;
   }
 

@@ -15,6 +15,10 @@ import java.util.Map;
 final class EvenWaits extends ProgressInvariant {
 
   private static final double MAX_RATIO = 1.25;
+
+  /** A larger ratio has its own signature, so that the known failure cannot hide it. */
+  private static final double KNOWN_RATIO = 1.5;
+
   private static final int MIN_WAITS = 5;
 
   private final Map<SimulatedProcess, List<Long>> waits = new LinkedHashMap<>();
@@ -44,7 +48,9 @@ final class EvenWaits extends ProgressInvariant {
     if (medians.getCount() > 1
         && medians.getMax() > MAX_RATIO * medians.getMin() + Load.switchTime(load.latencies())) {
       violated(
-          "callers wait longer in one process",
+          medians.getMax() > KNOWN_RATIO * medians.getMin()
+              ? "callers wait much longer in one process"
+              : "callers wait longer in one process",
           "",
           "medians of "
               + medians.getMin() / 1_000_000

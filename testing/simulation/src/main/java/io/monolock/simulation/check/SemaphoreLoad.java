@@ -3,8 +3,10 @@ package io.monolock.simulation.check;
 
 import io.monolock.simulation.world.Command;
 import io.monolock.simulation.world.SimulatedProcess;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -34,7 +36,7 @@ final class SemaphoreLoad extends ProgressInvariant {
   private static final long UNTIL_NEXT_ATTEMPT = SECOND;
 
   private final Map<SimulatedProcess, Long> activeAt = new HashMap<>();
-  private final Map<SimulatedProcess, Long> transferredAt = new HashMap<>();
+  private final Map<SimulatedProcess, List<Long>> transferredAt = new HashMap<>();
   private final Set<SimulatedProcess> granted = new HashSet<>();
   private long windowStart;
   private int commands;
@@ -69,7 +71,9 @@ final class SemaphoreLoad extends ProgressInvariant {
   void sent(Command command) {
     commands++;
     if (command.kind() == Command.Kind.TRANSFER) {
-      transferredAt.put(command.process(), checker.world.now());
+      transferredAt
+          .computeIfAbsent(command.process(), first -> new ArrayList<>())
+          .add(checker.world.now());
     }
   }
 
@@ -99,9 +103,11 @@ final class SemaphoreLoad extends ProgressInvariant {
   }
 
   /** A refused transfer creates an entry, which the locker removes when it gets the reply. */
-  private boolean isTransferring(SimulatedProcess process, long now) {
-    return transferredAt.getOrDefault(process, Long.MIN_VALUE)
-        > now - Load.switchTime(load.latencies());
+  private long transfersInFlight(SimulatedProcess process, long now) {
+    long since = now - Load.switchTime(load.latencies());
+    return transferredAt.getOrDefault(process, List.of()).stream()
+        .filter(time -> time > since)
+        .count();
   }
 
   private void checkEntries(long now) {
@@ -112,8 +118,8 @@ final class SemaphoreLoad extends ProgressInvariant {
         .collect(Collectors.groupingBy(process -> process, Collectors.counting()))
         .entrySet()
         .stream()
-        .filter(entries -> entries.getValue() > MAX_ENTRIES)
-        .filter(entries -> !isTransferring(entries.getKey(), now))
+        .filter(
+            entries -> entries.getValue() > MAX_ENTRIES + transfersInFlight(entries.getKey(), now))
         .filter(
             entries ->
                 now - activeAt.getOrDefault(entries.getKey(), now) > settledIn(entries.getKey()))
