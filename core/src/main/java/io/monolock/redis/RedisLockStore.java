@@ -526,6 +526,12 @@ public final class RedisLockStore implements LockStore {
     return topology.primaryChanges().asFlux();
   }
 
+  /**
+   * {@inheritDoc}
+   *
+   * <p>Fails if the store cannot connect and log in to a primary within 3 s, or gets no reply in
+   * another 3 s. The warnings of the other primaries are emitted first.
+   */
   @Override
   public Flux<String> warnings() {
     return topology.warnings().onErrorStop();

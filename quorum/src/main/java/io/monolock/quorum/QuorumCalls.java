@@ -187,18 +187,17 @@ abstract class QuorumCalls implements LockStore {
 
   /**
    * Emits the warnings of all members that respond, each with the member's number. Fails unless a
-   * majority responds.
+   * majority responds. With a majority, it waits up to one second for the others.
    */
   @Override
   public Flux<String> warnings() {
     return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
   }
 
-  /** Emits when any member fails over. */
+  /** Emits when any member fails over, and a shutdown once no majority is left. */
   @Override
   public Flux<String> primaryChanges() {
-    return Flux.merge(quorum.members.stream().map(member -> member.store.primaryChanges()).toList())
-        .onErrorStop();
+    return Flux.defer(inspection::primaryChanges).onErrorStop();
   }
 
   @Override

@@ -7,6 +7,7 @@ import static java.util.stream.Collectors.groupingBy;
 
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -16,6 +17,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +27,9 @@ import reactor.core.publisher.Mono;
 
 /** The read-only views of a quorum for monitoring: holders, listings, health and warnings. */
 final class QuorumInspection {
+
+  /** A health check would give up before a silent member times out. */
+  private static final Duration WAIT_FOR_ALL_WARNINGS = Duration.ofSeconds(1);
 
   private static final StoreHealth UNKNOWN = new StoreHealth("member", Optional.empty());
   private static final int CONCURRENT_CHECKS = 16;
@@ -125,16 +131,41 @@ final class QuorumInspection {
   }
 
   Flux<String> warnings() {
-    return Broadcast.of(
+    Broadcast<List<String>> broadcast =
+        Broadcast.of(
             quorum,
             member ->
                 member
                     .store
                     .warnings()
                     .map(warning -> "Quorum " + member + ": " + warning)
-                    .collectList())
+                    .collectList());
+    Mono<Map<Member, List<String>>> ofMajority =
+        quorum
+            .settings
+            .delay(WAIT_FOR_ALL_WARNINGS)
+            .then(Mono.fromSupplier(broadcast::answers))
+            .filter(answers -> answers.size() >= quorum.majority())
+            .switchIfEmpty(Mono.never());
+    return broadcast
         .all(UNAVAILABLE)
+        .or(ofMajority)
         .flatMapIterable(Map::values)
         .flatMapIterable(warnings -> warnings);
+  }
+
+  Flux<String> primaryChanges() {
+    Set<Member> open = new CopyOnWriteArraySet<>(quorum.members);
+    return Flux.merge(quorum.members.stream().map(member -> changesOf(member, open)).toList());
+  }
+
+  private Flux<String> changesOf(Member member, Set<Member> open) {
+    return member
+        .store
+        .primaryChanges()
+        .filter(
+            change ->
+                !change.equals(LockStore.CLIENT_SHUT_DOWN)
+                    || (open.remove(member) && open.size() < quorum.majority()));
   }
 }

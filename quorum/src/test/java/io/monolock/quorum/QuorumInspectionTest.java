@@ -149,4 +149,48 @@ class QuorumInspectionTest {
         .containsExactly("Quorum member 1: evicts keys");
     assertThat(quorum.run(reporting.primaryChanges().next()).value()).isEqualTo("replica:6379");
   }
+
+  @Test
+  void silentMemberDelaysTheWarningsOfTheOthersByOneSecond() {
+    List<LockStore> members =
+        List.of(warning(1, Flux.never()), warning(2, Flux.just("evicts keys")), quorum.member(3));
+    LockStore patient =
+        QuorumLockStore.builder(members, TTL)
+            .memberTimeout(Duration.ofSeconds(2))
+            .timer(quorum.time)
+            .build();
+
+    assertThat(quorum.runForOneSecond(patient.warnings().collectList()).value())
+        .containsExactly("Quorum member 2: evicts keys");
+  }
+
+  private LockStore warning(int member, Flux<String> warnings) {
+    return new DelegatingLockStore(quorum.member(member)) {
+      @Override
+      public Flux<String> warnings() {
+        return warnings;
+      }
+    };
+  }
+
+  @Test
+  void shutdownIsReportedWhenNoMajorityIsLeft() {
+    LockStore oneShutDown = withFirstMember(shutDown(1));
+    LockStore twoShutDown =
+        QuorumLockStore.create(List.of(shutDown(1), shutDown(2), quorum.member(3)), TTL);
+
+    assertThat(quorum.run(oneShutDown.primaryChanges().next()).values).isEmpty();
+    assertThat(quorum.run(twoShutDown.primaryChanges().next()).value())
+        .isEqualTo(LockStore.CLIENT_SHUT_DOWN);
+  }
+
+  /** Each of a member's connections reports the shutdown. */
+  private LockStore shutDown(int member) {
+    return new DelegatingLockStore(quorum.member(member)) {
+      @Override
+      public Flux<String> primaryChanges() {
+        return Flux.just(CLIENT_SHUT_DOWN, CLIENT_SHUT_DOWN);
+      }
+    };
+  }
 }

@@ -81,10 +81,10 @@ public final class Warnings {
 
   public void clientShutDown(Collection<String> keys) {
     warnOnce(
-        "The store was closed or the Redis client was shut down while a locker holds or is"
-            + " acquiring {}. Running work may be cut off, and the keys may remain until their TTL"
-            + " expires. Subscribe to the Mono that ReactiveLocker.close() returns, which also"
-            + " closes the store, and wait for it before shutting the client down.",
+        "The Redis client was shut down while a locker holds or is acquiring {}, or its store was"
+            + " closed. Running work may be cut off, and the keys may remain until their TTL expires."
+            + " Subscribe to the Mono that ReactiveLocker.close() returns, and wait for it before"
+            + " shutting the client down. A locker closes its store, so give each its own.",
         LockKeys.shown(keys));
   }
 

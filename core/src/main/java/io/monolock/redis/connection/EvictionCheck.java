@@ -14,8 +14,7 @@ final class EvictionCheck {
 
   private static final Pattern POLICY =
       Pattern.compile("(?m)^maxmemory_policy:((?:allkeys|volatile)-[\\w-]+)");
-  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
-  private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private EvictionCheck() {}
 
@@ -29,8 +28,8 @@ final class EvictionCheck {
         Commands.send(server, redis -> redis.info("memory"))
             .onErrorComplete(
                 error -> error instanceof StoreFailure failure && !failure.isTransient());
-    return within(CONNECT_TIMEOUT, Commands.whenReady(server))
-        .then(within(REPLY_TIMEOUT, info))
+    return withTimeout(Commands.whenReady(server))
+        .then(withTimeout(info))
         .map(POLICY::matcher)
         .filter(Matcher::find)
         .map(
@@ -40,7 +39,8 @@ final class EvictionCheck {
                     + ": when it reaches maxmemory it can evict a held lock and grant it again. Set maxmemory-policy to noeviction");
   }
 
-  private static <T> Mono<T> within(Duration limit, Mono<T> step) {
-    return step.timeout(SharedTimer.delay(limit), Mono.error(() -> ErrorMapping.timeout(limit)));
+  private static <T> Mono<T> withTimeout(Mono<T> step) {
+    return step.timeout(
+        SharedTimer.delay(TIMEOUT), Mono.error(() -> ErrorMapping.timeout(TIMEOUT)));
   }
 }

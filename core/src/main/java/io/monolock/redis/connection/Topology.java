@@ -42,7 +42,7 @@ public interface Topology {
   /** The main connection to each primary, for commands without a key; see {@link Commands#send}. */
   Flux<ReconnectingConnection> primaries();
 
-  /** Emits after calls have moved to another primary, or a connection was lost. Never fails. */
+  /** Where a move to another primary, a lost connection and the shutdown are published. */
   PrimaryChanges primaryChanges();
 
   /**
