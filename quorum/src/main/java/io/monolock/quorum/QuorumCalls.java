@@ -187,14 +187,17 @@ abstract class QuorumCalls implements LockStore {
 
   /**
    * Emits the warnings of all members that respond, each with the member's number. Fails unless a
-   * majority responds. With a majority, it waits up to one second for the others.
+   * majority responds.
    */
   @Override
   public Flux<String> warnings() {
     return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
   }
 
-  /** Emits when any member fails over, and a shutdown once no majority is left. */
+  /**
+   * Emits when any member fails over, and a shutdown once so many members have reported theirs that
+   * the others are no majority.
+   */
   @Override
   public Flux<String> primaryChanges() {
     return Flux.defer(inspection::primaryChanges).onErrorStop();

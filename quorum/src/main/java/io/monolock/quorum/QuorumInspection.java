@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -27,9 +26,6 @@ import reactor.core.publisher.Mono;
 
 /** The read-only views of a quorum for monitoring: holders, listings, health and warnings. */
 final class QuorumInspection {
-
-  /** A health check would give up before a silent member times out. */
-  private static final Duration WAIT_FOR_ALL_WARNINGS = Duration.ofSeconds(1);
 
   private static final StoreHealth UNKNOWN = new StoreHealth("member", Optional.empty());
   private static final int CONCURRENT_CHECKS = 16;
@@ -130,28 +126,18 @@ final class QuorumInspection {
         .map(anyWakes -> new StoreHealth("quorum", anyWakes));
   }
 
+  /** Emits each warning at once, because a health check may not outlast a silent member. */
   Flux<String> warnings() {
-    Broadcast<List<String>> broadcast =
-        Broadcast.of(
-            quorum,
-            member ->
-                member
-                    .store
-                    .warnings()
-                    .map(warning -> "Quorum " + member + ": " + warning)
-                    .collectList());
-    Mono<Map<Member, List<String>>> ofMajority =
-        quorum
-            .settings
-            .delay(WAIT_FOR_ALL_WARNINGS)
-            .then(Mono.fromSupplier(broadcast::answers))
-            .filter(answers -> answers.size() >= quorum.majority())
-            .switchIfEmpty(Mono.never());
-    return broadcast
-        .all(UNAVAILABLE)
-        .or(ofMajority)
-        .flatMapIterable(Map::values)
-        .flatMapIterable(warnings -> warnings);
+    return Flux.create(
+        sink ->
+            Broadcast.of(quorum, member -> warningsOf(member).doOnNext(sink::next).count())
+                .all(UNAVAILABLE)
+                .contextWrite(sink.contextView())
+                .subscribe(null, sink::error, sink::complete));
+  }
+
+  private static Flux<String> warningsOf(Member member) {
+    return member.store.warnings().map(warning -> "Quorum " + member + ": " + warning);
   }
 
   Flux<String> primaryChanges() {

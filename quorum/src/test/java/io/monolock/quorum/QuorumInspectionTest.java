@@ -151,17 +151,20 @@ class QuorumInspectionTest {
   }
 
   @Test
-  void silentMemberDelaysTheWarningsOfTheOthersByOneSecond() {
+  void silentMemberHidesNeitherPromptNorSlowWarnings() {
+    Flux<String> slow = Flux.just("slow").delayElements(Duration.ofMillis(1_200), quorum.time);
     List<LockStore> members =
-        List.of(warning(1, Flux.never()), warning(2, Flux.just("evicts keys")), quorum.member(3));
+        List.of(warning(1, Flux.never()), warning(2, Flux.just("prompt")), warning(3, slow));
     LockStore patient =
         QuorumLockStore.builder(members, TTL)
             .memberTimeout(Duration.ofSeconds(2))
             .timer(quorum.time)
             .build();
 
-    assertThat(quorum.runForOneSecond(patient.warnings().collectList()).value())
-        .containsExactly("Quorum member 2: evicts keys");
+    var seen = quorum.run(patient.warnings().take(2).collectList());
+    quorum.advanceTime(Duration.ofMillis(1_200));
+
+    assertThat(seen.value()).containsExactly("Quorum member 2: prompt", "Quorum member 3: slow");
   }
 
   private LockStore warning(int member, Flux<String> warnings) {

@@ -81,10 +81,10 @@ public final class Warnings {
 
   public void clientShutDown(Collection<String> keys) {
     warnOnce(
-        "The Redis client was shut down while a locker holds or is acquiring {}, or its store was"
+        "The Redis client was shut down while a locker holds or is acquiring {}, or the store was"
             + " closed. Running work may be cut off, and the keys may remain until their TTL expires."
             + " Subscribe to the Mono that ReactiveLocker.close() returns, and wait for it before"
-            + " shutting the client down. A locker closes its store, so give each its own.",
+            + " shutting the client down. Give each locker its own store, which it closes.",
         LockKeys.shown(keys));
   }
 
