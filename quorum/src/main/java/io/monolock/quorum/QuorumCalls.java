@@ -186,8 +186,8 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * Emits the warnings of all members that respond, each with the member's number. Fails unless a
-   * majority responds.
+   * Emits the warnings of the members as they respond, each with the member's number. Then fails
+   * unless a majority responds.
    */
   @Override
   public Flux<String> warnings() {

@@ -128,12 +128,14 @@ final class QuorumInspection {
 
   /** Emits each warning at once, because a health check may not outlast a silent member. */
   Flux<String> warnings() {
-    return Flux.create(
-        sink ->
-            Broadcast.of(quorum, member -> warningsOf(member).doOnNext(sink::next).count())
-                .all(UNAVAILABLE)
-                .contextWrite(sink.contextView())
-                .subscribe(null, sink::error, sink::complete));
+    Broadcast<List<String>> broadcast =
+        Broadcast.of(quorum, member -> warningsOf(member).collectList());
+    Flux<String> answers =
+        Flux.fromIterable(broadcast.calls)
+            .flatMap(call -> call.outcome().then(Mono.defer(() -> Mono.justOrEmpty(call.answer()))))
+            .flatMapIterable(warnings -> warnings);
+    // Subscribing to the first source creates the calls.
+    return Flux.mergeDelayError(1, broadcast.all(UNAVAILABLE).then(Mono.<String>empty()), answers);
   }
 
   private static Flux<String> warningsOf(Member member) {

@@ -15,6 +15,7 @@ import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -195,5 +196,22 @@ class QuorumInspectionTest {
         return Flux.just(CLIENT_SHUT_DOWN, CLIENT_SHUT_DOWN);
       }
     };
+  }
+
+  @Test
+  void warningsEndAtTheMemberTimeoutAndFailWithoutMajority() {
+    LockStore silent = warning(1, Flux.never());
+    List<LockStore> members =
+        List.of(silent, warning(2, Flux.never()), warning(3, Flux.just("evicts keys")));
+    LockStore minority = QuorumLockStore.builder(members, TTL).timer(quorum.time).build();
+    List<String> seen = new ArrayList<>();
+
+    var completed = quorum.run(withFirstMember(silent).warnings().count());
+    var failed = quorum.run(minority.warnings().doOnNext(seen::add).count());
+    quorum.advanceTime(Duration.ofSeconds(2));
+
+    assertThat(completed.value()).isZero();
+    assertThat(failed.failure()).hasMessageContaining("1 of 3");
+    assertThat(seen).containsExactly("Quorum member 3: evicts keys");
   }
 }

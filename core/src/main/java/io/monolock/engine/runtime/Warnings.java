@@ -84,7 +84,7 @@ public final class Warnings {
         "The Redis client was shut down while a locker holds or is acquiring {}, or the store was"
             + " closed. Running work may be cut off, and the keys may remain until their TTL expires."
             + " Subscribe to the Mono that ReactiveLocker.close() returns, and wait for it before"
-            + " shutting the client down. Give each locker its own store, which it closes.",
+            + " shutting the client down. A locker closes its store, so do not share one.",
         LockKeys.shown(keys));
   }
 

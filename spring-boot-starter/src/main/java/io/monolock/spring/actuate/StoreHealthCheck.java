@@ -41,7 +41,7 @@ record StoreHealthCheck(LockStore store, Duration timeout) {
 
   /** Neither a warning nor a failure to read the server's settings takes the instance down. */
   private Mono<List<String>> warnings() {
-    return Flux.defer(store::warnings).take(timeout).onErrorComplete().collectList();
+    return Flux.defer(store::warnings).take(timeout).onErrorComplete().collectSortedList();
   }
 
   private TimeoutException noAnswer() {
