@@ -77,6 +77,7 @@ final class StoreLocker implements ReactiveLocker {
   void watchPrimaryChanges() {
     Flux.defer(engine.store()::primaryChanges)
         .takeUntilOther(shutdown.closingStore())
+        .contextWrite(context -> context.put(LockStore.CLIENT_SHUT_DOWN, true))
         .subscribe(
             this::onStoreChange,
             error ->

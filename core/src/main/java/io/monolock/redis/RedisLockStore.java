@@ -519,7 +519,7 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>Emits {@link LockStore#CLIENT_SHUT_DOWN} when this store is closed or its client shuts down.
+   * <p>This store emits {@link LockStore#CLIENT_SHUT_DOWN}.
    */
   @Override
   public Flux<String> primaryChanges() {
@@ -546,7 +546,7 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Void> close() {
     return Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
-        .doFirst(topology.primaryChanges()::publishShutdown)
+        .doFirst(topology.primaryChanges()::publishStoreClose)
         .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty())
         .onErrorStop();
   }

@@ -38,8 +38,11 @@ public interface LockStore {
   int MOST_HOLDERS = 1_000;
 
   /**
-   * The element of {@link #primaryChanges} which says that the store has been closed or its client
-   * shut down. It is compared with {@code equals}, so a decorator must forward it unchanged.
+   * The element of {@link #primaryChanges} which says that the store's client has been shut down.
+   * It is compared with {@code equals}, so a decorator must forward it unchanged.
+   *
+   * <p>A subscriber whose context has this constant as a key, as the locker's has, also receives it
+   * on {@link #close}. Others do not, because they would take every orderly shutdown for a fault.
    */
   String CLIENT_SHUT_DOWN = "the client was shut down";
 

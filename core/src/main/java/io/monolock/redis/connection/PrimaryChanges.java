@@ -14,6 +14,7 @@ public final class PrimaryChanges {
 
   private final Sinks.Many<String> sink = Sinks.many().multicast().directBestEffort();
   private final Sinks.Many<String> shutdowns = Sinks.many().multicast().directBestEffort();
+  private final Sinks.Many<String> closes = Sinks.many().multicast().directBestEffort();
 
   public void publish(String primary) {
     SharedTimer.execute(
@@ -23,12 +24,20 @@ public final class PrimaryChanges {
   }
 
   /** Emits on the calling thread, for which the shutdown waits. The process may end right after. */
-  public void publishShutdown() {
+  void publishClientShutdown() {
     Sinks.EmitResult unused = shutdowns.tryEmitNext(LockStore.CLIENT_SHUT_DOWN);
+  }
+
+  /** Emits on the calling thread, and only to the subscribers that ask for it. */
+  public void publishStoreClose() {
+    Sinks.EmitResult unused = closes.tryEmitNext(LockStore.CLIENT_SHUT_DOWN);
   }
 
   /** A slow subscriber receives only the latest change. */
   public Flux<String> asFlux() {
-    return sink.asFlux().mergeWith(shutdowns.asFlux()).onBackpressureLatest();
+    Flux<String> requestedCloses =
+        Flux.deferContextual(
+            context -> context.hasKey(LockStore.CLIENT_SHUT_DOWN) ? closes.asFlux() : Flux.empty());
+    return Flux.merge(sink.asFlux(), shutdowns.asFlux(), requestedCloses).onBackpressureLatest();
   }
 }

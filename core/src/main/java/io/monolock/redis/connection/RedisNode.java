@@ -102,7 +102,7 @@ public final class RedisNode implements Topology {
 
           @Override
           public void onClosedExternally() {
-            changes.publishShutdown();
+            changes.publishClientShutdown();
           }
 
           @Override
