@@ -519,7 +519,8 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
-   * <p>This store emits {@link LockStore#CLIENT_SHUT_DOWN}.
+   * <p>Emits {@link LockStore#CLIENT_SHUT_DOWN} when the client shuts down first and, to the
+   * locker, when this store is closed.
    */
   @Override
   public Flux<String> primaryChanges() {

@@ -41,8 +41,9 @@ public interface LockStore {
    * The element of {@link #primaryChanges} which says that the store's client has been shut down.
    * It is compared with {@code equals}, so a decorator must forward it unchanged.
    *
-   * <p>A subscriber whose context has this constant as a key, as the locker's has, also receives it
-   * on {@link #close}. Others do not, because they would take every orderly shutdown for a fault.
+   * <p>A store whose keys outlive it should also emit it on {@link #close}, but only to subscribers
+   * whose context has this constant as a key, as the locker's has. Others would take every orderly
+   * shutdown for a fault. A decorator should therefore pass the subscriber's context on.
    */
   String CLIENT_SHUT_DOWN = "the client was shut down";
 
