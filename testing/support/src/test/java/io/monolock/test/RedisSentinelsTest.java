@@ -3,6 +3,7 @@ package io.monolock.test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
 import java.util.List;
@@ -157,14 +158,13 @@ class RedisSentinelsTest {
       former.proxy().refuse();
       former.proxy().cut();
       proxied.awaitNewMaster(former);
-      ServerNode primary = proxied.master();
-      assertThat(
-              proxied
-                  .sentinels()
-                  .get(0)
-                  .server()
-                  .command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", proxied.masterName()))
-          .isEqualTo(List.of("127.0.0.1", "" + primary.proxy().port()));
+      RedisServer sentinel = proxied.sentinels().get(0).server();
+      // Two Sentinels agree by now, but this one may be the third.
+      await()
+          .until(
+              () -> sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", proxied.masterName()),
+              address ->
+                  address.equals(List.of("127.0.0.1", "" + proxied.master().proxy().port())));
       assertThat(former.server().command("SET", "key", "value")).isEqualTo("OK");
       former.proxy().accept();
       proxied.awaitSettled();
