@@ -91,16 +91,21 @@ class ClientShutdownTest {
     assertHeldKeyIsReported(client, RedisLockStore.create(client));
   }
 
+  private static void loseReplyToGrant(
+      ReactiveLocker locker, FaultProxy proxy, RedisServer server) {
+    get(locker.acquire("loads the script", OPTIONS).flatMap(Lock::release));
+    proxy.dropReplies(true);
+    locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
+    await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
+  }
+
   @Test
   void keyWhoseGrantIsInFlightIsReported() {
     RedisServer server = lockers.closing(RedisServer.start());
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     RedisClient client = RedisClient.create(proxy.uri());
     ReactiveLocker locker = lockerOver(RedisLockStore.create(client));
-    get(locker.acquire("loads the script", OPTIONS).flatMap(Lock::release));
-    proxy.dropReplies(true);
-    locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
-    await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
+    loseReplyToGrant(locker, proxy, server);
 
     List<String> warnings = warningsAtShutdownOf(client);
 
@@ -174,10 +179,7 @@ class ClientShutdownTest {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     ReactiveLocker locker =
         lockerOver(RedisLockStore.create(lockers.closing(RedisClient.create(proxy.uri()))));
-    get(locker.acquire("loads the script", OPTIONS).flatMap(Lock::release));
-    proxy.dropReplies(true);
-    locker.acquire("order:42", OPTIONS).subscribe(lock -> {}, e -> {});
-    await().until(() -> server.commandAsLong("EXISTS", "order:42") == 1);
+    loseReplyToGrant(locker, proxy, server);
 
     assertThat(warningsDuring(() -> get(locker.close())))
         .noneMatch(line -> line.contains("ReactiveLocker.close()"));
