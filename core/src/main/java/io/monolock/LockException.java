@@ -35,4 +35,27 @@ public abstract sealed class LockException extends RuntimeException
   public final Set<String> keys() {
     return keys;
   }
+
+  /**
+   * Returns the HTTP status for a request that failed with this error. Do not send the message with
+   * it, which names keys and servers.
+   *
+   * <p>The Spring Boot starter's {@code monolock.web.*} properties change only the starter's own
+   * responses, not this value.
+   *
+   * @return 423 for a busy lock; 409 for a lost lock, or 503 if a store error caused the loss; 503
+   *     for a transient store error or a closed locker; 500 for a permanent store error
+   */
+  public final int httpStatus() {
+    if (this instanceof LockNotAcquiredException) {
+      return 423;
+    }
+    if (this instanceof LockLostException lost) {
+      return switch (lost.reason()) {
+        case UNREACHABLE, REFUSED -> 503;
+        case EXPIRED, TAKEN, MAX_HOLD, RELEASED -> 409;
+      };
+    }
+    return this instanceof LockStoreException failure && !failure.isTransient() ? 500 : 503;
+  }
 }

@@ -3,7 +3,6 @@ package io.monolock.spring.web;
 
 import io.monolock.LockException;
 import io.monolock.LockLostException;
-import io.monolock.LockLostException.Reason;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
@@ -43,34 +42,18 @@ record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
   }
 
   private HttpStatusCode status(LockException error) {
-    if (error instanceof LockNotAcquiredException) {
-      return notAcquired;
-    }
-    if (error instanceof LockLostException lost && !isStoreError(lost)) {
-      return HttpStatus.CONFLICT;
-    }
-    if (error instanceof LockLostException
-        || error instanceof LockerClosedException
-        || isTransient(error)) {
-      return HttpStatus.SERVICE_UNAVAILABLE;
-    }
-    return HttpStatus.INTERNAL_SERVER_ERROR;
-  }
-
-  private static boolean isStoreError(LockLostException lost) {
-    return lost.reason() == Reason.UNREACHABLE || lost.reason() == Reason.REFUSED;
-  }
-
-  private static boolean isTransient(LockException error) {
-    return error instanceof LockStoreException failure && failure.isTransient();
+    return error instanceof LockNotAcquiredException
+        ? notAcquired
+        : HttpStatusCode.valueOf(error.httpStatus());
   }
 
   private static String detail(LockException error) {
     if (error instanceof LockNotAcquiredException) {
       return "Another request is working on this. Try again later.";
     }
-    if (error instanceof LockLostException lost) {
-      return isStoreError(lost)
+    boolean isUnavailable = error.httpStatus() == HttpStatus.SERVICE_UNAVAILABLE.value();
+    if (error instanceof LockLostException) {
+      return isUnavailable
           ? "The lock for this request could not be renewed. Try again later."
           : "The lock was lost before the request completed.";
     }
@@ -80,7 +63,7 @@ record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
     if (error instanceof LockStoreException failure && failure.isLimitExceeded()) {
       return "Too many requests are waiting for locks. Try again later.";
     }
-    return isTransient(error)
+    return isUnavailable
         ? "The lock service is temporarily unavailable. Try again later."
         : "The lock service failed.";
   }
