@@ -7,14 +7,17 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.redis.cluster.ClusterTopology;
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.connection.Commands;
+import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
+import io.monolock.redis.connection.OwnClient;
 import io.monolock.redis.connection.ReplicaRequirement;
 import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.primary.Servers;
 import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.RedisUrl;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.redis.waiting.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
@@ -42,8 +45,9 @@ import reactor.core.scheduler.Scheduler;
  * A {@link LockStore} on Redis 6.2 or newer, Valkey or a compatible server.
  *
  * <p>Creating a store performs no I/O. The store opens its own connections on first use and
- * replaces them after a failure, so lock commands never queue behind application traffic. The
- * application owns the Lettuce client and shuts it down after closing the locker.
+ * replaces them after a failure, so lock commands never queue behind application traffic. A store
+ * that is created from a URL has its own Lettuce client. Otherwise the application owns the client,
+ * and shuts it down after closing the locker.
  *
  * <h2>Connections and wake-ups</h2>
  *
@@ -83,8 +87,16 @@ public final class RedisLockStore implements LockStore {
   /** Lettuce reports a close on the client's threads, and so never if they were shut down. */
   private static final Duration LONGEST_CLOSE = Duration.ofSeconds(3);
 
+  /** The connections of one store, and what remains to be done once they are closed. */
+  private record Backend(Topology topology, Mono<Void> cleanup) {
+    Backend(Topology topology) {
+      this(topology, Mono.empty());
+    }
+  }
+
   final Topology topology;
 
+  private final Mono<Void> cleanup;
   final Resends resends = new Resends();
   private final ScriptStore locks;
   private final String prefix;
@@ -95,7 +107,9 @@ public final class RedisLockStore implements LockStore {
     WakeUps wakeUps = new WakeUps();
     this.prefix = builder.keyPrefix;
     this.requiresReplicas = builder.replicas != null;
-    this.topology = builder.topology.apply(builder, wakeUps);
+    Backend backend = builder.backend.apply(builder, wakeUps);
+    this.topology = backend.topology();
+    this.cleanup = backend.cleanup();
     this.locks =
         new ScriptStore(
             new TopologyTransport(topology, resends, builder.replicas),
@@ -104,6 +118,23 @@ public final class RedisLockStore implements LockStore {
                 prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
             scheduler,
             builder.parkAttempts);
+  }
+
+  /**
+   * Creates a store with its own Lettuce client, which {@link #close} shuts down. A locker closes
+   * its store, so closing the locker is enough.
+   *
+   * <p>The store behaves like that of {@link #create(RedisClient, RedisURI)}. TLS uses the JVM's
+   * trust store. For other certificates or client options, or for Redis Cluster, pass a client
+   * instead.
+   *
+   * @param url for example {@code redis://user:password@host:6379/0}, the same with {@code
+   *     rediss://} for TLS, or {@code redis-sentinel://one:26379,two:26379#master-name}
+   * @return a new store
+   * @throws IllegalArgumentException if the URL is invalid; the message does not quote it
+   */
+  public static RedisLockStore create(String url) {
+    return builder(url).build();
   }
 
   /**
@@ -168,6 +199,26 @@ public final class RedisLockStore implements LockStore {
   }
 
   /**
+   * Returns a builder for the store described at {@link #create(String)}. Each store that it builds
+   * has its own client.
+   *
+   * @param url the server or its Sentinels
+   * @return a builder with default settings
+   * @throws IllegalArgumentException if the URL is invalid
+   */
+  public static Builder builder(String url) {
+    Objects.requireNonNull(url, "url must not be null");
+    RedisURI uri = new RedisUrl("The Redis URL", "pass a RedisClient and a RedisURI").parse(url);
+    return new Builder(
+        (settings, listener) -> {
+          OwnClient own = new OwnClient();
+          return new Backend(
+              settings.primary(own.client(), own.connector(), List.of(uri), false, listener),
+              own.shutdown());
+        });
+  }
+
+  /**
    * Returns a builder for the store described at {@link #create(RedisClient)}.
    *
    * @param client a client created with a {@link RedisURI}
@@ -177,7 +228,8 @@ public final class RedisLockStore implements LockStore {
     Objects.requireNonNull(client, "client must not be null");
     RedisURI uri = LettuceInternals.uriOf(client);
     return uri == null
-        ? new Builder((settings, listener) -> PrimaryTopology.ofUnknownUri(client, listener))
+        ? new Builder(
+            (settings, listener) -> new Backend(PrimaryTopology.ofUnknownUri(client, listener)))
         : builder(client, uri);
   }
 
@@ -216,7 +268,8 @@ public final class RedisLockStore implements LockStore {
    */
   public static Builder builder(RedisClusterClient client) {
     Objects.requireNonNull(client, "client must not be null");
-    return new Builder((settings, wakeUps) -> new ClusterTopology(client, null, wakeUps));
+    return new Builder(
+        (settings, wakeUps) -> new Backend(new ClusterTopology(client, null, wakeUps)));
   }
 
   /**
@@ -231,31 +284,38 @@ public final class RedisLockStore implements LockStore {
   public static Builder builder(RedisClusterClient client, RedisURI uri) {
     Objects.requireNonNull(client, "client must not be null");
     Objects.requireNonNull(uri, "uri must not be null");
-    return new Builder((settings, wakeUps) -> new ClusterTopology(client, uri, wakeUps));
+    return new Builder(
+        (settings, wakeUps) -> new Backend(new ClusterTopology(client, uri, wakeUps)));
   }
 
   private static Builder on(RedisClient client, List<RedisURI> uris, boolean isList) {
     return new Builder(
         (settings, listener) ->
-            new PrimaryTopology(
-                client,
-                new Servers(uris, isList, settings.trustsReplicas),
-                settings.keyPrefix,
-                listener));
+            new Backend(settings.primary(client, new Connector(), uris, isList, listener)));
   }
 
   /** Settings of a store. A builder can build several stores. */
   public static final class Builder {
 
-    private final BiFunction<Builder, InvalidationListener, Topology> topology;
+    private final BiFunction<Builder, InvalidationListener, Backend> backend;
     private @Nullable ReplicaRequirement replicas;
     private String keyPrefix = "";
     private boolean trustsReplicas;
     private boolean hashTagAuxiliaryKeys;
     private boolean parkAttempts = true;
 
-    private Builder(BiFunction<Builder, InvalidationListener, Topology> topology) {
-      this.topology = topology;
+    private Builder(BiFunction<Builder, InvalidationListener, Backend> backend) {
+      this.backend = backend;
+    }
+
+    private Topology primary(
+        RedisClient client,
+        Connector connector,
+        List<RedisURI> uris,
+        boolean isList,
+        InvalidationListener listener) {
+      return new PrimaryTopology(
+          client, connector, new Servers(uris, isList, trustsReplicas), keyPrefix, listener);
     }
 
     /**
@@ -546,9 +606,14 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public Mono<Void> close() {
-    return Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
-        .doFirst(topology.primaryChanges()::publishStoreClose)
-        .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty())
+    Mono<Void> connections =
+        Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
+            .doFirst(topology.primaryChanges()::publishStoreClose)
+            .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty());
+    // The future carries on if the subscriber cancels.
+    return Mono.defer(
+            () ->
+                Commands.fromFuture(Flux.concatDelayError(connections, cleanup).then().toFuture()))
         .onErrorStop();
   }
 }

@@ -19,9 +19,11 @@ import io.netty.util.concurrent.EventExecutor;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -37,6 +39,7 @@ import java.util.stream.StreamSupport;
 public final class Connector {
 
   private final Threads threads = Threads.ofCaller();
+  private final Queue<CompletableFuture<Void>> running = new ConcurrentLinkedQueue<>();
 
   /** Opens a connection for commands. */
   public CompletionStage<PipelinedConnection> connect(
@@ -106,7 +109,20 @@ public final class Connector {
   }
 
   private void start(Runnable task) {
-    threads.newThread("monolock-redis-connect", task).start();
+    CompletableFuture<Void> end =
+        CompletableFuture.runAsync(
+            task, body -> threads.newThread("monolock-redis-connect", body).start());
+    running.removeIf(CompletableFuture::isDone);
+    running.add(end);
+  }
+
+  /** Completes when no task is running, including those that the current tasks start. */
+  CompletableFuture<Void> whenIdle() {
+    return running.stream()
+        .filter(end -> !end.isDone())
+        .findAny()
+        .map(end -> end.thenCompose(any -> whenIdle()))
+        .orElseGet(() -> CompletableFuture.completedFuture(null));
   }
 
   /** Records the address and event loop of the connections that a client opens meanwhile. */

@@ -81,6 +81,12 @@ final class DnsMonitor implements Monitor {
     if (resources.addressResolverGroup() instanceof DefaultAddressResolverGroup) {
       return resolveWithJdk(name); // Netty would make the same blocking call on an event loop
     }
+    return resolveWithNetty(name);
+  }
+
+  /** Excludes {@link #release}, which may stop the event loop. */
+  private synchronized CompletableFuture<List<? extends SocketAddress>> resolveWithNetty(
+      InetSocketAddress name) {
     CompletableFuture<List<? extends SocketAddress>> result = new CompletableFuture<>();
     var lookup = resolver().resolveAll(name);
     var unused =
@@ -107,7 +113,7 @@ final class DnsMonitor implements Monitor {
     }
   }
 
-  private synchronized AddressResolver<?> resolver() {
+  private AddressResolver<?> resolver() {
     if (closed) {
       throw ErrorMapping.closed();
     }

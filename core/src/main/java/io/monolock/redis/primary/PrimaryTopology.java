@@ -41,13 +41,17 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   private boolean isClosed;
 
   public PrimaryTopology(
-      RedisClient client, Servers servers, String keyPrefix, InvalidationListener listener) {
+      RedisClient client,
+      Connector connector,
+      Servers servers,
+      String keyPrefix,
+      InvalidationListener listener) {
     this.servers = servers;
     this.settings =
         new PrimarySession.Settings(
             client,
             servers,
-            new Connector(),
+            connector,
             keyPrefix,
             primary -> changes.publish(primary.toString()),
             () -> hasSeenReplica = true);

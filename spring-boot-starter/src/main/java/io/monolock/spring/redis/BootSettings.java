@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
+import io.monolock.redis.support.RedisUrl;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.stream.Stream;
@@ -137,7 +138,9 @@ final class BootSettings {
 
   /** Fails if an address is a part of the credentials in {@code spring.data.redis.url}. */
   void checkAddress(String host, int port) {
-    RedisUrl.checkBootUrl(url(), host, port);
+    if (RedisUrl.isPartOfCredentials(url(), host, port)) {
+      throw RedisAccess.unsupported("in spring.data.redis.url, " + RedisUrl.ENCODE_PASSWORD);
+    }
   }
 
   private String url() {

@@ -4,6 +4,7 @@ package io.monolock.spring.redis;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
+import io.monolock.redis.support.RedisUrl;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -151,8 +152,17 @@ record LockRedisProperties(
     return RedisAccess.toPrimary(List.of(uri), options.build(), null);
   }
 
+  private RedisURI parseUrl() {
+    try {
+      return new RedisUrl("monolock.redis.url", "set monolock.redis.password")
+          .parse(String.valueOf(url));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalStateException(e.getMessage());
+    }
+  }
+
   private RedisURI uri() {
-    RedisURI uri = Uris.withStaticCredentials(RedisUrl.parse(String.valueOf(url)));
+    RedisURI uri = Uris.withStaticCredentials(parseUrl());
     Login credentials =
         credentials("monolock.redis", username, password, "Set it, or put both in the URL.");
     if (credentials != null) {

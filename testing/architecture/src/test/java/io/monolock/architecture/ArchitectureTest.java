@@ -35,6 +35,7 @@ import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.StoreLockerBuilder;
 import io.monolock.internal.Threads;
+import io.monolock.redis.support.RedisUrl;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
@@ -258,8 +259,8 @@ class ArchitectureTest {
           .that()
           .resideOutsideOfPackage(WHOLE_REDIS)
           .should()
-          .dependOnClassesThat()
-          .resideInAPackage(REDIS_INTERNALS);
+          .dependOnClassesThat(
+              resideInAPackage(REDIS_INTERNALS).and(not(equivalentTo(RedisUrl.class))));
 
   @ArchTest
   static final ArchRule scriptsWaitingAndThePrimaryPolicyUseNoLettuceAndNoSystemTime =
@@ -367,15 +368,16 @@ class ArchitectureTest {
       packageUsesOnly(
           SPRING,
           resideInAnyPackage(
-              API,
-              STORE,
-              MEMORY,
-              REDIS,
-              MICROMETER,
-              REACTOR,
-              REACTOR_INTERNAL,
-              BLOCKING,
-              COROUTINES));
+                  API,
+                  STORE,
+                  MEMORY,
+                  REDIS,
+                  MICROMETER,
+                  REACTOR,
+                  REACTOR_INTERNAL,
+                  BLOCKING,
+                  COROUTINES)
+              .or(equivalentTo(RedisUrl.class)));
 
   @ArchTest
   static final ArchRule onlyTheLockAdviceUsesTheTransactionPackage =

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.redis;
+package io.monolock.redis.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RedisUrlTest {
+
+  private final RedisUrl parser = new RedisUrl("locks.url", "set locks.password");
 
   @ParameterizedTest
   @CsvSource(
@@ -34,7 +34,7 @@ class RedisUrlTest {
   @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   void readsAddressDatabaseAndPassword(
       String url, String host, int port, int database, String password) {
-    RedisURI uri = RedisUrl.parse(url);
+    RedisURI uri = parser.parse(url);
 
     assertThat(uri)
         .extracting(RedisURI::getHost, RedisURI::getPort, RedisURI::getDatabase)
@@ -45,10 +45,14 @@ class RedisUrlTest {
 
   @Test
   void readsSentinelsWithUnderscores() {
-    RedisURI uri = RedisUrl.parse("redis-sentinel://:p@ss@s_1:7001,s_2:7002/3#orders");
+    RedisURI uri = parser.parse("redis-sentinel://:p@ss@s_1:7001,s_2:7002/3#orders");
 
-    assertThat(RedisAccess.toPrimary(List.of(uri), ClientOptions.create(), null))
-        .hasToString("Redis primary 'orders' via Sentinels s_1:7001,s_2:7002, database 3, TLS off");
+    assertThat(uri.getSentinels())
+        .map(each -> each.getHost() + " " + each.getPort())
+        .containsExactly("s_1 7001", "s_2 7002");
+    assertThat(uri)
+        .extracting(RedisURI::getSentinelMasterId, RedisURI::getDatabase, RedisURI::isSsl)
+        .containsExactly("orders", 3, false);
   }
 
   @ParameterizedTest
@@ -60,14 +64,14 @@ class RedisUrlTest {
         "redis-sentinel://one?sentinelMasterId=db1@internal"
       })
   void primaryNameMayContainAtSign(String url) {
-    assertThat(RedisUrl.parse(url).getSentinelMasterId()).isEqualTo("db1@internal");
+    assertThat(parser.parse(url).getSentinelMasterId()).isEqualTo("db1@internal");
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"one:26379", "10.0.0.1:7001", "[::1]:7001", "one:7001,two:7002", ":pw@one:7001"})
   void primaryNameMayContainAddress(String sentinels) {
-    assertThat(RedisUrl.parse("redis-sentinel://" + sentinels + "#db@node:1").getSentinelMasterId())
+    assertThat(parser.parse("redis-sentinel://" + sentinels + "#db@node:1").getSentinelMasterId())
         .isEqualTo("db@node:1");
   }
 
@@ -104,8 +108,9 @@ class RedisUrlTest {
           ''                                        | does not start with redis://
           """)
   void invalidUrlIsRejectedWithCauseButWithoutPassword(String url, String cause) {
-    assertThatThrownBy(() -> RedisUrl.parse(url))
-        .hasMessageContainingAll("monolock.redis.url", cause)
+    assertThatThrownBy(() -> parser.parse(url))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContainingAll("locks.url", cause)
         .hasMessageNotContaining("secret")
         .hasNoCause();
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.redis;
+package io.monolock.redis.support;
 
 import io.lettuce.core.RedisURI;
 import java.net.URI;
@@ -8,11 +8,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Parses {@code monolock.redis.url}. Lettuce silently misreads an authority that {@link URI} cannot
- * split into host and port, so the address is parsed here. Errors never quote the URL or carry the
- * parser's exception, because any part of a malformed URL may be a password.
+ * Parses a Redis URL, also for the Spring Boot starter. Lettuce silently misreads an authority that
+ * {@link URI} cannot split into host and port, so the address is parsed here. Errors never quote
+ * the URL or carry the parser's exception, because any part of a malformed URL may be a password.
  */
-final class RedisUrl {
+public final class RedisUrl {
 
   private static final Pattern ADDRESS =
       Pattern.compile("(?<host>\\[.+]|[^:,=]+)(?::(?:0*(?<port>\\d{1,5}))?)?");
@@ -29,20 +29,33 @@ final class RedisUrl {
   private static final Pattern EVIDENT_ADDRESS =
       Pattern.compile(".*(?::2?6379|(?:[@.][^:]*|]|localhost|:\\d+,[^:]+):\\d+)");
 
-  private static final String ENCODE_PASSWORD =
+  public static final String ENCODE_PASSWORD =
       "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
           + " (and an @ after the host as %40)";
   private static final int MAX_PORT = 65_535;
 
-  private RedisUrl() {}
+  private final String name;
+  private final String otherFix;
 
-  static RedisURI parse(String text) {
+  /**
+   * Creates a parser.
+   *
+   * @param name what errors call the URL
+   * @param otherFix how to supply a password without encoding it
+   */
+  public RedisUrl(String name, String otherFix) {
+    this.name = name;
+    this.otherFix = otherFix;
+  }
+
+  /** Throws {@link IllegalArgumentException} if the URL is invalid. */
+  public RedisURI parse(String text) {
     URI url = toUri(text.strip());
     if (url.getScheme() == null || url.isOpaque()) {
       throw invalid("it does not start with redis://, rediss:// or redis-sentinel://");
     }
     if (hasStrayAtSign(url)) {
-      throw invalid(ENCODE_PASSWORD + ", or set monolock.redis.password");
+      throw invalid(ENCODE_PASSWORD + ", or " + otherFix);
     }
     if (url.getScheme().endsWith("socket")) {
       return toRedisUri(url);
@@ -61,21 +74,19 @@ final class RedisUrl {
     return uri;
   }
 
-  /** Fails if Spring Boot has taken a part of the credentials in its URL for this address. */
-  static void checkBootUrl(String text, String host, int port) {
+  /** Returns whether another parser has taken a part of the URL's credentials for this address. */
+  public static boolean isPartOfCredentials(String text, String host, int port) {
     URI url;
     try {
       url = new URI(text);
     } catch (URISyntaxException e) {
-      return; // Spring Boot cannot have taken an address from it
+      return false; // No address can have been taken from it.
     }
-    if (url.isAbsolute()
+    return url.isAbsolute()
         && host.equals(url.getHost())
         && port == url.getPort()
         && !EVIDENT_ADDRESS.matcher(url.getRawAuthority()).matches()
-        && hasStrayAtSign(url)) {
-      throw RedisAccess.unsupported("in spring.data.redis.url, " + ENCODE_PASSWORD);
-    }
+        && hasStrayAtSign(url);
   }
 
   /**
@@ -105,7 +116,7 @@ final class RedisUrl {
     return (url.getRawPath() + query + (isMasterName ? "" : fragment)).contains("@");
   }
 
-  private static void setAddress(RedisURI uri, String hostAndPort) {
+  private void setAddress(RedisURI uri, String hostAndPort) {
     Matcher address = ADDRESS.matcher(hostAndPort);
     if (!address.matches()) {
       throw invalid("it must have exactly one host, with an optional numeric port");
@@ -119,7 +130,7 @@ final class RedisUrl {
     uri.setPort(port);
   }
 
-  private static URI toUri(String text) {
+  private URI toUri(String text) {
     try {
       return new URI(text);
     } catch (URISyntaxException e) {
@@ -127,21 +138,22 @@ final class RedisUrl {
           "it is malformed ("
               + e.getReason()
               + "); remove quotes and comments, and percent-encode special characters in the"
-              + " password or set monolock.redis.password");
+              + " password or "
+              + otherFix);
     }
   }
 
-  private static RedisURI toRedisUri(URI url) {
+  private RedisURI toRedisUri(URI url) {
     try {
       return RedisURI.create(url);
-    } catch (IllegalArgumentException | IllegalStateException e) {
+    } catch (RuntimeException e) {
       throw invalid(
           "its scheme, address or a parameter is invalid, or a Sentinel URL lacks #master-name");
     }
   }
 
-  private static IllegalStateException invalid(String reason) {
-    return new IllegalStateException(
-        "monolock.redis.url must be like redis://user:password@host:6379/0, but " + reason);
+  private IllegalArgumentException invalid(String reason) {
+    return new IllegalArgumentException(
+        name + " must be like redis://user:password@host:6379/0, but " + reason);
   }
 }
