@@ -4,6 +4,7 @@ package io.monolock.redis.cluster;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.redis.connection.Commands;
+import io.monolock.redis.connection.ConnectWarning;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -13,8 +14,10 @@ import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.Address;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.HashSlots;
 import io.monolock.redis.support.InvalidationListener;
+import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -39,6 +42,7 @@ public final class ClusterTopology implements Topology {
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
   private final PrimaryChanges changes = new PrimaryChanges();
+  private final ConnectWarning seedWarning = new ConnectWarning();
   private final ClusterMonitor monitor;
 
   /**
@@ -48,8 +52,22 @@ public final class ClusterTopology implements Topology {
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.nodes = new ClusterNodes(cluster, settings);
     this.listener = listener;
-    this.monitor =
-        new ClusterMonitor(nodes::views, this::node, listener::onAllInvalidated, changes);
+    this.monitor = new ClusterMonitor(this::views, this::node, listener::onAllInvalidated, changes);
+  }
+
+  /** Once the primaries are known, each of them warns about its own connections. */
+  private Flux<SlotMap> views(SlotMap current) {
+    Flux<SlotMap> views = nodes.views(current);
+    if (!current.owners().isEmpty()) {
+      return views;
+    }
+    OrderedFuture<SlotMap> first = new OrderedFuture<>();
+    seedWarning.watch(first);
+    return views
+        .doOnNext(first::complete)
+        .doOnError(first::fail)
+        // A refresh that ends without a result, as on close, is no reason to warn.
+        .doFinally(signal -> first.fail(ErrorMapping.closed()));
   }
 
   private RedisNode node(Address address) {

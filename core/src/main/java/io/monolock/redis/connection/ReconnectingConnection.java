@@ -54,6 +54,9 @@ public final class ReconnectingConnection implements Route {
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
     CompletionStage<?> prepare(PipelinedConnection connection);
 
+    /** Reports that a connection is needed, with the outcome of all attempts to open it. */
+    default void onConnecting(OrderedFuture<?> outcome) {}
+
     /** Reports that calls now use the prepared connection. */
     default void onReady() {}
 
@@ -121,6 +124,7 @@ public final class ReconnectingConnection implements Route {
       future = new OrderedFuture<>();
       current = future;
     }
+    initializer.onConnecting(future);
     scheduleAttempt(future);
     return future;
   }

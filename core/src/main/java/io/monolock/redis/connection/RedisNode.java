@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import reactor.core.publisher.Flux;
@@ -62,12 +63,14 @@ public final class RedisNode implements Topology {
     this.factory = factory;
     this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
     this.listener = listener;
-    this.main = newConnection(CompletableFuture::completedFuture);
+    // Only a connection without which calls fail is worth a warning.
+    ConnectWarning warning = new ConnectWarning();
+    this.main = newConnection(CompletableFuture::completedFuture, warning::watch);
     this.tracked = newConnection(tracking);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // It is only prepared: the tracking state follows the tracked connection.
     this.asking = newConnection(opened -> tracking.prepare(opened));
-    this.grants = newConnection(ReplicaRequirement::checkPermission);
+    this.grants = newConnection(ReplicaRequirement::checkPermission, warning::watch);
     this.askingGrants = newConnection(ReplicaRequirement::checkPermission);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
@@ -75,12 +78,22 @@ public final class RedisNode implements Topology {
   }
 
   private ReconnectingConnection newConnection(Initializer initializer) {
+    return newConnection(initializer, initializer::onConnecting);
+  }
+
+  private ReconnectingConnection newConnection(
+      Initializer initializer, Consumer<OrderedFuture<?>> onConnecting) {
     return new ReconnectingConnection(
         factory,
         new Initializer() {
           @Override
           public CompletionStage<?> prepare(PipelinedConnection connection) {
             return initializer.prepare(connection);
+          }
+
+          @Override
+          public void onConnecting(OrderedFuture<?> outcome) {
+            onConnecting.accept(outcome);
           }
 
           @Override

@@ -222,6 +222,11 @@ public final class ErrorMapping {
     return new StoreFailure(Reason.UNAVAILABLE, false, "The store is closed", null);
   }
 
+  /** Returns whether the store was closed, or its client shut down permanently. */
+  public static boolean isShutdown(StoreFailure failure) {
+    return failure.reason() == Reason.UNAVAILABLE && !failure.isTransient();
+  }
+
   /** Returns the failure for a call that timed out before a connection was ready. */
   public static StoreFailure connectionNotReady() {
     return new StoreFailure(

@@ -11,8 +11,6 @@ import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import io.monolock.store.StoreFailure;
-import io.monolock.store.StoreProblem;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -150,19 +148,7 @@ final class LockRedisClient {
 
   /** Opens connections in the background, so the application starts even if Redis is down. */
   void warmUp() {
-    store.warmUp().subscribe(nothing -> {}, LockRedisClient::notWarm);
-  }
-
-  private static void notWarm(Throwable e) {
-    boolean isClosed =
-        e instanceof StoreFailure failure
-            && failure.reason() == StoreProblem.Reason.UNAVAILABLE
-            && !failure.isTransient();
-    if (!isClosed) {
-      LOG.warn(
-          "Redis is not available for locks yet; each acquisition will try to connect: {}",
-          e.getMessage());
-    }
+    store.warmUp().subscribe(nothing -> {}, loggedByStore -> {});
   }
 
   /** Called by Spring, which waits for it, after the locker was closed. */

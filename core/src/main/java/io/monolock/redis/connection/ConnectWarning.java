@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis.connection;
+
+import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.OrderedFuture;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
+import java.time.Duration;
+import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Warns when connecting or logging in to a server starts to fail. It warns again only after a
+ * success, or if a permanent failure follows a transient one, because that needs another fix.
+ */
+public final class ConnectWarning {
+
+  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.redis.RedisLockStore");
+
+  /**
+   * Lettuce's default connect timeout. Connecting to a silent server may never fail, because each
+   * timeout of a call starts another attempt.
+   */
+  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(10);
+
+  // Confined to the thread of SharedTimer.
+  private @Nullable StoreFailure reported;
+  private boolean hasConnected;
+
+  /** Observes a request for a connection. */
+  public void watch(OrderedFuture<?> connection) {
+    Future<?> silence =
+        SharedTimer.schedule(LONGEST_SILENCE, () -> onFailure(ErrorMapping.connectionNotReady()));
+    connection.whenDone(
+        (value, error) -> {
+          SharedTimer.cancel(silence);
+          SharedTimer.execute(
+              error == null ? this::onSuccess : () -> onFailure(ErrorMapping.ofConnecting(error)));
+        });
+  }
+
+  private void onSuccess() {
+    hasConnected = true;
+    reported = null;
+  }
+
+  private void onFailure(StoreFailure failure) {
+    boolean isNew = reported == null || (reported.isTransient() && !failure.isTransient());
+    if (isNew && !ErrorMapping.isShutdown(failure)) {
+      reported = failure;
+      LOG.warn(
+          "{}; each acquisition will try to connect: {}",
+          hasConnected
+              ? "A Redis server is not available for locks"
+              : "Redis is not available for locks yet",
+          failure.getMessage());
+    }
+  }
+}

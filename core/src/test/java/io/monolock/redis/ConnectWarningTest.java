@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.Lockers.LIMIT;
+import static io.monolock.redis.Lockers.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.lettuce.core.RedisURI;
+import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.StoreFailure;
+import io.monolock.test.CapturedLog;
+import io.monolock.test.FaultProxy;
+import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisSentinels;
+import io.monolock.test.RedisServer;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+class ConnectWarningTest {
+
+  @RegisterExtension final Lockers lockers = new Lockers();
+
+  private final RedisServer server = lockers.closing(RedisServer.start());
+  private final FaultProxy proxy = lockers.closing(FaultProxy.before(server));
+  private final CapturedLog log = lockers.closing(new CapturedLog());
+
+  private RedisLockStore storeAt(String url) {
+    return lockers.store(RedisLockStore.create(url));
+  }
+
+  private static String withWrongLogin(String url) {
+    return url.replace("://", "://shop:mistyped@");
+  }
+
+  private static void failRepeatedly(RedisLockStore store) {
+    for (int call = 0; call < 3; call++) {
+      assertThatThrownBy(() -> get(store.inspect("a"))).isInstanceOf(StoreFailure.class);
+    }
+  }
+
+  private List<String> warnings() {
+    get(SharedTimer.delay(Duration.ZERO)); // That thread writes the warning.
+    return log.lines("WARN").stream().filter(line -> line.contains("available for locks")).toList();
+  }
+
+  private void assertRefusedLoginWarnsOnce(RedisLockStore store) {
+    failRepeatedly(store);
+
+    assertThat(warnings())
+        .singleElement()
+        .asString()
+        .contains("password")
+        .doesNotContain("mistyped");
+  }
+
+  @Test
+  void refusedLoginWarnsOnce() {
+    assertRefusedLoginWarnsOnce(storeAt(withWrongLogin(server.uri())));
+  }
+
+  @Test
+  @Tag("thorough")
+  void refusedLoginBehindSentinelsWarnsOnce() {
+    assertRefusedLoginWarnsOnce(
+        storeAt(withWrongLogin(lockers.closing(RedisSentinels.start()).uri())));
+  }
+
+  @Test
+  @Tag("thorough")
+  void refusedLoginToClusterWarnsOnce() {
+    RedisURI seed =
+        RedisURI.create(withWrongLogin(lockers.closing(RedisCluster.start()).uris().get(0)));
+
+    assertRefusedLoginWarnsOnce(lockers.store(RedisLockStore.create(lockers.client(seed))));
+  }
+
+  @Test
+  void eachOutageWarnsOnce() {
+    RedisLockStore store = storeAt(proxy.uri());
+    for (int outage = 1; outage <= 2; outage++) {
+      get(store.warmUp().retry());
+      proxy.refuse();
+      proxy.cut();
+
+      failRepeatedly(store);
+
+      assertThat(warnings()).hasSize(outage);
+      proxy.accept();
+    }
+  }
+
+  @Test
+  void outageDoesNotHideRefusedLogin() {
+    RedisLockStore store = storeAt(withWrongLogin(proxy.uri()));
+    proxy.refuse();
+    failRepeatedly(store);
+
+    proxy.accept();
+    failRepeatedly(store);
+
+    assertThat(warnings()).hasSize(2).last().asString().contains("denied access");
+  }
+
+  @Test
+  @Tag("thorough")
+  void silentServerWarns() {
+    proxy.blackHole(true);
+
+    storeAt(proxy.uri() + "?timeout=1h").warmUp().onErrorComplete().subscribe();
+
+    await().atMost(LIMIT).untilAsserted(() -> assertThat(warnings()).hasSize(1));
+  }
+
+  @Test
+  void reconnectingAndClosingWhileConnectingDoNotWarn() {
+    RedisLockStore store = storeAt(proxy.uri());
+    get(store.warmUp());
+    proxy.cut();
+    get(store.inspect("a").retry());
+    proxy.blackHole(true);
+    RedisLockStore connecting = storeAt(proxy.uri());
+    connecting.warmUp().onErrorComplete().subscribe();
+
+    get(connecting.close());
+
+    assertThat(warnings()).isEmpty();
+  }
+}
