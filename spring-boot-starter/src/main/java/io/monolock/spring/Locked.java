@@ -132,6 +132,42 @@ public @interface Locked {
   OnBusy onBusy() default OnBusy.FAIL;
 
   /**
+   * Names a method of the same bean that provides the result if the lock cannot be acquired. It may
+   * have any visibility, and needs a compatible result. It takes this method's parameters followed
+   * by the exception, or only the exception; if both exist, the first form is used. The fallback of
+   * a {@code suspend} function need not suspend, unless it returns a value class. Such a result
+   * needs exactly the method's type.
+   *
+   * <p>The exception's type selects what the fallback handles. Overload the name to handle both:
+   *
+   * <ul>
+   *   <li>{@link io.monolock.LockNotAcquiredException}: the lock is still busy when the wait ends.
+   *   <li>{@link io.monolock.LockStoreException}: a transient store failure. It still reaches the
+   *       locker's observers, and is logged at most every 10 seconds per method. A permanent
+   *       failure and an {@linkplain io.monolock.LockStoreException#isLimitExceeded exceeded limit}
+   *       always reach the caller.
+   * </ul>
+   *
+   * <p>The fallback runs only if this call's own acquisition fails, so never after the method has
+   * started, or for a lost lock, a closed locker or a cancelled caller. It does not change the wait
+   * or the rules for transactions. It runs on the kind of thread and with the thread-local values
+   * that the method would have had, and its exception reaches the caller unwrapped. After a wait
+   * for another call in the same reactive transaction, that thread is one of {@code
+   * Schedulers.parallel()}. {@link #finishOnCancel} also covers a fallback that has started, but
+   * neither {@link #maxHold} nor the wait at shutdown applies to it.
+   *
+   * <p><b>The fallback runs without the lock, while another process may hold the key.</b> Advice
+   * inside the lock, such as {@code @Transactional}, does not apply, and neither do the fallback's
+   * own annotations. Advice outside the lock, such as {@code @Retryable}, sees its result.
+   *
+   * <p>The application fails at startup if the method is missing or does not fit, if it takes
+   * another exception type, or if it handles a busy lock beside {@link OnBusy#SKIP}.
+   *
+   * @return the method's literal name, or empty for no fallback
+   */
+  String fallback() default "";
+
+  /**
    * Sets the time after the grant beyond which the lock is not refreshed.
    *
    * @return a duration, or empty for the locker's default
@@ -300,7 +336,10 @@ public @interface Locked {
   /** The result of a call whose lock is busy. */
   enum OnBusy {
 
-    /** The call fails with {@link io.monolock.LockNotAcquiredException}. */
+    /**
+     * The call fails with {@link io.monolock.LockNotAcquiredException}, or runs its {@link
+     * Locked#fallback}.
+     */
     FAIL,
 
     /**

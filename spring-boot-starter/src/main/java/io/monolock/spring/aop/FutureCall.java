@@ -41,6 +41,11 @@ final class FutureCall {
     return Mono.fromDirect(acquisition.flatMapMany(new FutureCall(call, transactions)::scope));
   }
 
+  /** Runs a fallback, which may block like the method. */
+  static Mono<Object> runWithoutLock(LockedCall call) {
+    return Mono.create(new FutureCall(call, null)::schedule);
+  }
+
   private Mono<Object> scope(Lock lock) {
     Mono<Object> body =
         Mono.create(this::schedule).contextWrite(CurrentLock.with(call.locker(), lock));

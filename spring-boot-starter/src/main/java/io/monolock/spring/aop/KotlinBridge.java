@@ -9,7 +9,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.springframework.core.KotlinDetector;
+import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ConcurrentReferenceHashMap;
 import org.springframework.util.ReflectionUtils;
@@ -98,6 +100,20 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
     Method function = follow(method, type);
     return in(type).stream()
         .filter(bridge -> haveSameSignature(follow(bridge.target, type), function));
+  }
+
+  /** Boxes the underlying value of a value class if the called method is a bridge that would. */
+  static @Nullable Object boxResult(@Nullable Object result, Method called, Class<?> type) {
+    for (KotlinBridge bridge : in(type)) {
+      if (haveSameSignature(bridge.method, called)) {
+        Class<?> declared =
+            ResolvableType.forMethodReturnType(bridge.declaration(), type).toClass();
+        if (KotlinDetector.isInlineClass(declared)) {
+          return ValueParameter.of(-1, declared, true).convert(result, true);
+        }
+      }
+    }
+    return result;
   }
 
   /** Returns the generic function that the bridge overrides. */

@@ -23,17 +23,32 @@ final class LockedCall {
   private final Collection<String> keys;
   private final LockOptions options;
 
-  /** Once the method has started, a busy error is its own and must not cause a skip. */
+  /** What this call runs in place of the method. */
+  private final @Nullable Fallback fallback;
+
+  /** Once the method has started, a lock error is its own and causes no skip or fallback. */
   private volatile boolean begun;
 
   /** Evaluates the keys. */
   LockedCall(LockedMethod method, MethodInvocation invocation, ReactiveLocker locker) {
     this.method = method;
     this.invocation = invocation;
+    this.fallback = null;
     this.locker = locker;
     this.keys = method.keys(invocation);
     LockOptions declared = method.options(locker.defaults(), keys.size());
     this.options = method.result().blocks() ? declared.finishOnCancel(true) : declared;
+  }
+
+  private LockedCall(LockedCall original, Fallback fallback, Throwable error) {
+    this.method = original.method;
+    this.invocation =
+        RedirectedInvocation.endingIn(
+            rest -> fallback.invoke(method, rest, error), original.invocation);
+    this.fallback = fallback;
+    this.locker = original.locker;
+    this.keys = original.keys;
+    this.options = original.options;
   }
 
   LockedMethod method() {
@@ -65,6 +80,21 @@ final class LockedCall {
     return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
   }
 
+  /** Returns a call that runs a fallback in place of the remaining advice and the method. */
+  Optional<LockedCall> fallbackFor(Throwable error) {
+    if (begun) {
+      return Optional.empty();
+    }
+    return method.fallbacks().stream()
+        .filter(each -> each.handles(error))
+        .findFirst()
+        .map(chosen -> new LockedCall(this, chosen, error));
+  }
+
+  boolean hasSuspendingFallback() {
+    return fallback != null && fallback.suspends();
+  }
+
   /** Runs the remaining advice and the method, and returns their result as it is. */
   @Nullable Object invoke() throws Throwable {
     begun = true;
@@ -92,8 +122,9 @@ final class LockedCall {
   Publisher<Object> proceed() {
     try {
       Publisher<Object> result = method.result().asPublisher(invoke());
+      String source = fallback == null ? "the method" : "its fallback";
       return result == null
-          ? Mono.error(new IllegalStateException(method + ": the method must not return null"))
+          ? Mono.error(new IllegalStateException(method + ": " + source + " must not return null"))
           : result;
     } catch (Error e) {
       throw e;

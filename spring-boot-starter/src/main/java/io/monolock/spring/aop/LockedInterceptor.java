@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import io.monolock.LockNotAcquiredException;
+import io.monolock.LockException;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.reactor.internal.ThreadBinding;
@@ -97,24 +97,33 @@ final class LockedInterceptor implements MethodInterceptor {
       LockedMethod method,
       MethodInvocation invocation,
       Function<LockedCall, Publisher<Object>> proceed) {
+    // A fallback that does not suspend needs a coroutine too, to run on the caller's dispatcher.
+    Function<LockedCall, Publisher<Object>> inCoroutine =
+        fallback ->
+            fallback.hasSuspendingFallback()
+                ? proceed.apply(fallback)
+                : SuspendFunctionType.proceed(fallback);
     return defer(method, invocation)
         .suspended(
-            call -> new SuspendCall(call, proceed, transactions).run(work -> one(call, work)));
+            call ->
+                new SuspendCall(call, proceed, transactions)
+                    .run(work -> lockOne(call, work))
+                    .onErrorResume(error -> Mono.fromDirect(recover(call, error, inCoroutine))));
   }
 
   private Mono<Object> one(LockedCall call) {
-    return one(call, Mono.defer(() -> Mono.from(call.proceed())));
+    return lockOne(call, Mono.defer(() -> Mono.from(call.proceed())))
+        .onErrorResume(error -> Mono.fromDirect(recover(call, error, LockedCall::proceed)));
   }
 
-  private Mono<Object> one(LockedCall call, Mono<Object> work) {
-    return Mono.deferContextual(context -> Mono.from(lock(call, context, work)))
-        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
+  private Mono<Object> lockOne(LockedCall call, Mono<Object> work) {
+    return Mono.deferContextual(context -> Mono.from(lock(call, context, work)));
   }
 
   private Flux<Object> many(LockedCall call) {
     Flux<Object> work = Flux.defer(call::proceed);
     return Flux.deferContextual(context -> lock(call, context, work))
-        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
+        .onErrorResume(error -> recover(call, error, LockedCall::proceed));
   }
 
   private Publisher<Object> lock(LockedCall call, ContextView context, Publisher<Object> work) {
@@ -125,7 +134,7 @@ final class LockedInterceptor implements MethodInterceptor {
 
   private Mono<Object> future(LockedCall call) {
     return FutureCall.run(call, transactions)
-        .onErrorResume(call::isSkipped, busy -> skip(call, busy));
+        .onErrorResume(error -> Mono.fromDirect(recover(call, error, FutureCall::runWithoutLock)));
   }
 
   private @Nullable Object blocking(LockedCall call) throws Throwable {
@@ -139,11 +148,11 @@ final class LockedInterceptor implements MethodInterceptor {
               ? locker.withLock(call.keys(), call.options(), body)
               : transactions.run(call.request(), locker, body);
       return result.orElse(null);
-    } catch (LockNotAcquiredException busy) {
-      if (!call.isSkipped(busy)) {
-        throw busy;
+    } catch (LockException error) {
+      if (!call.isSkipped(error)) {
+        return call.fallbackFor(error).orElseThrow(() -> error).invoke();
       }
-      reportSkip(method, busy);
+      reportSkip(method, error);
       if (method.result() == ResultType.ASYNC_FUTURE) {
         return CompletableFuture.completedFuture(null);
       }
@@ -151,8 +160,15 @@ final class LockedInterceptor implements MethodInterceptor {
     }
   }
 
-  private Mono<Object> skip(LockedCall call, Throwable busy) {
-    return Mono.fromRunnable(() -> reportSkip(call.method(), busy));
+  /** Turns the failure of an acquisition into a skip or a fallback, and passes other errors on. */
+  private Publisher<Object> recover(
+      LockedCall call, Throwable error, Function<LockedCall, Publisher<Object>> runFallback) {
+    if (call.isSkipped(error)) {
+      return Mono.fromRunnable(() -> reportSkip(call.method(), error));
+    }
+    return call.fallbackFor(error)
+        .map(fallback -> FallbackCall.run(fallback, runFallback))
+        .orElseGet(() -> Mono.error(error));
   }
 
   private void reportSkip(LockedMethod method, Throwable busy) {

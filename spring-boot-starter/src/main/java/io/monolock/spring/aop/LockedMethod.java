@@ -36,6 +36,7 @@ record LockedMethod(
     boolean mayBeSkipped,
     boolean interruptOnLoss,
     KeyArguments arguments,
+    List<Fallback> fallbacks,
     Supplier<Attributes> attributes) {
 
   /** Kotlin appends a hash for value classes, and the module's name for internal visibility. */
@@ -97,7 +98,7 @@ record LockedMethod(
   }
 
   /** Unlike {@link KotlinBridge#sourceName}, keeps a name such as {@code `clean-up`} whole. */
-  private static String declaredName(Method method) {
+  static String declaredName(Method method) {
     return KotlinDetector.isKotlinType(method.getDeclaringClass())
         ? KOTLIN_SUFFIX.matcher(method.getName()).replaceFirst("")
         : method.getName();
@@ -116,14 +117,15 @@ record LockedMethod(
       // perhaps that of an interface, whose parameters may have other names, or the only ones
       Method annotated = (Method) Objects.requireNonNull(locked.getSource());
       return ProxyCheck.needsInterfaceProxy(type)
-          ? read(annotated, annotated, annotated.getDeclaringClass(), annotated, locked)
-          : read(method, function, type, annotated, locked);
+          ? read(annotated, annotated, annotated.getDeclaringClass(), type, annotated, locked)
+          : read(method, function, type, type, annotated, locked);
     }
 
     private LockedMethod read(
         Method method,
         Method function,
         Class<?> type,
+        Class<?> actualType,
         Method annotated,
         MergedAnnotation<Locked> locked) {
       String name = nameOf(function, type);
@@ -148,8 +150,22 @@ record LockedMethod(
                         () -> naming(name, () -> resolve(name, annotated, locked)))
                     : SingletonSupplier.of(resolve(name, annotated, locked));
             var arguments = new KeyArguments(annotated, KotlinBridge.convertedFor(method, type));
+            List<Fallback> fallbacks =
+                FallbackReader.read(
+                    locked.getString("fallback"),
+                    new SourceSignature(function, actualType),
+                    result,
+                    mayBeSkipped);
             return new LockedMethod(
-                name, method, type, result, mayBeSkipped, interruptOnLoss, arguments, attributes);
+                name,
+                method,
+                type,
+                result,
+                mayBeSkipped,
+                interruptOnLoss,
+                arguments,
+                fallbacks,
+                attributes);
           });
     }
 

@@ -11,6 +11,13 @@ import org.jspecify.annotations.Nullable;
 record RedirectedInvocation(MethodInvocation original, MethodInterceptor next)
     implements MethodInvocation {
 
+  /** Replaces the remaining advice and the method, but keeps any redirection around them. */
+  static MethodInvocation endingIn(MethodInterceptor end, MethodInvocation call) {
+    return call instanceof RedirectedInvocation view
+        ? new RedirectedInvocation(endingIn(end, view.original), view.next)
+        : new RedirectedInvocation(call, end);
+  }
+
   @Override
   public @Nullable Object proceed() throws Throwable {
     return next.invoke(original);

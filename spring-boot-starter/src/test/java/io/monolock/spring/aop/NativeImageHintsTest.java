@@ -6,6 +6,7 @@ import static org.springframework.aot.hint.predicate.RuntimeHintsPredicates.prox
 import static org.springframework.aot.hint.predicate.RuntimeHintsPredicates.reflection;
 import static org.springframework.aot.hint.predicate.RuntimeHintsPredicates.resource;
 
+import io.monolock.LockNotAcquiredException;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
 import java.io.IOException;
@@ -59,6 +60,15 @@ class NativeImageHintsTest {
     }
   }
 
+  abstract static class Job {
+    @Locked(key = "job", fallback = "later")
+    void run() {}
+  }
+
+  static class Report extends Job {
+    void later(LockNotAcquiredException busy) {}
+  }
+
   interface Remote {
     @Locked(keys = "'order:' + #id")
     Mono<Void> pay(long id);
@@ -79,6 +89,7 @@ class NativeImageHintsTest {
           Orders.class,
           LockedRefunds.class,
           Clients.class,
+          Report.class,
           LockedAutoConfiguration.class,
           MonolockAutoConfiguration.class);
       DefaultGenerationContext generated =
@@ -132,6 +143,11 @@ class NativeImageHintsTest {
     assertThat(hints())
         .matches(onMethod(Orders.class, "pay"))
         .matches(onMethod(LockedRefunds.class, "refund"));
+  }
+
+  @Test
+  void hintsIncludeFallbackOfSubclass() {
+    assertThat(hints()).matches(onMethod(Report.class, "later"));
   }
 
   @Test

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.aop;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import io.monolock.LockStoreException;
+import java.lang.reflect.Method;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.support.AopUtils;
+
+/** A method that runs in place of one locked method, for one type of acquisition failure. */
+final class Fallback {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Fallback.class);
+  private static final long WARNING_INTERVAL = SECONDS.toNanos(10);
+
+  private final SourceSignature signature;
+  private final Class<?> handled;
+  private final int exceptionIndex;
+  private final AtomicLong nextWarning = new AtomicLong(System.nanoTime());
+
+  Fallback(SourceSignature signature) {
+    this.signature = signature;
+    this.handled = signature.lastParameter();
+    this.exceptionIndex = signature.parameters().size() - 1;
+  }
+
+  boolean suspends() {
+    return signature.suspends();
+  }
+
+  /** With an exceeded limit, the fallback would run unlocked just when contention peaks. */
+  boolean handles(Throwable error) {
+    return handled.isInstance(error)
+        && (!(error instanceof LockStoreException failure)
+            || (failure.isTransient() && !failure.isLimitExceeded()));
+  }
+
+  /** Returns the result in the form that the rest of the call would have returned. */
+  @Nullable Object invoke(LockedMethod locked, MethodInvocation call, Throwable error)
+      throws Throwable {
+    log(locked, error);
+    Object result =
+        AopUtils.invokeJoinpointUsingReflection(
+            withoutProxies(call.getThis()),
+            signature.method(),
+            arguments(call.getArguments(), locked.arguments().parameters(), error));
+    return locked.result() == ResultType.BLOCKING
+        ? KotlinBridge.boxResult(result, call.getMethod(), signature.beanClass())
+        : result;
+  }
+
+  private @Nullable Object[] arguments(
+      @Nullable Object[] given, List<ValueParameter> ofLocked, Throwable error) {
+    Method method = signature.method();
+    @Nullable Object[] arguments = Arrays.copyOf(given, method.getParameterCount());
+    List<ValueParameter> converted = new ArrayList<>(ofLocked);
+    converted.addAll(KotlinBridge.convertedFor(method, signature.beanClass()));
+    for (ValueParameter parameter : converted) {
+      int index = parameter.index();
+      if (index < exceptionIndex) {
+        arguments[index] = parameter.convert(given[index], parameter.isBoxedIn(method));
+      }
+    }
+    arguments[exceptionIndex] = error;
+    if (suspends()) {
+      arguments[exceptionIndex + 1] = given[given.length - 1];
+    }
+    return arguments;
+  }
+
+  /** An inner proxy would apply its advice, and a private method would see its null fields. */
+  private @Nullable Object withoutProxies(@Nullable Object bean) {
+    Object target = bean == null ? null : AopProxyUtils.getSingletonTarget(bean);
+    return signature.method().getDeclaringClass().isInstance(target)
+        ? withoutProxies(target)
+        : bean;
+  }
+
+  private void log(LockedMethod locked, Throwable error) {
+    String format = "{} runs its fallback: {}";
+    long now = System.nanoTime();
+    long next = nextWarning.get();
+    if (error instanceof LockStoreException
+        && now - next >= 0
+        && nextWarning.compareAndSet(next, now + WARNING_INTERVAL)) {
+      LOG.warn(format, locked, error.getMessage());
+    } else {
+      LOG.debug(format, locked, error.getMessage());
+    }
+  }
+}
