@@ -147,7 +147,8 @@ public interface Lock {
   /**
    * Releases the lock like {@link #release()}, but leaves the keys locked for a time that is known
    * only now. A longer {@link LockOptions#holdAtLeast(Duration)} still applies. The time has no
-   * effect if the lock has already been released or lost.
+   * effect if the lock has already been released or lost. It replaces a longer TTL, so wait for the
+   * result before another process {@linkplain ReactiveLocker#attach attaches}.
    *
    * <p>The default implementation fails with {@link UnsupportedOperationException} unless the time
    * is zero. A handle that wraps another one should forward this method.

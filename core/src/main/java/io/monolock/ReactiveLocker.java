@@ -1040,6 +1040,11 @@ public interface ReactiveLocker {
    * Resumes an existing lock from its owner token, for example after a restart or in another
    * process. The lease is extended to at least the TTL in the options.
    *
+   * <p>The previous owner's locker releases the lock when it closes, even after this call. That
+   * owner should therefore read {@link Lock#token()}, wait until {@link Lock#releaseAndKeepFor}
+   * emits {@code true}, and only then pass the token on. That release sets the TTL, so in any other
+   * order it could shorten the receiver's lease.
+   *
    * <p>If the options are {@linkplain LockOptions#fenced(boolean) fenced}, the handle has the
    * fencing token of the original acquisition, and the stored metadata is replaced by that of the
    * options. A {@linkplain LockOptions#weight(int) weight} also replaces the metadata, and must not
