@@ -44,7 +44,8 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
       throw unsupported(
           "Spring Boot 3.5 or 4.x",
           version,
-          "Use one of those, or monolock-core without the starter.");
+          "Use one of those, or monolock-core without the starter. That needs Lettuce 6.6 and"
+              + " Reactor 3.7 or newer, so override older versions that Spring Boot manages.");
     }
   }
 

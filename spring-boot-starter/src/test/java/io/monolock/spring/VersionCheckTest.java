@@ -35,7 +35,7 @@ class VersionCheckTest {
   @ValueSource(strings = {"2.7.18", "3.4.5", "5.0.0"})
   void otherBootVersionsFail(String version) {
     assertThatThrownBy(() -> VersionCheck.checkBoot(version))
-        .hasMessageContainingAll("Spring Boot 3.5 or 4.x", version + ". Use");
+        .hasMessageContainingAll("Spring Boot 3.5 or 4.x", version + ". Use", "Lettuce 6.6");
   }
 
   @Test
