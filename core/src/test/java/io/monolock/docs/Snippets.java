@@ -101,15 +101,13 @@ class Snippets {
   @SuppressWarnings("ClassCanBeStatic") // The manual shows it as a top-level class.
   public class TakeTurns {
     public static void main(String[] args) {
-      RedisURI uri = RedisURI.create(args.length > 0 ? args[0] : "redis://localhost:6379");
-      RedisClient client = RedisClient.create();
-      RedisLockStore store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build();
+      String url = args.length > 0 ? args[0] : "redis://localhost:6379";
+      RedisLockStore store = RedisLockStore.builder(url).keyPrefix("lock:").build();
       ReactiveLocker locker = ReactiveLocker.create(store);
       try {
         Flux.just("A", "B").flatMap(name -> locker.withLock("order:42", work(name))).blockLast();
       } finally {
         locker.close().block();
-        client.shutdown();
       }
     }
 

@@ -3,8 +3,6 @@ package io.monolock.spring.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
@@ -23,17 +21,9 @@ class Snippets {
 
   @Configuration(proxyBeanMethods = false)
   static class OwnStore {
-    @Bean(destroyMethod = "shutdown")
-    RedisClient lockRedisClient() {
-      return RedisClient.create();
-    }
-
     @Bean
-    LockStore lockStore(RedisClient lockRedisClient, @Value("${locks.url}") String url) {
-      return RedisLockStore.builder(lockRedisClient, RedisURI.create(url))
-          .keyPrefix("lock:")
-          .followWithCredentials(true)
-          .build();
+    LockStore lockStore(@Value("${locks.url}") String url) {
+      return RedisLockStore.builder(url).keyPrefix("lock:").followWithCredentials(true).build();
     }
   }
 

@@ -12,7 +12,6 @@ import io.ktor.server.netty.Netty
 import io.ktor.server.response.respond
 import io.ktor.server.routing.post
 import io.ktor.server.routing.routing
-import io.lettuce.core.RedisURI
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.future.await
 import java.net.URI
@@ -40,7 +39,7 @@ fun main() {
       if (engine == "cio-with-grace-period") shutdownGracePeriod = 35_000
     },
   ) {
-    val locker = locker(RedisURI.create(System.getProperty("locks.url")))
+    val locker = locker(System.getProperty("locks.url"))
     orders(locker)
     install(SlowResponses)
     // A route without finishOnCancel.

@@ -11,14 +11,7 @@ import io.ktor.server.plugins.statuspages.StatusPages
 import io.ktor.server.response.respond
 import io.ktor.server.routing.post
 import io.ktor.server.routing.routing
-import io.lettuce.core.RedisClient
-import io.lettuce.core.RedisURI
 import io.monolock.LockException
-import io.monolock.LockLostException
-import io.monolock.LockLostException.Reason.REFUSED
-import io.monolock.LockLostException.Reason.UNREACHABLE
-import io.monolock.LockNotAcquiredException
-import io.monolock.LockStoreException
 import io.monolock.ReactiveLocker
 import io.monolock.coroutines.SuspendingLocker
 import io.monolock.coroutines.suspending
@@ -30,9 +23,8 @@ import kotlinx.coroutines.withTimeout
 import kotlinx.coroutines.withTimeoutOrNull
 import java.time.Duration
 
-fun Application.locker(uri: RedisURI): SuspendingLocker {
-  val client = RedisClient.create()
-  val store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build()
+fun Application.locker(url: String): SuspendingLocker {
+  val store = RedisLockStore.builder(url).keyPrefix("lock:").build()
   store.warmUp().onErrorComplete().subscribe()
   val locker = ReactiveLocker.builder(store).closeTimeout(Duration.ofSeconds(35)).build()
   monitor.subscribe(ApplicationStopPreparing) {
@@ -41,17 +33,14 @@ fun Application.locker(uri: RedisURI): SuspendingLocker {
     val running = coroutineContext.job.children.toList()
     runBlocking { withTimeoutOrNull(5_000) { running.joinAll() } }
   }
-  monitor.subscribe(ApplicationStopping) {
-    locker.close().block()
-    client.shutdown()
-  }
+  monitor.subscribe(ApplicationStopping) { locker.close().block() }
   return locker.suspending()
 }
 
 fun Application.orders(locker: SuspendingLocker) {
   install(HttpRequestLifecycle) { cancelCallOnClose = true }
   install(StatusPages) {
-    exception<LockException> { call, e -> call.respond(HttpStatusCode.fromValue(statusOf(e))) }
+    exception<LockException> { call, e -> call.respond(HttpStatusCode.fromValue(e.httpStatus())) }
   }
   val defaults = locker.reactive.defaults()
   val options = defaults.waitAtMost(Duration.ofSeconds(2)).finishOnCancel(true)
@@ -62,11 +51,3 @@ fun Application.orders(locker: SuspendingLocker) {
     }
   }
 }
-
-fun statusOf(e: LockException): Int =
-  when (e) {
-    is LockNotAcquiredException -> 423
-    is LockLostException -> if (e.reason() in setOf(UNREACHABLE, REFUSED)) 503 else 409
-    is LockStoreException -> if (e.isTransient) 503 else 500
-    else -> 503
-  }

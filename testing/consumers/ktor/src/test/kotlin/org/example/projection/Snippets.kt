@@ -4,7 +4,6 @@ package org.example.projection
 import io.ktor.server.application.Application
 import io.ktor.server.cio.CIO
 import io.ktor.server.engine.embeddedServer
-import io.lettuce.core.RedisURI
 import io.monolock.LockerClosedException
 import io.monolock.coroutines.SuspendingLocker
 import io.monolock.test.RedisServer
@@ -41,8 +40,8 @@ suspend fun SuspendingLocker.lead(work: suspend () -> Unit) {
   }
 }
 
-fun Application.projection(uri: RedisURI) {
-  val locker = locker(uri)
+fun Application.projection(url: String) {
+  val locker = locker(url)
   launch { locker.lead { project() } }
 }
 
@@ -65,9 +64,9 @@ class Snippets {
   @Test
   fun leaderIsElectedAfterRefusedLoginsAndResignsAtShutdown() {
     RedisServer.start().use { redis ->
-      val uri = RedisURI.create(redis.uri().replace("://", "://app:secret@"))
+      val url = redis.uri().replace("://", "://app:secret@")
       val servers =
-        List(2) { embeddedServer(CIO, port = 0, host = "127.0.0.1") { projection(uri) }.start() }
+        List(2) { embeddedServer(CIO, port = 0, host = "127.0.0.1") { projection(url) }.start() }
       await().atMost(60, TimeUnit.SECONDS).until { refusedLogins(redis) >= 6 }
       redis.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package org.example.payments;
 
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
 import io.micronaut.context.annotation.Context;
 import io.micronaut.context.annotation.Factory;
 import io.micronaut.context.annotation.Value;
@@ -17,12 +15,10 @@ import reactor.core.publisher.Mono;
 
 @Factory
 class Locks {
-  private final RedisClient client = RedisClient.create();
   private final ReactiveLocker locker;
 
   Locks(@Value("${locks.url}") String url) {
-    RedisLockStore store =
-        RedisLockStore.builder(client, RedisURI.create(url)).keyPrefix("lock:").build();
+    RedisLockStore store = RedisLockStore.builder(url).keyPrefix("lock:").build();
     store.warmUp().onErrorComplete().subscribe();
     locker = ReactiveLocker.builder(store).closeTimeout(Duration.ofSeconds(35)).build();
   }
@@ -42,6 +38,5 @@ class Locks {
         .and(responses.timeout(Duration.ofSeconds(35)).onErrorComplete())
         .then(locker.close())
         .block();
-    client.shutdown();
   }
 }

@@ -22,6 +22,6 @@ record Orders(ReactiveLocker locker, Payments payments) {
 
   @Error(global = true)
   HttpResponse<?> onLockError(LockException error) {
-    return HttpResponse.status(LockStatus.of(error), "Lock error");
+    return HttpResponse.status(error.httpStatus(), "Lock error");
   }
 }

@@ -8,6 +8,6 @@ import org.jboss.resteasy.reactive.server.ServerExceptionMapper;
 public class LockErrors {
   @ServerExceptionMapper
   public Response onLockError(LockException error) {
-    return Response.status(LockStatus.of(error)).build();
+    return Response.status(error.httpStatus()).build();
   }
 }

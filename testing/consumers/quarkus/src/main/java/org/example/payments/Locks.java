@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package org.example.payments;
 
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
@@ -23,12 +21,10 @@ import reactor.core.publisher.Mono;
 @Startup
 @Singleton
 class Locks {
-  private final RedisClient client = RedisClient.create();
   final ReactiveLocker locker;
 
   Locks(@ConfigProperty(name = "locks.url") String url) {
-    RedisLockStore store =
-        RedisLockStore.builder(client, RedisURI.create(url)).keyPrefix("lock:").build();
+    RedisLockStore store = RedisLockStore.builder(url).keyPrefix("lock:").build();
     store.warmUp().onErrorComplete().subscribe();
     locker = ReactiveLocker.builder(store).closeTimeout(Duration.ofSeconds(35)).build();
   }
@@ -50,6 +46,5 @@ class Locks {
 
   void close(@Observes ShutdownEvent event) {
     locker.close().block();
-    client.shutdown();
   }
 }
