@@ -11,8 +11,8 @@ import reactor.core.publisher.Mono;
 /** The Lettuce client of a store that was created from a URL. */
 public final class OwnClient {
 
-  /** Below a locker's default timeout for closing its store. */
-  private static final Duration LONGEST_WAIT = Duration.ofMillis(500);
+  /** Short, because a locker warns if closing its store exceeds the command timeout. */
+  private static final Duration LONGEST_WAIT = Duration.ofMillis(100);
 
   private final RedisClient client = RedisClient.create();
   private final Connector connector = new Connector();
