@@ -166,7 +166,7 @@ class RedisStoreConfigurationTest {
                   .until(() -> output.getAll().contains("Redis is not available for locks yet"));
             });
     assertThat(output.getAll().lines())
-        .filteredOn(line -> line.contains("WARN") && line.contains("LockRedisClient"))
+        .filteredOn(line -> line.contains("WARN") && line.contains(":" + server.port()))
         .hasSize(1);
   }
 
