@@ -109,11 +109,22 @@ public final class Connector {
   }
 
   private void start(Runnable task) {
-    CompletableFuture<Void> end =
-        CompletableFuture.runAsync(
-            task, body -> threads.newThread("monolock-redis-connect", body).start());
+    CompletableFuture<Void> end = new CompletableFuture<>();
     running.removeIf(CompletableFuture::isDone);
     running.add(end);
+    try {
+      threads
+          .newThread(
+              "monolock-redis-connect",
+              () -> {
+                task.run(); // Its future receives any exception.
+                end.complete(null);
+              })
+          .start();
+    } catch (RuntimeException | Error notStarted) {
+      end.complete(null);
+      throw notStarted;
+    }
   }
 
   /** Completes when no task is running, including those that the current tasks start. */
