@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -9,6 +10,7 @@ import org.slf4j.LoggerFactory;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxSink;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 
 /**
@@ -47,8 +49,17 @@ final class FallbackCall extends BaseSubscriber<Object> {
 
   @Override
   protected void hookOnSubscribe(Subscription subscription) {
-    caller.onCancel(call.options().finishOnCancel() ? this::requestUnbounded : this::cancel);
+    caller.onCancel(call.options().finishOnCancel() ? this::finish : this::cancel);
     caller.onRequest(this::request);
+  }
+
+  /** Keeps the remaining work off the cancelling thread, which may be an event loop. */
+  private void finish() {
+    try {
+      Schedulers.parallel().schedule(this::requestUnbounded);
+    } catch (RejectedExecutionException e) {
+      requestUnbounded();
+    }
   }
 
   @Override

@@ -100,16 +100,17 @@ final class FallbackReader {
     for (SourceSignature overload : overloads) {
       if (List.of(overload.method().getParameterTypes()).contains(exception)
           && !fitsParameters(overload)
-          && !fitsAnyLockedMethod(overload)) {
-        throw invalid(overload + " has the wrong parameters");
+          && !servesAnotherMethod(overload)) {
+        throw invalid(overload + " has the wrong parameters; rename it if it is not a fallback");
       }
     }
   }
 
-  private boolean fitsAnyLockedMethod(SourceSignature overload) {
+  private boolean servesAnotherMethod(SourceSignature overload) {
     Class<?> type = locked.beanClass();
-    return LockedMethods.annotationsIn(type).keySet().stream()
-        .map(method -> new SourceSignature(LockedMethods.ofClass(method, type), type))
+    return LockedMethods.annotationsIn(type).entrySet().stream()
+        .filter(each -> each.getValue().getString("fallback").equals(name))
+        .map(each -> new SourceSignature(LockedMethods.ofClass(each.getKey(), type), type))
         .anyMatch(overload::extendsParametersOf);
   }
 

@@ -75,7 +75,7 @@ record SourceSignature(Method method, Class<?> beanClass) {
       return false;
     }
     return other.returnsNothing()
-        || (isVoid() == other.isVoid() && accepts(result(), other.result()));
+        || ((isVoid() || !other.isVoid()) && accepts(result(), other.result()));
   }
 
   /** Kotlin compiles {@code Nothing} to Void, or to a continuation without a type argument. */

@@ -2,6 +2,7 @@
 package io.monolock.spring.aop;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import io.monolock.LockException;
@@ -51,6 +52,14 @@ class FallbackDeclarationTest {
   static class Overloads {
     String prefix = "busy";
 
+    @Locked(key = "k", fallback = "refuse")
+    void send() {}
+
+    @SuppressWarnings("TypeParameterUnusedInFormals")
+    private <T> T refuse(LockNotAcquiredException e) {
+      throw new IllegalStateException("own");
+    }
+
     @Locked(key = "k", fallback = "instead")
     String pay(long id) {
       return "paid";
@@ -92,6 +101,12 @@ class FallbackDeclarationTest {
           assertThat(bean.pay(7)).isEqualTo("busy7");
           assertThat(bean.pay("seven")).isEqualTo("any [k]");
         });
+  }
+
+  @Test
+  void genericFallbackFitsMethodWithoutResult() {
+    whileBusy(
+        Overloads.class, new Overloads(), bean -> assertThatThrownBy(bean::send).hasMessage("own"));
   }
 
   @Test
@@ -177,6 +192,9 @@ class FallbackDeclarationTest {
   }
 
   static class MistypedOverload extends Valid {
+    @Locked(key = "k")
+    void unrelated(int id) {}
+
     Mono<String> instead(int id, LockStoreException e) {
       return Mono.empty();
     }

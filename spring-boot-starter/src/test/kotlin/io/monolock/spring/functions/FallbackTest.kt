@@ -25,11 +25,13 @@ import org.junit.jupiter.api.extension.ExtendWith
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.EnumSource
 import org.junit.jupiter.params.provider.ValueSource
+import org.reactivestreams.Subscription
 import org.slf4j.MDC
 import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
 import org.springframework.scheduling.annotation.Async
 import org.springframework.scheduling.annotation.EnableAsync
+import reactor.core.publisher.BaseSubscriber
 import reactor.core.publisher.Flux
 import reactor.core.publisher.Mono
 import reactor.core.publisher.SignalType
@@ -327,5 +329,24 @@ class FallbackTest {
       assertThat(result.take(1).toIterable()).containsExactly(7)
 
       assertThat(end.get(1, MINUTES)).isEqualTo(if (finish) ON_COMPLETE else CANCEL)
+    }
+
+  @Test
+  fun fallbackDoesNotFinishOnTheCancellingThread() =
+    withOrders(finish = true) {
+      occupyKey()
+      val end = CompletableFuture<String>()
+      val started = CompletableFuture<Unit>()
+      val source = Flux.range(0, 9).doOnComplete { end.complete(Thread.currentThread().name) }
+      val withoutDemand =
+        object : BaseSubscriber<Int>() {
+          override fun hookOnSubscribe(subscription: Subscription) {}
+        }
+      stream(source.doOnSubscribe { started.complete(Unit) }).subscribe(withoutDemand)
+      started.get(1, MINUTES)
+
+      withoutDemand.cancel()
+
+      assertThat(end.get(1, MINUTES)).startsWith("parallel")
     }
 }
