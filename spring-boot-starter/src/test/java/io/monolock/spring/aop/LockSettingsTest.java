@@ -141,6 +141,7 @@ class LockSettingsTest {
             "keys",
             "locker",
             "onBusy",
+            "fallback",
             "interruptOnLoss",
             "holdUntilCommit",
             "permitsString",
