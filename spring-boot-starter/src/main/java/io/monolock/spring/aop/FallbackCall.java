@@ -56,7 +56,7 @@ final class FallbackCall extends BaseSubscriber<Object> {
   /** Keeps the remaining work off the cancelling thread, which may be an event loop. */
   private void finish() {
     try {
-      Schedulers.parallel().schedule(this::requestUnbounded);
+      Schedulers.boundedElastic().schedule(this::requestUnbounded);
     } catch (RejectedExecutionException e) {
       requestUnbounded();
     }

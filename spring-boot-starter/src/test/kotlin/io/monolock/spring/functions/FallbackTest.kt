@@ -347,6 +347,6 @@ class FallbackTest {
 
       withoutDemand.cancel()
 
-      assertThat(end.get(1, MINUTES)).startsWith("parallel")
+      assertThat(end.get(1, MINUTES)).startsWith("boundedElastic")
     }
 }
