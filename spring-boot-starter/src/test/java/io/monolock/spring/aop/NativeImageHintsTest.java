@@ -60,9 +60,11 @@ class NativeImageHintsTest {
     }
   }
 
-  abstract static class Job {
+  /** Has an interface, because Spring keeps all methods of a class that it subclasses. */
+  abstract static class Job implements Runnable {
+    @Override
     @Locked(key = "job", fallback = "later")
-    void run() {}
+    public void run() {}
   }
 
   static class Report extends Job {
