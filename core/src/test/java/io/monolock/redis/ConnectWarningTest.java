@@ -114,6 +114,7 @@ class ConnectWarningTest {
     storeAt(proxy.uri() + "?timeout=1h").warmUp().onErrorComplete().subscribe();
 
     await().atMost(LIMIT).untilAsserted(() -> assertThat(warnings()).hasSize(1));
+    assertThat(warnings().get(0)).contains("Redis at 127.0.0.1:" + proxy.port());
   }
 
   @Test

@@ -100,6 +100,10 @@ final class ClusterNodes {
     return uri;
   }
 
+  String describe() {
+    return seeds.isEmpty() ? "the cluster" : "the cluster at " + RedisUris.addressesOf(seeds);
+  }
+
   /** Returns a URI with the credentials, TLS settings and timeout of that seed, or of any seed. */
   private RedisURI seedUri(Address node) {
     RedisURI uri = RedisURI.builder().withHost(node.host()).withPort(node.port()).build();

@@ -42,7 +42,7 @@ public final class ClusterTopology implements Topology {
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
   private final PrimaryChanges changes = new PrimaryChanges();
-  private final ConnectWarning seedWarning = new ConnectWarning();
+  private final ConnectWarning seedWarning;
   private final ClusterMonitor monitor;
 
   /**
@@ -51,6 +51,7 @@ public final class ClusterTopology implements Topology {
   public ClusterTopology(
       RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
     this.nodes = new ClusterNodes(cluster, settings);
+    this.seedWarning = new ConnectWarning(nodes::describe);
     this.listener = listener;
     this.monitor = new ClusterMonitor(this::views, this::node, listener::onAllInvalidated, changes);
   }
@@ -179,6 +180,11 @@ public final class ClusterTopology implements Topology {
                   monitor.refresh();
                 }
               });
+    }
+
+    @Override
+    public String describe() {
+      return "Redis at " + address;
     }
 
     @Override

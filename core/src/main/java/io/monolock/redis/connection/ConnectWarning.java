@@ -7,6 +7,7 @@ import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.concurrent.Future;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,14 +26,24 @@ public final class ConnectWarning {
    */
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(10);
 
+  private final Supplier<String> server;
+
   // Confined to the thread of SharedTimer.
   private @Nullable StoreFailure reported;
   private boolean hasConnected;
 
+  /**
+   * @param server what the warning about silence calls the server
+   */
+  public ConnectWarning(Supplier<String> server) {
+    this.server = server;
+  }
+
   /** Observes a request for a connection. */
   public void watch(OrderedFuture<?> connection) {
     Future<?> silence =
-        SharedTimer.schedule(LONGEST_SILENCE, () -> onFailure(ErrorMapping.connectionNotReady()));
+        SharedTimer.schedule(
+            LONGEST_SILENCE, () -> onFailure(ErrorMapping.connectionNotReady(server.get())));
     connection.whenDone(
         (value, error) -> {
           SharedTimer.cancel(silence);

@@ -25,6 +25,11 @@ public interface ConnectionFactory {
   /** Starts to open a connection. Does not block. */
   CompletionStage<PipelinedConnection> open(Attempt attempt);
 
+  /** Returns what messages call the server, with its configured addresses if they are known. */
+  default String describe() {
+    return "Redis";
+  }
+
   /** Returns the time limit for opening and preparing a connection. */
   default Duration timeout() {
     return RedisURI.DEFAULT_TIMEOUT_DURATION;

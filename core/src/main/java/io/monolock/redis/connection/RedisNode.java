@@ -64,7 +64,7 @@ public final class RedisNode implements Topology {
     this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
     this.listener = listener;
     // Only a connection without which calls fail is worth a warning.
-    ConnectWarning warning = new ConnectWarning();
+    ConnectWarning warning = new ConnectWarning(factory::describe);
     this.main = newConnection(CompletableFuture::completedFuture, warning::watch);
     this.tracked = newConnection(tracking);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.

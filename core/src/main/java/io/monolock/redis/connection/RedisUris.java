@@ -5,6 +5,8 @@ import io.lettuce.core.RedisURI;
 import io.monolock.redis.support.Address;
 import io.netty.util.NetUtil;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
 
 /** Reads and derives Lettuce URIs. */
 public final class RedisUris {
@@ -42,5 +44,10 @@ public final class RedisUris {
   public static Duration timeout(RedisURI uri) {
     Duration timeout = uri.getTimeout();
     return timeout.isZero() || timeout.isNegative() ? RedisURI.DEFAULT_TIMEOUT_DURATION : timeout;
+  }
+
+  /** Lists the addresses for a message. */
+  public static String addressesOf(List<RedisURI> uris) {
+    return uris.stream().map(uri -> addressOf(uri).toString()).collect(Collectors.joining(", "));
   }
 }

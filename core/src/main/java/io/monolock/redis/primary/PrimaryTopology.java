@@ -102,6 +102,11 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
+  public String describe() {
+    return servers.describe();
+  }
+
+  @Override
   public Duration timeout() {
     return servers.timeout();
   }

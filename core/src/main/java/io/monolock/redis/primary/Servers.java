@@ -53,6 +53,12 @@ public record Servers(List<RedisURI> uris, boolean isList, boolean trustsReplica
         trustsReplicas || !Credentials.hasSecret(uri));
   }
 
+  String describe() {
+    return hasSentinels()
+        ? "the primary behind the Sentinels " + RedisUris.addressesOf(uris.get(0).getSentinels())
+        : "Redis at " + RedisUris.addressesOf(uris);
+  }
+
   /** Returns the URIs whose host names are looked up. */
   List<RedisURI> named() {
     return hasSentinels() ? List.of() : uris.stream().filter(RedisUris::hasHostName).toList();

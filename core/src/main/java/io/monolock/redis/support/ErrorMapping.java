@@ -229,10 +229,16 @@ public final class ErrorMapping {
 
   /** Returns the failure for a call that timed out before a connection was ready. */
   public static StoreFailure connectionNotReady() {
+    return connectionNotReady("Redis");
+  }
+
+  public static StoreFailure connectionNotReady(String server) {
     return new StoreFailure(
         Reason.UNAVAILABLE,
         true,
-        "Nothing was sent because no connection to Redis was ready in time; check the address, TLS settings, credentials provider and network",
+        "Nothing was sent because no connection to "
+            + server
+            + " was ready in time; check the address, TLS settings, credentials provider and network",
         null);
   }
 
