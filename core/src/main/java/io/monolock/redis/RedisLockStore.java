@@ -607,13 +607,9 @@ public final class RedisLockStore implements LockStore {
   @Override
   public Mono<Void> close() {
     Mono<Void> connections =
-        Mono.defer(() -> Commands.fromFuture(topology.close().toFuture()))
+        Commands.uncancellable(Mono.defer(topology::close))
             .doFirst(topology.primaryChanges()::publishStoreClose)
             .timeout(SharedTimer.delay(LONGEST_CLOSE), Mono.empty());
-    // The future carries on if the subscriber cancels.
-    return Mono.defer(
-            () ->
-                Commands.fromFuture(Flux.concatDelayError(connections, cleanup).then().toFuture()))
-        .onErrorStop();
+    return Commands.uncancellable(Flux.concatDelayError(connections, cleanup).then()).onErrorStop();
   }
 }

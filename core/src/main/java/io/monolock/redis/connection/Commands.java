@@ -85,8 +85,12 @@ public final class Commands {
     Mono<T> timedOut =
         Mono.fromRunnable(() -> onTimeout.accept(limit))
             .then(Mono.error(() -> ErrorMapping.timeout(limit)));
-    return Mono.defer(
-        () -> fromFuture(call.timeout(SharedTimer.delay(limit), timedOut).toFuture()));
+    return uncancellable(call.timeout(SharedTimer.delay(limit), timedOut));
+  }
+
+  /** Returns work that carries on if its subscriber cancels. */
+  public static <T> Mono<T> uncancellable(Mono<T> work) {
+    return Mono.defer(() -> fromFuture(work.toFuture()));
   }
 
   /**
