@@ -8,6 +8,9 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -25,12 +28,15 @@ final class Fallback {
   private final SourceSignature signature;
   private final Class<?> handled;
   private final int exceptionIndex;
+  private final List<ValueParameter> ownConversions;
+  private final Map<Method, Optional<ValueParameter>> boxedResults = new ConcurrentHashMap<>();
   private final AtomicLong nextWarning = new AtomicLong(System.nanoTime());
 
   Fallback(SourceSignature signature) {
     this.signature = signature;
     this.handled = signature.lastParameter();
     this.exceptionIndex = signature.parameters().size() - 1;
+    this.ownConversions = KotlinBridge.convertedFor(signature.method(), signature.beanClass());
   }
 
   boolean suspends() {
@@ -53,9 +59,14 @@ final class Fallback {
             withoutProxies(call.getThis()),
             signature.method(),
             arguments(call.getArguments(), locked.arguments().parameters(), error));
-    return locked.result() == ResultType.BLOCKING
-        ? KotlinBridge.boxResult(result, call.getMethod(), signature.beanClass())
-        : result;
+    return locked.result() == ResultType.BLOCKING ? boxedFor(call.getMethod(), result) : result;
+  }
+
+  private @Nullable Object boxedFor(Method called, @Nullable Object result) {
+    return boxedResults
+        .computeIfAbsent(called, any -> KotlinBridge.boxedResultOf(called, signature.beanClass()))
+        .map(value -> value.convert(result, true))
+        .orElse(result);
   }
 
   private @Nullable Object[] arguments(
@@ -63,7 +74,7 @@ final class Fallback {
     Method method = signature.method();
     @Nullable Object[] arguments = Arrays.copyOf(given, method.getParameterCount());
     List<ValueParameter> converted = new ArrayList<>(ofLocked);
-    converted.addAll(KotlinBridge.convertedFor(method, signature.beanClass()));
+    converted.addAll(ownConversions);
     for (ValueParameter parameter : converted) {
       int index = parameter.index();
       if (index < exceptionIndex) {

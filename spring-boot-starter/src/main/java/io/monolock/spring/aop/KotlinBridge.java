@@ -8,8 +8,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
@@ -102,18 +102,14 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
         .filter(bridge -> haveSameSignature(follow(bridge.target, type), function));
   }
 
-  /** Boxes the underlying value of a value class if the called method is a bridge that would. */
-  static @Nullable Object boxResult(@Nullable Object result, Method called, Class<?> type) {
-    for (KotlinBridge bridge : in(type)) {
-      if (haveSameSignature(bridge.method, called)) {
-        Class<?> declared =
-            ResolvableType.forMethodReturnType(bridge.declaration(), type).toClass();
-        if (KotlinDetector.isInlineClass(declared)) {
-          return ValueParameter.of(-1, declared, true).convert(result, true);
-        }
-      }
-    }
-    return result;
+  /** Returns the conversion of the result if the called method is a bridge that boxes it. */
+  static Optional<ValueParameter> boxedResultOf(Method called, Class<?> type) {
+    return in(type).stream()
+        .filter(bridge -> haveSameSignature(bridge.method, called))
+        .map(bridge -> ResolvableType.forMethodReturnType(bridge.declaration(), type).toClass())
+        .filter(KotlinDetector::isInlineClass)
+        .findFirst()
+        .map(declared -> ValueParameter.of(-1, declared, true));
   }
 
   /** Returns the generic function that the bridge overrides. */
