@@ -8,7 +8,6 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.core.MethodParameter;
 
 /** Warns about overrides of generic Kotlin functions that calls may reach without the lock. */
 final class BridgeWarnings {
@@ -60,7 +59,7 @@ final class BridgeWarnings {
   }
 
   private static boolean hasDeferredResult(Method method) {
-    return DeferredResults.isDeferred(new MethodParameter(method, -1).getParameterType());
+    return DeferredResults.isDeferred(new DeclaredResult(method).rawType());
   }
 
   private static Optional<ResultType> resultOf(@Nullable LockedMethod method) {

@@ -9,7 +9,6 @@ import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.aop.framework.ProxyConfig;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.core.KotlinDetector;
-import org.springframework.core.MethodParameter;
 import org.springframework.util.ClassUtils;
 
 /** Rejects methods that Spring cannot proxy, which would silently run without the lock. */
@@ -94,7 +93,7 @@ record ProxyCheck(BeanFactory beans) {
 
   private static boolean returnsValueClassFromCoroutine(Method method) {
     return KotlinDetector.isSuspendingFunction(method)
-        && KotlinDetector.isInlineClass(new MethodParameter(method, -1).getParameterType());
+        && KotlinDetector.isInlineClass(new DeclaredResult(method).rawType());
   }
 
   private boolean proxiesTargetClass() {

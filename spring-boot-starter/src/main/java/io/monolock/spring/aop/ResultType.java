@@ -8,7 +8,6 @@ import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.core.KotlinDetector;
-import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
 import org.springframework.util.ClassUtils;
 import reactor.core.publisher.Flux;
@@ -41,8 +40,8 @@ enum ResultType {
    * @param async whether the method is {@code @Async}
    */
   static ResultType of(Method method, boolean mayBeSkipped, boolean async) {
-    MethodParameter result = new MethodParameter(method, -1);
-    Class<?> type = result.getParameterType();
+    DeclaredResult result = new DeclaredResult(method);
+    Class<?> type = result.rawType();
     if (type.getName().equals("kotlinx.coroutines.flow.Flow")) {
       // Adapting a Flow to a Flux and back loses the collector's dispatcher and null elements.
       throw new IllegalArgumentException(
@@ -51,6 +50,10 @@ enum ResultType {
     }
     if (KotlinDetector.isSuspendingFunction(method)) {
       checkCoroutines(method);
+      if (result.isUnreadableBySpring()) {
+        throw new IllegalArgumentException(
+            "Spring cannot proxy a suspend function that returns Nothing. Declare Unit instead.");
+      }
       checkBoxed(type);
       checkNullable(result, mayBeSkipped);
       return SUSPENDED;
@@ -118,11 +121,11 @@ enum ResultType {
   }
 
   /** Spring shows {@code Unit}, of which callers use no value, as void. */
-  private static void checkNullable(MethodParameter result, boolean mayBeSkipped) {
-    if (mayBeSkipped && result.getParameterType() != void.class && !result.isOptional()) {
+  private static void checkNullable(DeclaredResult result, boolean mayBeSkipped) {
+    if (mayBeSkipped && result.rawType() != void.class && !result.isOptional()) {
       throw new IllegalArgumentException(
           "a skipped call returns null, but the return type "
-              + result.getParameterType().getSimpleName()
+              + result.rawType().getSimpleName()
               + " is never null. Use a nullable type, or remove onBusy = SKIP.");
     }
   }

@@ -3,8 +3,6 @@ package io.monolock.spring.aop;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
-import java.lang.reflect.Type;
-import java.lang.reflect.WildcardType;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -70,26 +68,12 @@ record SourceSignature(Method method, Class<?> beanClass) {
     boolean bothKotlin = isKotlin() && other.isKotlin();
     if (bothKotlin
         && KotlinDetector.isKotlinReflectPresent()
-        && other.isOptional()
-        && !isOptional()) {
+        && other.declared().isOptional()
+        && !declared().isOptional()) {
       return false;
     }
-    return other.returnsNothing()
+    return other.declared().isNothing()
         || ((isVoid() || !other.isVoid()) && accepts(result(), other.result()));
-  }
-
-  /** Kotlin compiles {@code Nothing} to Void, or to a continuation without a type argument. */
-  private boolean returnsNothing() {
-    if (!suspends()) {
-      return isKotlin() && method.getReturnType() == Void.class;
-    }
-    return !(continuationType() instanceof ParameterizedType continuation)
-        || (continuation.getActualTypeArguments()[0] instanceof WildcardType value
-            && value.getLowerBounds().length == 0);
-  }
-
-  private Type continuationType() {
-    return method.getGenericParameterTypes()[method.getParameterCount() - 1];
   }
 
   /** Returns the other's checked exceptions that a proxy of this method would wrap. */
@@ -126,19 +110,12 @@ record SourceSignature(Method method, Class<?> beanClass) {
     return result().toClass() == void.class;
   }
 
-  private boolean isOptional() {
-    if (suspends() && returnsNothing()) {
-      // Spring cannot read this result. The continuation is a raw type only if it is nullable.
-      return continuationType() instanceof Class;
-    }
-    return new MethodParameter(method, -1).isOptional();
+  private DeclaredResult declared() {
+    return new DeclaredResult(method);
   }
 
   private ResolvableType result() {
-    if (returnsNothing()) {
-      return ResolvableType.forClass(Void.class);
-    }
-    ResolvableType type = typeAt(-1);
+    ResolvableType type = declared().typeIn(beanClass);
     return type.toClass().getName().equals("kotlin.Unit")
         ? ResolvableType.forClass(void.class)
         : type;

@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.BeansException;
-import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
@@ -67,7 +66,7 @@ record UnsafeDeclarations(
 
   /** Any other method may lock only the start of its work on purpose. */
   private static boolean isSubscribingJob(LockedMethod method) {
-    return new MethodParameter(method.method(), -1).getParameterType() == Disposable.class
+    return new DeclaredResult(method.method()).rawType() == Disposable.class
         && has(method.method(), Scheduled.class.getName());
   }
 
@@ -92,9 +91,7 @@ record UnsafeDeclarations(
   }
 
   private static boolean streamsResponseBody(LockedMethod method) {
-    ResolvableType result =
-        ResolvableType.forMethodParameter(
-            new MethodParameter(method.method(), -1).withContainingClass(method.beanClass()));
+    ResolvableType result = new DeclaredResult(method.method()).typeIn(method.beanClass());
     return switch (method.result()) {
       case SUSPENDED -> hasDeferredBody(result);
       case MONO, FUTURE, ASYNC_FUTURE -> hasDeferredBody(result.getGeneric(0));

@@ -4,6 +4,7 @@ package io.monolock.spring.functions
 import io.monolock.LockNotAcquiredException
 import io.monolock.ReactiveLocker
 import io.monolock.spring.Locked
+import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
@@ -103,6 +104,11 @@ class KotlinFallbackTest {
     ) = listOf(0)
   }
 
+  open class Endless {
+    @Locked(key = "k")
+    open suspend fun serve(): Nothing = awaitCancellation()
+  }
+
   open class NullForNonNull {
     @Locked(key = "k", fallback = "busy")
     open suspend fun pay() = "paid"
@@ -172,4 +178,11 @@ class KotlinFallbackTest {
   @ValueSource(classes = [OwnFallback::class, OwnMethod::class])
   fun overrideWithUnboxedParametersMatchesGenericBase(type: Class<*>) =
     whileBusy<Base<Long, Id>>(type) { assertThat(it.run(1, Id("a"))).isEqualTo("1 Id(text=a)") }
+
+  @Test
+  fun onlyTheFallbackOfSuspendFunctionMayReturnNothing() {
+    contextRunner(classProxy = true).withBean(Endless::class.java).run {
+      assertThat(it.startupFailure).hasMessageContainingAll("serve", "Declare Unit")
+    }
+  }
 }
