@@ -11,7 +11,6 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
-import io.monolock.spring.MonolockAutoConfiguration;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -21,8 +20,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactory;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import reactor.core.publisher.Mono;
 
@@ -31,12 +28,7 @@ import reactor.core.publisher.Mono;
 class FallbackDeclarationTest {
 
   private final ApplicationContextRunner runner =
-      new ApplicationContextRunner()
-          .withConfiguration(
-              AutoConfigurations.of(
-                  AopAutoConfiguration.class,
-                  LockedAutoConfiguration.class,
-                  MonolockAutoConfiguration.class))
+      Runners.withLockedSupport()
           .withPropertyValues("monolock.store=memory", "monolock.wait-at-most=0s");
 
   private <T> void whileBusy(Class<T> type, T bean, Consumer<T> test) {

@@ -12,7 +12,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
-import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,8 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.test.util.AopTestUtils;
 import reactor.core.publisher.Hooks;
@@ -34,12 +31,7 @@ class LockedFutureTest {
   private static final ThreadLocal<String> TENANT = new ThreadLocal<>();
 
   private final ApplicationContextRunner runner =
-      new ApplicationContextRunner()
-          .withConfiguration(
-              AutoConfigurations.of(
-                  AopAutoConfiguration.class,
-                  LockedAutoConfiguration.class,
-                  MonolockAutoConfiguration.class))
+      Runners.withLockedSupport()
           .withPropertyValues("monolock.wait-at-most=0s")
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 

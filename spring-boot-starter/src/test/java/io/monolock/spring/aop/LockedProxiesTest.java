@@ -7,7 +7,6 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.Locked;
-import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -16,8 +15,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.aop.framework.autoproxy.DefaultAdvisorAutoProxyCreator;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -35,12 +32,7 @@ class LockedProxiesTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
-      new ApplicationContextRunner()
-          .withConfiguration(
-              AutoConfigurations.of(
-                  AopAutoConfiguration.class,
-                  LockedAutoConfiguration.class,
-                  MonolockAutoConfiguration.class))
+      Runners.withLockedSupport()
           .withPropertyValues("monolock.wait-at-most=0s")
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 

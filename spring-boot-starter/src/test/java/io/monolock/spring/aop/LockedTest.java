@@ -10,7 +10,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.spring.Locked;
-import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
 import java.io.IOException;
 import java.lang.annotation.Retention;
@@ -24,7 +23,6 @@ import org.junit.jupiter.api.Test;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.annotation.AliasFor;
 import org.springframework.test.util.AopTestUtils;
@@ -40,12 +38,7 @@ class LockedTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
-      new ApplicationContextRunner()
-          .withConfiguration(
-              AutoConfigurations.of(
-                  AopAutoConfiguration.class,
-                  LockedAutoConfiguration.class,
-                  MonolockAutoConfiguration.class))
+      Runners.withLockedSupport()
           .withPropertyValues("monolock.wait-at-most=0s", "app.wait=0s", "app.name=shop")
           .withBean("store", LockStore.class, InMemoryLockStore::create);
 

@@ -12,7 +12,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
-import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.metrics.MetricsAutoConfiguration;
 import io.monolock.store.LockStore;
@@ -22,7 +21,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.context.runner.ContextConsumer;
@@ -43,13 +41,8 @@ class OnBusySkipTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final ApplicationContextRunner runner =
-      new ApplicationContextRunner()
-          .withConfiguration(
-              AutoConfigurations.of(
-                  AopAutoConfiguration.class,
-                  LockedAutoConfiguration.class,
-                  MetricsAutoConfiguration.class,
-                  MonolockAutoConfiguration.class))
+      Runners.withLockedSupport()
+          .withConfiguration(AutoConfigurations.of(MetricsAutoConfiguration.class))
           .withPropertyValues(
               "monolock.wait-at-most=1h") // A call that waits cannot pass as skipped.
           .withBean("store", LockStore.class, InMemoryLockStore::create)
