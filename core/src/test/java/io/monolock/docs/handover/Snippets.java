@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.Lockers;
 import io.monolock.redis.RedisLockStore;
@@ -118,6 +119,20 @@ class Snippets {
     assertThat(token).succeedsWithin(LIMIT);
     assertThat(secondsLeft("job")).isBetween(1L, 600L);
     assertReceiverKeepsItsLease(token.join());
+  }
+
+  @Test
+  void tokenIsNotPassedOnWhileTheReleaseRepeatsInTheBackground() {
+    ReactiveLocker sender = lockers.over(RedisLockStore.create(proxy.uri()), Duration.ofSeconds(1));
+    Lock lock = get(sender.acquire("job", ONE_HOUR.waitAtMost(LIMIT)));
+    proxy.refuse();
+    proxy.cut();
+
+    assertThatThrownBy(() -> get(old.handOver(lock))).isInstanceOf(LockStoreException.class);
+    assertThat(secondsLeft("job")).isGreaterThan(3_000);
+
+    proxy.accept();
+    await().atMost(LIMIT).untilAsserted(() -> assertThat(secondsLeft("job")).isBetween(1L, 600L));
   }
 
   @Test

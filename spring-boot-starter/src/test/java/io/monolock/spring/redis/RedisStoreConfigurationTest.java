@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.mockito.Mockito.mock;
 
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.support.RedisUrl;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -482,6 +484,15 @@ class RedisStoreConfigurationTest {
     withSpringData
         .withPropertyValues("monolock.redis.url=" + sentinels.uri())
         .run(context -> assertLocksIn(sentinels.master().server(), context));
+  }
+
+  @Test
+  void sentinelsAreDescribedWithoutCredentials() {
+    RedisURI uri =
+        new RedisUrl("url", "").parse("redis-sentinel://:p@ss@s_1:7001,s_2:7002/3#orders");
+
+    assertThat(RedisAccess.toPrimary(List.of(uri), ClientOptions.create(), null))
+        .hasToString("Redis primary 'orders' via Sentinels s_1:7001,s_2:7002, database 3, TLS off");
   }
 
   @Test

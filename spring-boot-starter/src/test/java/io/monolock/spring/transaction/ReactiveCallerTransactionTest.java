@@ -65,6 +65,15 @@ class ReactiveCallerTransactionTest {
       return rows;
     }
 
+    @Locked(key = "a", waitAtMost = "50ms", fallback = "busy")
+    Mono<String> withFallback() {
+      return Mono.just("method");
+    }
+
+    Mono<String> busy(LockNotAcquiredException e) {
+      return Mono.just("fallback");
+    }
+
     @Locked(key = "a", waitAtMost = "50ms")
     Mono<Void> waitBriefly() {
       return Mono.empty();
@@ -395,5 +404,16 @@ class ReactiveCallerTransactionTest {
     assertThat(instances.isLocked("a")).isTrue();
     work.tryEmitEmpty();
     await().until(() -> !instances.isLocked("a"));
+  }
+
+  @Test
+  void waitForAnotherCallOfTheTransactionEndsInTheFallback() {
+    Sinks.One<String> second = Sinks.one();
+
+    commit(
+        Mono.when(
+            accounts.pay(second.asMono()), accounts.withFallback().doOnNext(second::tryEmitValue)));
+
+    assertThat(second.asMono().block(TIMEOUT)).isEqualTo("fallback");
   }
 }
