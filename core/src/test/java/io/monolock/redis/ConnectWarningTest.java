@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
 import io.monolock.test.CapturedLog;
@@ -130,5 +131,14 @@ class ConnectWarningTest {
     get(connecting.close());
 
     assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void hostThatMayContainPasswordIsNotNamed() {
+    RedisURI misparsed = new RedisURI();
+    misparsed.setHost("redis://:secret@two");
+
+    assertThat(RedisUris.addressesOf(List.of(RedisURI.create("redis://one"), misparsed)))
+        .isEqualTo("one:6379, <malformed host>");
   }
 }

@@ -152,9 +152,9 @@ public @interface Locked {
    * started, or for a lost lock, a closed locker or a cancelled caller. It does not change the wait
    * or the rules for transactions. It runs on the kind of thread and with the thread-local values
    * that the method would have had, and its exception reaches the caller unwrapped. After a wait
-   * for another call in the same reactive transaction, neither can rely on the locker's scheduler.
-   * {@link #finishOnCancel} also covers a fallback that has started, but neither {@link #maxHold}
-   * nor the wait at shutdown applies to it.
+   * for another call in the same reactive transaction, neither the method nor its fallback can rely
+   * on the locker's scheduler. {@link #finishOnCancel} also covers a fallback that has started, but
+   * neither {@link #maxHold} nor the wait at shutdown applies to it.
    *
    * <p><b>The fallback runs without the lock, while another process may hold the key.</b> Advice
    * inside the lock, such as {@code @Transactional}, does not apply, and neither do the fallback's

@@ -48,6 +48,13 @@ public final class RedisUris {
 
   /** Lists the addresses for a message. */
   public static String addressesOf(List<RedisURI> uris) {
-    return uris.stream().map(uri -> addressOf(uri).toString()).collect(Collectors.joining(", "));
+    return uris.stream().map(RedisUris::describe).collect(Collectors.joining(", "));
+  }
+
+  /** An address without a port would pass for a socket's path, which is printed as it is. */
+  private static String describe(RedisURI uri) {
+    return uri.getHost() != null && Address.isMalformed(uri.getHost())
+        ? Address.MALFORMED
+        : addressOf(uri).toString();
   }
 }

@@ -10,6 +10,8 @@ import java.util.regex.Pattern;
  */
 public record Address(String host, int port) {
 
+  public static final String MALFORMED = "<malformed host>";
+
   /** An IPv6 address, or a name without the delimiters of a URI or a connection string. */
   private static final Pattern HOST =
       Pattern.compile("\\[?(?:\\p{XDigit}{0,4}:){2,}[\\p{XDigit}.]*(?:%[^@]+)?]?|[^:@/=]*");
@@ -21,6 +23,6 @@ public record Address(String host, int port) {
 
   @Override
   public String toString() {
-    return port == 0 ? host : (isMalformed(host) ? "<malformed host>" : host) + ":" + port;
+    return port == 0 ? host : (isMalformed(host) ? MALFORMED : host) + ":" + port;
   }
 }

@@ -52,7 +52,8 @@ enum ResultType {
       checkCoroutines(method);
       if (result.isUnreadableBySpring()) {
         throw new IllegalArgumentException(
-            "Spring cannot proxy a suspend function that returns Nothing. Declare Unit instead.");
+            "Spring cannot proxy a suspend function that returns Nothing. Declare another return"
+                + " type, such as Unit.");
       }
       checkBoxed(type);
       checkNullable(result, mayBeSkipped);

@@ -182,7 +182,7 @@ class KotlinFallbackTest {
   @Test
   fun onlyTheFallbackOfSuspendFunctionMayReturnNothing() {
     contextRunner(classProxy = true).withBean(Endless::class.java).run {
-      assertThat(it.startupFailure).hasMessageContainingAll("serve", "Declare Unit")
+      assertThat(it.startupFailure).hasMessageContainingAll("serve", "such as Unit")
     }
   }
 }
