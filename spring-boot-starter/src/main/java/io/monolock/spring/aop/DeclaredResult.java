@@ -27,7 +27,7 @@ record DeclaredResult(Method method) {
 
   boolean isOptional() {
     // The continuation is a raw type only if Nothing is nullable.
-    return suspends() && isNothing() ? continuation() instanceof Class : parameter().isOptional();
+    return (suspends() && isNothing()) ? continuation() instanceof Class : parameter().isOptional();
   }
 
   /** Kotlin compiles {@code Nothing} to Void, or to a continuation without a type argument. */
