@@ -30,6 +30,21 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
+      <artifactId>monolock-spring-boot-starter</artifactId>
+      <exclusions>
+        <exclusion>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-logging</artifactId>
+        </exclusion>
+        <!-- Redisson brings another version. -->
+        <exclusion>
+          <groupId>org.yaml</groupId>
+          <artifactId>snakeyaml</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
       <artifactId>monolock-test</artifactId>
     </dependency>
     <dependency>

@@ -46,6 +46,9 @@ class BenchmarksTest {
         .contains(
             "| 2 of 20 keys, 4 x 16 |",
             "| fenced, 16 x 1 |",
+            "| @Locked, reactive |",
+            "| @Locked, blocking |",
+            "| Redisson, blocking |",
             "| Monolock shared |",
             "| Monolock permit |",
             "| Redisson permit |",

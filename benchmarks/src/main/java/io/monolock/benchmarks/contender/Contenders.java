@@ -57,6 +57,12 @@ public enum Contenders {
   REDISSON_READ("Redisson read", "#e0533f", uri -> new RedissonContender(uri, LockType.READ)),
   /** Its semaphore with expiring permits. */
   REDISSON_PERMIT("Redisson permit", "#e0533f", uri -> new RedissonContender(uri, LockType.PERMIT)),
+  /** Its blocking API. */
+  REDISSON_BLOCKING("Redisson, blocking", "#e0533f", RedissonContender::blocking),
+  /** A locked method that returns a Mono. */
+  LOCKED("@Locked, reactive", "#12958c", AnnotationContender::new),
+  /** A locked method that blocks its caller. */
+  LOCKED_BLOCKING("@Locked, blocking", "#2f81f7", AnnotationContender::blocking),
   /** No lock, a round trip. */
   PING("PING", "#5f87a8", PingContender::new);
 

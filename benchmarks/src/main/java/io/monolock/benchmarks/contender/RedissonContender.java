@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.redisson.Redisson;
+import org.redisson.api.RLock;
 import org.redisson.api.RLockReactive;
 import org.redisson.api.RPermitExpirableSemaphoreReactive;
 import org.redisson.api.RedissonClient;
@@ -38,6 +39,22 @@ final class RedissonContender implements Contender {
     config.useSingleServer().setAddress(uri);
     client = Redisson.create(config);
     reactive = client.reactive();
+  }
+
+  /** Uses {@code lock()} and {@code unlock()}, as a hand-written aspect does. */
+  static Contender blocking(String uri) {
+    RedissonContender redisson = new RedissonContender(uri, LockType.EXCLUSIVE);
+    return new BlockingContender(redisson, redisson::runLocked);
+  }
+
+  private void runLocked(String key, Runnable work) {
+    RLock lock = client.getLock(key);
+    lock.lock();
+    try {
+      work.run();
+    } finally {
+      lock.unlock();
+    }
   }
 
   @Override

@@ -10,6 +10,7 @@ import java.util.Locale;
 /** All scenarios, in the order of the performance page. */
 public enum Scenarios {
   CONTENTION,
+  ANNOTATION,
   OVERHEAD,
   REFRESH,
   WAITERS,
@@ -19,6 +20,7 @@ public enum Scenarios {
   private Scenario create() {
     return switch (this) {
       case CONTENTION -> new Contention();
+      case ANNOTATION -> new AnnotationCost();
       case OVERHEAD -> new Overhead();
       case REFRESH -> new Refresh();
       case WAITERS -> new IdleWaiters();
