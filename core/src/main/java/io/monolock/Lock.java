@@ -179,6 +179,15 @@ public interface Lock {
    * {@code RELEASED} when the handle is released. Cancellation stops the refreshes but does not
    * release the lock.
    *
+   * <p>After a failover or restart, the locker checks each held lock with one extension, so
+   * detection takes longer with many locks. While connections keep breaking, it checks only every 2
+   * seconds.
+   *
+   * <p>A cluster shard that is already down does not delay the checks on another. One that falls
+   * silent at the time of the failover delays them by up to 250 ms, plus one command timeout for
+   * every 1,024 of its locks. A shard that is down is checked every 2 seconds, plus one command
+   * timeout if it is silent, and less often if many shards are down.
+   *
    * @param <T> the result type of the work
    * @return a {@code Mono} that never emits or completes, and fails when the lock is lost
    */

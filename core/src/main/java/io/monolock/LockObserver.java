@@ -12,9 +12,9 @@ import reactor.util.context.ContextView;
  * for each acquisition, and must not block. Exceptions are logged and otherwise ignored. An
  * acquisition ID is unique within the process.
  *
- * <p>If an observer falls far behind, the locker drops all events of new acquisitions, as well as
- * refresh and abandonment events. An observer that received the start of an acquisition always
- * receives its end.
+ * <p>If an observer falls 65,536 events behind, the locker drops all events of new acquisitions, as
+ * well as refresh and abandonment events. An observer that received the start of an acquisition
+ * always receives its end.
  */
 public interface LockObserver {
 

@@ -355,6 +355,15 @@ public final class LockOptions {
    * holders. An exclusive lock on the same key excludes all permit holders. Permits cannot be
    * fenced.
    *
+   * <p>With different limits, concurrency is often lower than that bound, because a caller with the
+   * smaller limit holds up those behind it once it has waited for a second. Readers count against
+   * the limit but do not observe it, so overlapping readers can starve a semaphore caller. An owner
+   * token that already has a permit reenters even when all are taken. After a refusal, {@code
+   * retryAfter()} is the time until the first permit expires.
+   *
+   * <p>A caller waits for earlier exclusive callers, and for earlier semaphore callers if the free
+   * permits do not suffice for all. Those that fit together enter in any order.
+   *
    * @param atMost 1 to 1,000,000, or {@link #UNLIMITED}; the default of 1 is an exclusive lock
    * @return a copy with this setting
    * @throws IllegalArgumentException if the value is out of range
@@ -373,6 +382,10 @@ public final class LockOptions {
    * re-enters keeps its weight; asking for more fails with a {@link LockStoreException} with reason
    * {@code MISUSE}.
    *
+   * <p>Each permit in use is one member of a sorted set. A weight of 1,000 keeps Redis busy for a
+   * few milliseconds on every acquisition, refresh and release. A nested scope or {@code attach}
+   * cannot raise the weight that is held.
+   *
    * @param weight 1 to 10,000; the default is 1
    * @return a copy with this setting
    * @throws IllegalArgumentException if the value is out of range
@@ -389,6 +402,18 @@ public final class LockOptions {
    * <p>A caller that does not request fairness can overtake the queue. A crashed waiter is skipped
    * after about 3 seconds. Fairness costs up to one extra store call per handoff, and a quorum
    * store rejects it.
+   *
+   * <p>Callers are ordered by how long they have waited, so client clocks need not agree.
+   *
+   * <ul>
+   *   <li>A waiter that was skipped but was only slow regains its position.
+   *   <li>{@code tryAcquire} completes empty on a free key if another caller is next. {@code
+   *       retryAfter()} on such a refusal is the time until that caller's entry expires.
+   *   <li>Callers that their locker has not queued yet reserve none of their keys.
+   *   <li>A multi-key waiter is queued on each of its keys and holds up later callers even on a
+   *       free one. If you hold one of those keys and then request another, both of you wait until
+   *       {@code waitAtMost} expires. Acquire the keys together.
+   * </ul>
    *
    * @param on whether the lock is fair; the default is {@code false}
    * @return a copy with this setting

@@ -60,6 +60,31 @@ import reactor.core.scheduler.Scheduler;
  * <p>A lock is a lease. It cannot stop a process that resumes after a pause longer than the TTL, or
  * work that ignores cancellation. If that would corrupt data, check {@link Lock#fencingToken()} at
  * the protected resource.
+ *
+ * <p>{@code attach}, {@code extend}, {@code inspect} and {@code forceRelease} are not repeated if
+ * they get no reply.
+ *
+ * <h2>Keys in several hash slots</h2>
+ *
+ * <p>Slots are acquired in the order of their numbers, and other clients see the earlier ones held
+ * meanwhile. The caller gets one handle. Losing any key cancels the body and releases the others.
+ *
+ * <ul>
+ *   <li>A caller that lacks one slot releases the others within a second if the queue for the
+ *       missing slot does not move, 1.5 seconds if its node is silent, and 3 seconds in any case. A
+ *       single attempt waits one command timeout for a reply, if that is longer.
+ *   <li>The caller keeps its rank, waits for the missing slot, and then takes the others again. In
+ *       each later round it keeps its slots up to eight times as long, so it also succeeds beside
+ *       long holders. If it gives up, it releases its newly acquired slots.
+ *   <li>The free keys of a slow node are not reported as busy. If the caller's own released grant
+ *       may be the only obstacle, the call fails with a store timeout.
+ *   <li>{@code waitAtMost} applies to the whole lock. The retry spec and the limit of a single
+ *       attempt apply to each slot. {@code maxHold} and {@code holdAtLeast} count from the last
+ *       grant.
+ *   <li>With a caller-supplied token, no slot is released during the wait, so a deadlock lasts
+ *       until {@code waitAtMost}. Giving up frees the new slots for every user of the token.
+ *   <li>A failed {@code extend} or {@code attach} can have extended some of the keys.
+ * </ul>
  */
 @CheckReturnValue
 public interface ReactiveLocker {
@@ -100,9 +125,9 @@ public interface ReactiveLocker {
    *
    * <p>The result is empty if another caller holds a key or is ahead in the queue: a waiter for the
    * same keys in this locker, or, for fair, shared and permit locks, a waiter in any process. A
-   * default lock defers to waiters in other processes only right after this locker's {@linkplain
-   * Builder#turn turn}. A store error is signalled as {@link LockStoreException} and never as an
-   * empty result.
+   * non-fair exclusive lock defers to waiters in other processes only right after this locker's
+   * {@linkplain Builder#turn turn}. A store error is signalled as {@link LockStoreException} and
+   * never as an empty result.
    *
    * <p>If the connection is dead or the store does not respond, the request is resent once with the
    * same token. If it is refused while this locker is still releasing one of the keys, for example

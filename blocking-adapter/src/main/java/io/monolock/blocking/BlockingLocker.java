@@ -58,6 +58,8 @@ import reactor.util.context.ContextView;
  * </ul>
  *
  * <p>Instances are immutable and thread-safe, and do not pin virtual threads.
+ *
+ * <p>A call on an event loop of Vert.x causes a warning.
  */
 public final class BlockingLocker {
 
@@ -420,6 +422,23 @@ public final class BlockingLocker {
    *
    * <p>Refreshing ends at {@link LockOptions#maxHold}. Reentrancy applies only among these views:
    * {@code withLock} on the same key waits like any other caller.
+   *
+   * <p>Unlike the locks of Redisson and Spring Integration, this one does not silently acquire the
+   * free key when a thread reenters a lost lock, and reentering never shortens a fixed lease. On an
+   * interrupted thread, {@code lock} and {@code unlock} succeed and keep the interrupt status.
+   *
+   * <p>It also differs from Redisson's in these cases:
+   *
+   * <ul>
+   *   <li>Unlocking a lost lock throws {@code LockLostException} instead of {@code
+   *       IllegalMonitorStateException}.
+   *   <li>A call after shutdown throws {@code LockerClosedException} instead of {@code
+   *       RedissonShutdownException}.
+   *   <li>In a short outage, {@code tryLock} and reentering are retried only with {@code
+   *       waitForStore}.
+   *   <li>In a long outage, {@link #isHeldByCurrentThread} returns whether the lease is valid
+   *       instead of throwing.
+   * </ul>
    *
    * @param key the key to lock
    * @param options how to hold the lock; {@code waitAtMost} and {@code retry} are ignored

@@ -158,6 +158,13 @@ public final class RedisLockStore implements LockStore {
    * run {@code ROLE} and the reported address is reachable. With credentials this also requires
    * {@link Builder#followWithCredentials}.
    *
+   * <p>Connecting is limited by the timeout of the {@code RedisURI} (60 s by default), and its TCP
+   * part by {@code SocketOptions.connectTimeout}.
+   *
+   * <p>A provider's maintenance notices do not interrupt locking. If your {@code RedisClient} asks
+   * for them, as Lettuce 7 does by default, the store uses a private client while an endpoint is
+   * announced to be moving. Your client's listeners and tracing do not see those commands.
+   *
    * @param client a client; its own {@link RedisURI}, if any, is not used
    * @param uri the server or its Sentinels; the timeout applies to connecting, not to calls
    * @return a new store
@@ -362,6 +369,10 @@ public final class RedisLockStore implements LockStore {
      * <p>It uses up to four more connections per primary. If a host dies without closing them
      * within 200 ms of such an attempt, it can still be granted the lock, which then lasts for its
      * TTL. Where Redis rejects {@code BLPOP} or {@code LPUSH}, waiters do without.
+     *
+     * <p>The time for which an attempt is parked counts toward the first TTL. A store parks only
+     * once Redis has notified it of a change, so not behind a proxy without client tracking, which
+     * may share one connection among its clients.
      *
      * @param enabled whether to park attempts; {@code true} by default
      * @return this builder

@@ -59,37 +59,29 @@ class Snippets {
   }
 
   @Test
-  void sentinelLockerCanBeCreated() {
-    RedisURI uri = RedisURI.create("redis-sentinel://one:26379,two:26379,three:26379#orders");
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uri));
-
-    locker.close().block(LIMIT);
-  }
-
-  @Test
   void clusterLockerCanBeCreated() {
     List<RedisURI> seeds = List.of(RedisURI.create("redis://one"), RedisURI.create("redis://two"));
 
     RedisClusterClient cluster = RedisClusterClient.create(seeds);
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(cluster));
+    RedisLockStore store = RedisLockStore.builder(cluster).keyPrefix("lock:").build();
 
-    locker.close().block(LIMIT);
+    ReactiveLocker.create(store).close().block(LIMIT);
     cluster.shutdown(0, 0, TimeUnit.SECONDS);
   }
 
   @Test
   void primaryReplicaLockerCanBeCreated() {
     List<RedisURI> uris = List.of(RedisURI.create("redis://one"), RedisURI.create("redis://two"));
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client, uris));
+    RedisLockStore store = RedisLockStore.builder(client, uris).keyPrefix("lock:").build();
 
-    locker.close().block(LIMIT);
+    ReactiveLocker.create(store).close().block(LIMIT);
   }
 
   @Test
   void acquisitionFailsWithoutReplicaAcknowledgement() {
-    RedisURI uri = RedisURI.create(server.uri());
+    String url = server.uri();
     RedisLockStore store =
-        RedisLockStore.builder(client, uri).replicas(1, Duration.ofMillis(500)).build();
+        RedisLockStore.builder(url).keyPrefix("lock:").replicas(1, Duration.ofMillis(500)).build();
 
     ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
     assertThatThrownBy(() -> locker.tryAcquire("order:42", Duration.ofSeconds(30)).block(LIMIT))
@@ -136,10 +128,15 @@ class Snippets {
   @Test
   void withLockEmitsBodyResult() {
     Mono<Invoice> render = Mono.just(new Invoice("order:42"));
+    String redisUrl = server.uri();
+
+    RedisLockStore store = RedisLockStore.builder(redisUrl).keyPrefix("lock:").build();
+    ReactiveLocker locker = ReactiveLocker.create(store);
 
     Mono<Invoice> invoice = locker.withLock("order:42", Duration.ofSeconds(30), render);
 
-    assertThat(invoice.block(LIMIT)).isEqualTo(new Invoice("order:42"));
+    assertThat(store.warmUp().then(invoice).block(LIMIT)).isEqualTo(new Invoice("order:42"));
+    locker.close().block(LIMIT);
   }
 
   @Test
@@ -250,10 +247,10 @@ class Snippets {
 
   @Test
   void configuredPrefixAndMetadataAreStored() {
-    RedisURI uri = RedisURI.create(server.uri());
+    String url = server.uri();
     String hostName = "host-7";
 
-    RedisLockStore store = RedisLockStore.builder(client, uri).keyPrefix("lock:").build();
+    RedisLockStore store = RedisLockStore.builder(url).keyPrefix("lock:").build();
     ReactiveLocker locker =
         ReactiveLocker.builder(store)
             .defaults(LockOptions.of(Duration.ofMinutes(1)).metadata("orders@" + hostName))

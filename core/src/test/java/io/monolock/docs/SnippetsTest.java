@@ -7,14 +7,17 @@ import static io.monolock.docs.Repository.read;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -67,19 +70,51 @@ class SnippetsTest {
   @ParameterizedTest
   @MethodSource("io.monolock.docs.DocsTest#documents")
   void pageImportsEachTypeAtItsFirstUse(Path page) {
-    Set<String> imported = new HashSet<>();
-    for (String code : blocks(CODE_BLOCK, read(page)).toList()) {
+    Map<String, Set<String>> byLanguage = new HashMap<>();
+    for (MatchResult block : CODE_BLOCK.matcher(read(page)).results().toList()) {
+      String code = block.group(1);
+      String fence = block.group().lines().findFirst().orElseThrow();
+      Set<String> imported = byLanguage.computeIfAbsent(fence, any -> new HashSet<>());
       imported.addAll(SnippetFile.importsOf(code));
-      Stream<String> used =
-          SNIPPETS.stream()
-              .filter(file -> file.contains(code))
-              .limit(1)
-              .flatMap(file -> file.typesUsedBy(code));
+      Stream<String> used = fileOf(code).typesUsedBy(code);
 
       assertThat(used.filter(type -> !type.matches(WELL_KNOWN) && !imported.contains(type)))
           .as("missing imports in %s:%n%s", page, code)
           .isEmpty();
     }
+  }
+
+  /** Each block is compiled in its project, so it compiles alone if it needs nothing else there. */
+  @ParameterizedTest
+  @CsvSource({
+    "getting-started.md, Write a first program",
+    "getting-started.md, Lock a WebFlux handler",
+    "kotlin.md, With Spring",
+    "without-spring.md, Ktor",
+    "without-spring.md, Micronaut",
+    "without-spring.md, Quarkus"
+  })
+  void completeSetupNeedsNothingFromOutsideItsSection(String page, String heading) {
+    String section =
+        read(ROOT.resolve("docs/" + page))
+            .split("\n## " + heading + "\n", 2)[1]
+            .split("\n## ", 2)[0];
+    List<String> sources = blocks(CODE_BLOCK, section).toList();
+    List<String> declared = sources.stream().flatMap(SnippetFile::declarationsIn).toList();
+
+    assertThat(sources).isNotEmpty();
+    for (String code : sources) {
+      SnippetFile file = fileOf(code);
+      assertThat(file.importsUsedBy(code)).as("imports").isSubsetOf(SnippetFile.importsOf(code));
+      assertThat(file.neighborsUsedBy(code)).as("declarations").isSubsetOf(declared);
+    }
+  }
+
+  private static SnippetFile fileOf(String code) {
+    return SNIPPETS.stream()
+        .filter(file -> file.contains(code))
+        .findFirst()
+        .orElseThrow(() -> new AssertionError("No Snippets file contains this example:\n" + code));
   }
 
   @ParameterizedTest

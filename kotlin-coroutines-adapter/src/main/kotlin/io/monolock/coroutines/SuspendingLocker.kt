@@ -168,6 +168,41 @@ public class SuspendingLocker internal constructor(
    * A closing locker cancels the block; with [LockOptions.finishOnCancel], only after its
    * `closeTimeout`. The lock of a block that outlasts that timeout is left to expire.
    *
+   * ### Calls to other beans
+   *
+   * A Spring proxy, such as that of a `@Transactional` bean, does not wait for a cancelled
+   * function. An enclosing `@Locked` function or `withLock` block keeps its lock until that
+   * function has ended. Each enclosing scope delays its result by at most 100 ms for that.
+   *
+   * The lock does not wait for a `Flow` that a proxy returns, for a call in the collector of a
+   * locked flow, or for a nested function that continues through `finishOnCancel`.
+   *
+   * ### Cleanup that locks the same key
+   *
+   * The cleanup of a cancelled function reenters that function's lock, ahead of any waiting caller.
+   * The key is free once both have ended. Cleanups exclude each other, but not the function's
+   * children that are still stopping. A single attempt waits up to 100 ms for another cleanup. A
+   * coroutine in another scope counts as cleanup if you passed it the function's context.
+   *
+   * The lock is released early instead, and the cleanup waits for its turn, if the cleanup:
+   *
+   * - needs further keys, another mode (other than reading under an exclusive lock), a fencing
+   *   token, its own owner token or `holdAtLeast`;
+   * - uses another locker;
+   * - asks while the enclosing function is neither cancelled nor finished, as after an inner
+   *   timeout.
+   *
+   * Await lock calls in cleanup, as with `awaitSingle()`, so that they have the function's context.
+   * Without it, two kinds of call on the function's thread count as cleanup: a `@Locked` method
+   * that returns a future, and a call after which the thread blocks, as in `block()` or
+   * `runBlocking`, even for something else. This includes the calls of an unconfined coroutine that
+   * the cleanup resumes. They reenter only if the enclosing block ends within 500 ms, and cause an
+   * early release otherwise. That time is added to their wait, even for a single attempt.
+   *
+   * Any other call waits for the function, so cleanup that awaits it fails after `waitAtMost`.
+   * Examples are `toFuture().await()`, a task on another executor, and `block()` on a `Mono` that
+   * locks only after an asynchronous step.
+   *
    * @return the block's value
    * @throws io.monolock.LockLostException if the lock was lost before the block ended
    * @throws io.monolock.LockerClosedException if the locker is closed

@@ -23,7 +23,7 @@ import reactor.core.scheduler.Schedulers;
  *
  * <pre>{@code
  * List<RedisLockStore> members =
- *     uris.stream().map(uri -> RedisLockStore.create(client, RedisURI.create(uri))).toList();
+ *     uris.stream().map(uri -> RedisLockStore.builder(uri).keyPrefix("lock:").build()).toList();
  * QuorumLockStore store = QuorumLockStore.create(members, Duration.ofMinutes(10));
  * ReactiveLocker locker = ReactiveLocker.create(store);
  * }</pre>
@@ -76,6 +76,15 @@ import reactor.core.scheduler.Schedulers;
  * token before the lock is granted. Tokens therefore increase strictly while any minority is down.
  * A member that lost its counter restarts it from its clock, which is safe if the members' clocks
  * differ by less than {@code largestTtl}.
+ *
+ * <h2>Latency and listing</h2>
+ *
+ * <p>An unavailable minority delays only a store's first lock and calls that its vote would decide,
+ * by up to {@code memberTimeout}. A {@code tryAcquire} can find a key busy that is only being
+ * contended, so in rare cases all simultaneous calls are refused.
+ *
+ * <p>{@code list} shows no queue lengths. While a member is down, it can show a stale key of a
+ * minority.
  */
 public final class QuorumLockStore extends QuorumCalls {
 
@@ -221,6 +230,8 @@ public final class QuorumLockStore extends QuorumCalls {
     /**
      * Lets new, restarted and flushed members vote immediately. This is safe only if every member
      * persists each write before replying ({@code appendfsync always}) and is never flushed.
+     *
+     * <p>No member may fail over to a replica either.
      *
      * @param atOnce false by default
      * @return this builder

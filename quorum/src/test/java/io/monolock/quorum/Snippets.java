@@ -3,16 +3,12 @@ package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -25,7 +21,6 @@ class Snippets {
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
   private final RedisServer server;
-  private RedisClient client;
 
   Snippets(RedisServer server) {
     this.server = server;
@@ -35,15 +30,9 @@ class Snippets {
 
   @BeforeEach
   void open() {
-    client = RedisClient.create(server.uri());
     // A JVM's first connection can take longer than the default timeouts of the examples.
-    RedisLockStore first = RedisLockStore.create(client);
+    RedisLockStore first = RedisLockStore.create(server.uri());
     first.inspect("warm-up").then(first.close()).block(LIMIT);
-  }
-
-  @AfterEach
-  void close() {
-    client.shutdown(0, 0, TimeUnit.SECONDS);
   }
 
   @Test
@@ -54,7 +43,7 @@ class Snippets {
       Mono<Report> work = Mono.just(new Report("done"));
 
       List<RedisLockStore> members =
-          uris.stream().map(uri -> RedisLockStore.create(client, RedisURI.create(uri))).toList();
+          uris.stream().map(uri -> RedisLockStore.builder(uri).keyPrefix("lock:").build()).toList();
       QuorumLockStore store = QuorumLockStore.create(members, Duration.ofMinutes(10));
       ReactiveLocker locker = ReactiveLocker.create(store);
 

@@ -92,11 +92,10 @@ class Snippets {
   @Test
   void serviceLocksOnTestServer() {
     try (RedisServer server = RedisServer.start()) {
-      RedisClient client = RedisClient.create(server.uri());
-      Orders orders = new Orders(ReactiveLocker.create(RedisLockStore.create(client)));
+      ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(server.uri()));
 
-      assertThat(orders.pay("order:42").block()).isNotNull();
-      client.shutdown();
+      assertThat(new Orders(locker).pay("order:42").block()).isNotNull();
+      locker.close().block();
     }
   }
 

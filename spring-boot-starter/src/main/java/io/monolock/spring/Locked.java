@@ -47,14 +47,91 @@ import org.springframework.aot.hint.annotation.Reflective;
  * {@code EnableTransactionManagement}, the method's transaction begins first and counts as the
  * caller's.
  *
- * <p>Unset options use the locker's defaults ({@code monolock.*}). String attributes accept {@code
- * ${placeholders}} and <code>#{expressions}</code>, which are evaluated once, and durations need a
- * unit. The annotation also works on interface methods and as a meta-annotation, once per method.
+ * <p>Unset options use the locker's defaults ({@code monolock.*}). String attributes other than
+ * {@link #fallback} accept {@code ${placeholders}} and <code>#{expressions}</code>, which are
+ * evaluated once, and durations need a unit. The annotation also works on interface methods and as
+ * a meta-annotation, once per method.
  *
  * <p>Only calls through the Spring proxy are locked, not calls on {@code this}. The application
  * fails at startup if an attribute is invalid, if the result is another lazy or asynchronous type,
- * if Spring cannot proxy the method, or if a plain method is an initialization or destruction
+ * if Spring cannot proxy the method, or if a blocking method is an initialization or destruction
  * callback.
+ *
+ * <p>An asynchronous callback causes only a warning. So does a bean that Spring calls without a
+ * proxy, such as an aspect or a dependency of a post-processor. Interface methods include those of
+ * HTTP interface clients, Spring Data repositories and lambdas.
+ *
+ * <h2>Threads and thread-local values</h2>
+ *
+ * <p>A {@code Mono} or {@code Flux} method runs on the locker's {@code publishOn} scheduler, and
+ * must not block. The future of a locked method completes on {@code Schedulers.boundedElastic()}.
+ * An exception from an asynchronous method or its inner advice arrives through its result.
+ *
+ * <p>An asynchronous method, its advice and its key expressions see these values of the calling
+ * thread:
+ *
+ * <ul>
+ *   <li>The MDC, Spring Security's context, the locale, the context class loader and {@code
+ *       AopContext.currentProxy()}.
+ *   <li>Every value in the {@code ContextRegistry} of {@code io.micrometer:context-propagation},
+ *       such as the current observation. Register your own {@code ThreadLocal} there with {@code
+ *       registerThreadLocalAccessor}.
+ * </ul>
+ *
+ * <p>If the subscriber of a {@code Mono} or {@code Flux} has its own MDC, user, locale or
+ * registered value, that value takes precedence.
+ *
+ * <p>With that library, {@code spring.reactor.context-propagation=auto} also restores registered
+ * values from the Reactor context, and after later thread switches. The property works without
+ * WebFlux.
+ *
+ * <p>The servlet request is not carried over, because it can end while the call waits. If the
+ * request outlasts the call, register Spring's {@code RequestAttributesThreadLocalAccessor}.
+ *
+ * <h2>Other advice</h2>
+ *
+ * <p>Method security, {@code @Async}, {@code @ConcurrencyLimit} and aspects with a lower order run
+ * outside the lock. For an asynchronous method, they return before the method has run. Caching,
+ * validation, {@code @Observed}, Spring Retry and unordered aspects run inside the lock, once per
+ * subscription.
+ *
+ * <p>Each retry of Spring's {@code @Retryable} acquires the lock again. In two cases, the retries
+ * run inside the lock instead:
+ *
+ * <ul>
+ *   <li>The lock has {@code holdAtLeast}, so a retry would find the key of the failed attempt.
+ *   <li>The method returns a future and is not {@code @Async}.
+ * </ul>
+ *
+ * <p>Retries inside the lock do not repeat a failed acquisition. If {@code includes} names a lock
+ * exception, every retry acquires the lock again.
+ *
+ * <h2>Kotlin</h2>
+ *
+ * <p>The caller of a cancelled {@code suspend} function resumes at once. The lock is held until the
+ * function and its children have ended, up to {@link #maxHold}. That includes a blocking call and
+ * cleanup in {@code finally}, but not a coroutine in another scope. Calls to other beans and
+ * cleanup that locks the same key follow the rules of {@code SuspendingLocker.withLock}.
+ *
+ * <p>An override of a generic function inherits its {@code @Locked}, and takes the same lock
+ * through either declaration. A value class adds its underlying value to a key. An override that
+ * inherits the annotation but cannot be locked causes a warning at startup.
+ *
+ * <p>A {@code suspend} function may return {@code Result} or a value class on Spring Framework
+ * 7.0.10 or newer.
+ *
+ * <p>Spring's class proxies mishandle these {@code suspend} overrides:
+ *
+ * <ul>
+ *   <li>One that returns a value class for a generic result fails at startup. Declare {@code
+ *       Result<T>} or the value class in the generic function.
+ *   <li>One that takes a value class for an interface's generic parameter, or narrows its result
+ *       from a nullable value class, fails when it is called through the interface. Inject the
+ *       class.
+ *   <li>One that implements a function type can return without running when it is called through
+ *       that type. Inject the class, or declare {@code suspend operator fun invoke} in an
+ *       interface.
+ * </ul>
  */
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
 @Retention(RetentionPolicy.RUNTIME)
@@ -200,6 +277,9 @@ public @interface Locked {
    * Requests a fencing token. {@link #permits} and {@link #shared} locks on several keys cannot be
    * fenced: setting this attribute on them is an error, while a fenced locker default is ignored.
    *
+   * <p>A nested call on a reentrant locker gets a token only if one fenced outer lock holds all its
+   * keys.
+   *
    * @return one value, or none for the locker's default
    */
   boolean[] fenced() default {};
@@ -224,6 +304,9 @@ public @interface Locked {
    *       itself. The lock lasts 50 ms longer for that. A slower statement can overwrite the next
    *       holder's update.
    * </ul>
+   *
+   * <p>The lock then does not reliably cover a statement outside a transaction, or a later
+   * transaction of the call that is still preparing its commit.
    *
    * @return one value, or none for the locker's default
    */
@@ -284,7 +367,7 @@ public @interface Locked {
 
   /**
    * Keeps the lock until the caller's transaction completes, so that the next holder sees its
-   * writes. Later calls in that transaction reuse the lock. This applies to plain methods in a
+   * writes. Later calls in that transaction reuse the lock. This applies to blocking methods in a
    * blocking transaction and to reactive methods in a reactive one, unless the method suspends the
    * transaction. A semaphore's permit is always released when the method ends. So is every lock in
    * a transaction without synchronization, which is the default for Kafka, JMS, RabbitMQ and
@@ -294,6 +377,13 @@ public @interface Locked {
    *
    * <ul>
    *   <li>A nested {@link OnBusy#SKIP} call is skipped. On a reentrant locker, it runs.
+   *   <li>An exclusive call after a shared one releases the read lock with all its keys, and then
+   *       waits. Another writer can get in between, so take the write lock first.
+   *   <li>A call that suspends the transaction, through its propagation or another transaction
+   *       manager, fails with {@link IllegalStateException} unless it can borrow the lock.
+   *   <li>A direct call, a call on another locker, and an asynchronous method in a blocking
+   *       transaction wait until the transaction ends, unless they can borrow the lock. The
+   *       transaction must not wait for such a call.
    *   <li>A concurrent reactive call waits for the running call. Two readers run together.
    *   <li>A call within an earlier call's {@link #holdAtLeast} finds the key busy.
    *   <li>A call from an {@code AFTER_COMMIT} listener acquires the lock again, because the
@@ -320,7 +410,7 @@ public @interface Locked {
    *       default {@code maxHold}, or the rest of the method's if that is longer. A later call's
    *       limit does not shorten the lease that it finds.
    *   <li>These calls can borrow the lock: {@code withLock} and {@code tryWithLock} of the
-   *       auto-configured {@code BlockingLocker}, and a plain locked method that is called under
+   *       auto-configured {@code BlockingLocker}, and a blocking locked method that is called under
    *       {@code REQUIRES_NEW} or {@code NOT_SUPPORTED}. A borrower cannot see the writes of a
    *       suspended transaction, and with JPA that transaction can overwrite the borrower's, so
    *       that case logs a warning.
@@ -329,7 +419,28 @@ public @interface Locked {
    *       {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
    * </ul>
    *
-   * @return one value, or none for {@code monolock.hold-until-commit}, which is on by default
+   * <p>The lock lasts until the last write of a transaction-aware cache, if there is one:
+   *
+   * <ul>
+   *   <li>An {@code afterCommit} callback that precedes the last write runs under the lock, so it
+   *       must not wait for another holder. Any write counts, even that of an unrelated
+   *       {@code @Cacheable} miss. The logger {@code io.monolock.spring.warnings.delayed-release}
+   *       names such a callback if it fails or takes a second. If it takes a lock or starts a
+   *       transaction, the lock ends first, with a warning. If a write is added during the commit,
+   *       as by a JPA entity listener, that applies to every callback.
+   *   <li>A method that suspends the transaction, as with {@code REQUIRES_NEW}, still leaves its
+   *       {@code @CacheEvict} to the caller's commit. Its lock has ended by then, and a warning
+   *       names it. The same applies to a method's own write if a read-only transaction does not
+   *       keep its lock.
+   * </ul>
+   *
+   * <p>After a deadlock, the exception names the keys that the caller's transaction and enclosing
+   * calls hold. For an asynchronous call, it names a blocking caller's keys only if you pass {@link
+   * io.monolock.blocking.BlockingLock#context}. If a lock protects no data, {@code false} avoids
+   * deadlocks between keys, and between a key and a row. It also silences the warning about several
+   * transaction managers, for a method whose writes another lock covers.
+   *
+   * @return one value, or none for {@code monolock.hold-until-commit}
    */
   boolean[] holdUntilCommit() default {};
 

@@ -44,6 +44,90 @@ import org.springframework.core.env.Environment;
  *
  * <p>At shutdown, all lockers in the context are closed after the work that Spring lets finish,
  * followed by all stores.
+ *
+ * <p>The first wait for running work is the lifecycle phase {@code Integer.MAX_VALUE / 2 - 1}. If
+ * an application's store or locker is created from a {@code RedisConnectionFactory}, the lockers
+ * close just before that factory stops. A context that is stopped or paused keeps its lockers, and
+ * can be started again.
+ *
+ * <p>The {@code BlockingLocker} and {@code SuspendingLocker} beans wrap the single or primary
+ * locker. Unless {@code monolock.metadata} is set, a lock names its holder by {@code
+ * spring.application.name} and host, which is {@code HOSTNAME}, {@code COMPUTERNAME} or the
+ * system's host name.
+ *
+ * <h2>Connection factories</h2>
+ *
+ * <p>The starter copies the address, database, TLS settings and credentials from the Lettuce or
+ * Jedis connection factory. This covers {@code spring.data.redis.*}, service connections,
+ * customizers, credentials providers and your own factory bean, for a single server, a Unix socket,
+ * a replica list, Sentinel and Redis Cluster.
+ *
+ * <p>With Lettuce, locks also share the factory's client options. They share its event loops too.
+ * The exception is a factory or {@code ClientResources} bean that is scoped or swappable.
+ *
+ * <p>With Jedis, locks still use Lettuce: they take certificates from Spring Boot's Redis SSL
+ * bundle and always verify the host name. A Jedis credentials provider or {@code HostAndPortMapper}
+ * is called on an event loop and should return quickly. Locks cannot use Jedis's {@code
+ * SslOptions}, {@code SSLSocketFactory} or {@code HostnameVerifier}, or an {@code AuthXManager}
+ * that is created on each call. A startup warning says what they use instead.
+ *
+ * <p>If the starter cannot be certain of a factory's settings, it assumes a server and names it in
+ * a warning:
+ *
+ * <ul>
+ *   <li>A factory may route each call if it overrides {@code getConnection}, or has a custom {@code
+ *       TargetSource} or a scope other than singleton and refresh. Locks use its configuration at
+ *       the time when the locker is created.
+ *   <li>If a factory has its own client or pool, an inaccessible configuration or a {@code
+ *       JedisClientBuilderCustomizer}, locks use its configuration. If that says {@code
+ *       localhost:6379}, they use Spring Boot's connection details.
+ *   <li>With another type of factory, such as Redisson's or a decorator, or with none, locks use
+ *       Spring Boot's connection details and their TLS settings. Customizers do not apply.
+ * </ul>
+ *
+ * <p>In the last two cases, the starter never assumes the default {@code localhost:6379}, because
+ * instances on different hosts would not exclude each other. Without another address, an
+ * application with such a factory fails at startup. To use a local server, set {@code
+ * spring.data.redis.host=localhost}.
+ *
+ * <h2>Settings that change at runtime</h2>
+ *
+ * <p>New connections use renewed credentials and certificates. Open connections and held locks are
+ * not affected. The starter follows:
+ *
+ * <ul>
+ *   <li>{@code monolock.redis.*}, {@code spring.data.redis.*} and connection details beans, for
+ *       example after a Spring Cloud refresh. If your factory overrides Spring Boot's address or
+ *       credentials, the factory's apply.
+ *   <li>A connection factory that is refresh-scoped, swapped behind a proxy, replaced, or modified
+ *       and restarted.
+ *   <li>Reloads of the SSL bundle in {@code monolock.redis.ssl.bundle} or {@code
+ *       spring.data.redis.ssl.bundle}. Certificates that your own code puts in a factory are
+ *       renewed when you replace that factory.
+ * </ul>
+ *
+ * <p>Locks never move while the application runs, because held locks would stay behind. A change of
+ * location logs a warning, "Locks stay in", that says how to move them.
+ *
+ * <ul>
+ *   <li>After a change of database or key prefix, credentials and certificates are still renewed.
+ *   <li>After a change of address, Sentinel master name or TLS on/off, the previous ones are kept.
+ *       The credentials provider of a factory that has moved is no longer asked.
+ *   <li>A node list that shares a node with the original one counts as the same address. The new
+ *       list applies after a restart.
+ * </ul>
+ *
+ * <p>Change an address and its password in one refresh, or while the factory is stopped. A password
+ * that arrives first looks like a rotation and may be sent to the old server.
+ *
+ * <h2>Properties</h2>
+ *
+ * <p>Whitespace around a value is ignored, except in {@code key-prefix}, {@code metadata} and
+ * passwords. The starter warns about text that YAML has read as another type, an unresolved
+ * placeholder, an unknown name under {@code monolock}, and a {@code monolock} block that is nested
+ * under another key. It does not notice a misspelled {@code monolock}. With {@code
+ * monolock.store=memory}, the Redis settings are not validated, so they can refer to variables that
+ * exist only in production.
  */
 @AutoConfiguration(
     afterName = {

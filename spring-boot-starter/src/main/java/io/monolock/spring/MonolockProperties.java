@@ -61,7 +61,7 @@ record MonolockProperties(
     @Nullable String metadata,
     @DefaultValue("0s") Duration holdAtLeast,
     @DefaultValue("false") boolean finishOnCancel,
-    @DefaultValue("true") boolean holdUntilCommit,
+    @Nullable Boolean holdUntilCommit,
     @DefaultValue("false") boolean fair,
     @DefaultValue("2s") Duration commandTimeout,
     @DefaultValue("5s") Duration closeTimeout,

@@ -28,6 +28,7 @@ class ConfigurationMetadataTest {
   private static final Set<String> WITHOUT_DEFAULT =
       Set.of(
           "monolock.metadata",
+          "monolock.hold-until-commit",
           "monolock.hand-overs",
           "monolock.hand-over-time",
           "monolock.step-back",

@@ -27,6 +27,22 @@ import reactor.core.scheduler.Schedulers;
  * record cannot be read, a trigger that is delayed beyond {@code lockAtLeastFor} is skipped with a
  * warning. Other providers and {@code @Locked} write no record, so their runs are protected only
  * while their lock lasts.
+ *
+ * <h2>Differences from RedisLockProvider</h2>
+ *
+ * <ul>
+ *   <li>Releasing or extending a lost lock leaves the next holder's lock intact, and the extension
+ *       fails. The original does so only with {@code safeUpdate}.
+ *   <li>A trigger that an outage delays beyond another run's {@code lockAtLeastFor} is skipped,
+ *       instead of running the job again.
+ *   <li>If the reply to a trigger is lost, the job runs. The original leaves it locked and not run.
+ *   <li>An extension that lowers {@code lockAtMostFor} does not shorten the TTL. The lock is
+ *       released at the new limit, unless the instance crashes.
+ *   <li>With the short lease, a lock expires in a crash or a long outage.
+ *   <li>After an interrupt or shutdown, {@code unlock()} does not throw. A trigger throws {@code
+ *       LockInterruptedException} or {@code LockerClosedException} instead of {@code
+ *       RedisSystemException} or {@code IllegalStateException}.
+ * </ul>
  */
 public final class MonolockLockProvider implements ExtensibleLockProvider {
 

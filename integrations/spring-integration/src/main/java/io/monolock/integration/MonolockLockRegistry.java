@@ -37,6 +37,19 @@ import org.springframework.util.ClassUtils;
  * fixed lease. Unlock such a lock even after it has expired, because other local threads wait for
  * that. The registry is a raw {@code ExpirableLockRegistry}, so inject it as {@code
  * LockRegistry<DistributedLock>} to call {@code executeLocked}.
+ *
+ * <h2>Differences from RedisLockRegistry</h2>
+ *
+ * <p>Those of {@code asLock} apply too.
+ *
+ * <ul>
+ *   <li>A lock without a per-call TTL is refreshed beyond {@code expireAfter} without a renewal
+ *       scheduler.
+ *   <li>A holder whose {@code tryLock} finds its key taken no longer excludes local threads.
+ *   <li>In an outage, calls wait as described above instead of failing after the Redis timeout.
+ *   <li>After shutdown, {@code unlock()} throws {@code ConcurrentModificationException} instead of
+ *       {@code RejectedExecutionException}.
+ * </ul>
  */
 // The interface has a type parameter only from version 7, and naming it would fail on 6.5.
 @SuppressWarnings({"rawtypes", "unchecked"})

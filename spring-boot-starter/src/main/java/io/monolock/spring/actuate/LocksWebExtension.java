@@ -18,6 +18,29 @@ import reactor.core.publisher.Mono;
  *
  * <p>The operations block: Spring MVC ignores the status of an asynchronous endpoint response, and
  * on WebFlux, Actuator runs synchronous operations on a worker thread.
+ *
+ * <p>Keys and prefixes are literal, URL-encoded text without {@code monolock.key-prefix}. An empty
+ * {@code prefix} lists all locks, and requires a key prefix. {@code locker} selects another locker.
+ * These queries use {@code SCAN}, and are not available over JMX.
+ *
+ * <ul>
+ *   <li>A listing has {@code locks} and {@code truncated}. It is truncated after 10 seconds, or
+ *       after {@code limit} keys: 100 by default, and at most 1,000.
+ *   <li>A lock has {@code key}, {@code mode}, {@code remainingMillis}, {@code holderCount}, {@code
+ *       queued} and up to 100 {@code holders}, each with {@code remainingMillis} and up to 256
+ *       characters of {@code metadata}.
+ *   <li>{@code mode} is {@code exclusive} or {@code shared}; a semaphore is {@code shared}.
+ *   <li>If other data blocks a key, {@code detail} describes it without its value. The mode is then
+ *       {@code foreign}, or usually {@code unknown} if the data may be a lock.
+ *   <li>{@code queued} counts entries in Redis's queue, not callers: about one per waiting
+ *       instance, or two for a semaphore. Waiters for a default lock do not always have an entry.
+ *       Each instance's own {@code GET /actuator/locks} shows its waiting callers.
+ *   <li>An optional {@code hint} explains {@code queued}, or points out that your {@code key} or
+ *       {@code prefix} includes the key prefix.
+ *   <li>Errors have an {@code error} field. The status is 400 for a bad parameter, 403 if force
+ *       release is disabled, 404 for a free key, 409 if Redis refuses the operation, and 503 if it
+ *       is unavailable.
+ * </ul>
  */
 @EndpointWebExtension(endpoint = LocksEndpoint.class)
 @SuppressWarnings("deprecation") // Spring Boot 3.5 does not recognize JSpecify's @Nullable

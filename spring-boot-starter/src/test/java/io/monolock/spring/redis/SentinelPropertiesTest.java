@@ -99,7 +99,7 @@ class SentinelPropertiesTest {
                 group.awaitNewMaster(group.killMaster());
 
                 assertThat(locker.acquire("order:43").block(TIMEOUT).isValid()).isTrue();
-                assertThat(group.master().server().commandAsString("GET", "order:42"))
+                assertThat(group.master().server().commandAsString("GET", "lock:order:42"))
                     .isEqualTo(lock.token() + lock.metadata());
               });
     }

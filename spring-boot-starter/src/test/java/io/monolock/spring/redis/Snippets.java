@@ -23,7 +23,7 @@ class Snippets {
   static class OwnStore {
     @Bean
     LockStore lockStore(@Value("${locks.url}") String url) {
-      return RedisLockStore.builder(url).keyPrefix("lock:").followWithCredentials(true).build();
+      return RedisLockStore.builder(url).keyPrefix("lock:").build();
     }
   }
 

@@ -40,14 +40,14 @@ fun main() {
     },
   ) {
     val locker = locker(System.getProperty("locks.url"))
-    orders(locker)
+    orders(locker, ::charge)
     install(SlowResponses)
     // A route without finishOnCancel.
-    routing { post("/quotes/42") { call.respond(locker.withLock("order:42") { chargeOnce(42) }) } }
+    routing { post("/quotes/42") { call.respond(locker.withLock("order:42") { charge(42) }) } }
   }.start(wait = true)
 }
 
-suspend fun chargeOnce(id: Long): String {
+suspend fun charge(id: Long): String {
   callGateway("/charge/$id")
   return callGateway("/receipt/$id")
 }

@@ -37,7 +37,10 @@ fun Application.locker(url: String): SuspendingLocker {
   return locker.suspending()
 }
 
-fun Application.orders(locker: SuspendingLocker) {
+fun Application.orders(
+  locker: SuspendingLocker,
+  chargeOnce: suspend (Long) -> String,
+) {
   install(HttpRequestLifecycle) { cancelCallOnClose = true }
   install(StatusPages) {
     exception<LockException> { call, e -> call.respond(HttpStatusCode.fromValue(e.httpStatus())) }

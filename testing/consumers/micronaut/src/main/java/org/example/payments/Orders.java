@@ -24,4 +24,8 @@ record Orders(ReactiveLocker locker, Payments payments) {
   HttpResponse<?> onLockError(LockException error) {
     return HttpResponse.status(error.httpStatus(), "Lock error");
   }
+
+  interface Payments {
+    Mono<String> chargeOnce(long id);
+  }
 }

@@ -8,7 +8,7 @@ import reactor.core.publisher.Mono;
 
 /** A route without finishOnCancel. */
 @Controller("/quotes")
-record Quotes(ReactiveLocker locker, Payments payments) {
+record Quotes(ReactiveLocker locker, Orders.Payments payments) {
   @Post("/{id}")
   Mono<String> quote(long id) {
     return locker.withLock("order:" + id, payments.chargeOnce(id));

@@ -23,4 +23,8 @@ public class Orders {
         options,
         () -> payments.chargeOnce(id).ifNoItem().after(Duration.ofSeconds(30)).fail());
   }
+
+  interface Payments {
+    Uni<String> chargeOnce(long id);
+  }
 }

@@ -10,7 +10,7 @@ import jakarta.ws.rs.Path;
 @Path("/quotes")
 public class Quotes {
   @Inject Locks locks;
-  @Inject Payments payments;
+  @Inject Orders.Payments payments;
 
   @POST
   @Path("/{id}")

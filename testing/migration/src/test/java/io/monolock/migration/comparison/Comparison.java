@@ -10,7 +10,7 @@ import java.util.concurrent.FutureTask;
  * The outcomes of one scenario on the original library and on Monolock's adapter.
  *
  * <p>The adapter must give the original's outcome or a safer one. A test that asserts different
- * outcomes has a row in the table of differences in {@code docs/migration.md}.
+ * outcomes is listed in the adapter's Javadoc.
  */
 record Comparison(List<String> original, List<String> monolock) {
 

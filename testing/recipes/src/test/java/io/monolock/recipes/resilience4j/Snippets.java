@@ -88,7 +88,7 @@ class Snippets {
 
   @BeforeEach
   void start(@TempDir Path folder) throws IOException {
-    String page = Files.readString(Path.of("../../docs/locked.md"));
+    String page = Files.readString(Path.of("../../docs/other-libraries.md"));
     String yaml = page.split("```yaml\n", 2)[1].split("```", 2)[0];
     Path file = Files.writeString(folder.resolve("application.yaml"), yaml);
     first = instance(file);

@@ -14,12 +14,13 @@ import org.eclipse.microprofile.config.inject.ConfigProperty;
 
 /** Calls the gateway twice with Vert.x's client, which a shutdown also closes. */
 @RequestScoped
-class Payments {
+class GatewayPayments implements Orders.Payments {
   @Inject Gateway gateway;
   @Inject Receipts receipts;
 
   /** Like a reactive database session, this needs the request's Vert.x context. */
-  Uni<String> chargeOnce(long id) {
+  @Override
+  public Uni<String> chargeOnce(long id) {
     if (!VertxContext.isOnDuplicatedContext()) {
       throw new IllegalStateException("Not on the request's context: " + Thread.currentThread());
     }

@@ -10,14 +10,15 @@ import reactor.core.publisher.Mono;
 
 /** Calls the gateway twice with Micronaut's client and executor, which a shutdown also closes. */
 @Singleton
-class Payments {
+class GatewayPayments implements Orders.Payments {
   private final HttpClient gateway;
 
-  Payments(@Client("${gateway.url}") HttpClient gateway) {
+  GatewayPayments(@Client("${gateway.url}") HttpClient gateway) {
     this.gateway = gateway;
   }
 
-  Mono<String> chargeOnce(long id) {
+  @Override
+  public Mono<String> chargeOnce(long id) {
     return Mono.fromFuture(() -> call("/charge/" + id))
         .then(Mono.fromFuture(() -> call("/receipt/" + id)));
   }
