@@ -58,8 +58,7 @@ public enum LockMeterDocumentation implements MeterDocumentation {
      * The outcome. For an acquisition: {@code granted}, {@code refused} (busy, without waiting),
      * {@code timed_out} (busy after waiting), {@code cancelled}, {@code store_trouble} (store
      * error), {@code closed} (locker closed) or {@code failed} (error from the retry spec). For a
-     * held lock: {@code released}, {@code not_ours} (no longer held at release, or the release was
-     * never confirmed) or {@code lost}.
+     * held lock: {@code released}, {@code not_ours} (no longer held at release) or {@code lost}.
      */
     OUTCOME("outcome"),
 

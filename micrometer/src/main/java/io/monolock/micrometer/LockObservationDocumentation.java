@@ -11,9 +11,6 @@ import io.micrometer.observation.docs.ObservationDocumentation;
  *
  * <p>The names differ from the meter names so that a handler that turns observations into timers
  * does not register conflicting meters.
- *
- * <p>The outcomes {@code timed_out}, {@code store_trouble}, {@code closed}, {@code failed} and
- * {@code lost} mark a span as an error.
  */
 public enum LockObservationDocumentation implements ObservationDocumentation {
 

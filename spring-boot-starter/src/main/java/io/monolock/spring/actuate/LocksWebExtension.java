@@ -33,8 +33,8 @@ import reactor.core.publisher.Mono;
  *   <li>If other data blocks a key, {@code detail} describes it without its value. The mode is then
  *       {@code foreign}, or usually {@code unknown} if the data may be a lock.
  *   <li>{@code queued} counts entries in Redis's queue, not callers: about one per waiting
- *       instance, or two for a semaphore. Waiters for a default lock do not always have an entry.
- *       Each instance's own {@code GET /actuator/locks} shows its waiting callers.
+ *       instance, or two for a semaphore. Waiters for a non-fair exclusive lock do not always have
+ *       an entry. Each instance's own {@code GET /actuator/locks} shows its waiting callers.
  *   <li>An optional {@code hint} explains {@code queued}, or points out that your {@code key} or
  *       {@code prefix} includes the key prefix.
  *   <li>Errors have an {@code error} field. The status is 400 for a bad parameter, 403 if force
