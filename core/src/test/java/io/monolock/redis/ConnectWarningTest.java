@@ -139,6 +139,6 @@ class ConnectWarningTest {
     misparsed.setHost("redis://:secret@two");
 
     assertThat(RedisUris.addressesOf(List.of(RedisURI.create("redis://one"), misparsed)))
-        .isEqualTo("one:6379, <malformed host>");
+        .isEqualTo("one:6379, <malformed host>:0");
   }
 }

@@ -15,7 +15,7 @@ public final class RedisUris {
   public static Address addressOf(RedisURI uri) {
     return uri.getSocket() == null
         ? new Address(uri.getHost(), uri.getPort())
-        : new Address(uri.getSocket(), 0);
+        : Address.ofSocket(uri.getSocket());
   }
 
   /** Returns a URI for an address with the credentials, TLS settings and database of another. */
@@ -48,13 +48,6 @@ public final class RedisUris {
 
   /** Lists the addresses for a message. */
   public static String addressesOf(List<RedisURI> uris) {
-    return uris.stream().map(RedisUris::describe).collect(Collectors.joining(", "));
-  }
-
-  /** An address without a port would pass for a socket's path, which is printed as it is. */
-  private static String describe(RedisURI uri) {
-    return uri.getHost() != null && Address.isMalformed(uri.getHost())
-        ? Address.MALFORMED
-        : addressOf(uri).toString();
+    return uris.stream().map(uri -> addressOf(uri).toString()).collect(Collectors.joining(", "));
   }
 }

@@ -6,15 +6,21 @@ import java.util.regex.Pattern;
 /**
  * Where a server listens.
  *
- * @param host a host name, an IP address or, with port 0, the path of a Unix socket
+ * @param host a host name, an IP address or the path of a Unix socket
  */
-public record Address(String host, int port) {
-
-  public static final String MALFORMED = "<malformed host>";
+public record Address(String host, int port, boolean isSocket) {
 
   /** An IPv6 address, or a name without the delimiters of a URI or a connection string. */
   private static final Pattern HOST =
       Pattern.compile("\\[?(?:\\p{XDigit}{0,4}:){2,}[\\p{XDigit}.]*(?:%[^@]+)?]?|[^:@/=]*");
+
+  public Address(String host, int port) {
+    this(host, port, false);
+  }
+
+  public static Address ofSocket(String path) {
+    return new Address(path, 0, true);
+  }
 
   /** Returns whether a host is the result of a misparsed URI, and so may contain a password. */
   public static boolean isMalformed(String host) {
@@ -23,6 +29,6 @@ public record Address(String host, int port) {
 
   @Override
   public String toString() {
-    return port == 0 ? host : (isMalformed(host) ? MALFORMED : host) + ":" + port;
+    return isSocket ? host : (isMalformed(host) ? "<malformed host>" : host) + ":" + port;
   }
 }

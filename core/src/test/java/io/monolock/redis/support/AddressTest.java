@@ -3,6 +3,7 @@ package io.monolock.redis.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -19,5 +20,11 @@ class AddressTest {
   @ValueSource(strings = {"app:secret", ":se:cret", "secret@cache", "cache,password=secret"})
   void hostContainingUriPartsIsRedacted(String host) {
     assertThat(new Address(host, 7000)).hasToString("<malformed host>:7000");
+    assertThat(new Address(host, 0)).hasToString("<malformed host>:0");
+  }
+
+  @Test
+  void socketPathIsShown() {
+    assertThat(Address.ofSocket("/run/redis.sock")).hasToString("/run/redis.sock");
   }
 }

@@ -147,7 +147,7 @@ final class PolicyScript {
   }
 
   private static Address address(String name) {
-    return new Address(name, 0);
+    return Address.ofSocket(name);
   }
 
   static String name(Endpoint endpoint) {
