@@ -5,13 +5,13 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.LockStoreException;
 import java.lang.reflect.Method;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -28,15 +28,19 @@ final class Fallback {
   private final SourceSignature signature;
   private final Class<?> handled;
   private final int exceptionIndex;
-  private final List<ValueParameter> ownConversions;
+  private final List<ValueParameter> conversions;
   private final Map<Method, Optional<ValueParameter>> boxedResults = new ConcurrentHashMap<>();
   private final AtomicLong nextWarning = new AtomicLong(System.nanoTime());
 
-  Fallback(SourceSignature signature) {
+  Fallback(SourceSignature signature, List<ValueParameter> ofLocked) {
     this.signature = signature;
     this.handled = signature.lastParameter();
     this.exceptionIndex = signature.parameters().size() - 1;
-    this.ownConversions = KotlinBridge.convertedFor(signature.method(), signature.beanClass());
+    List<ValueParameter> own = KotlinBridge.convertedFor(signature.method(), signature.beanClass());
+    this.conversions =
+        Stream.concat(ofLocked.stream(), own.stream())
+            .filter(parameter -> parameter.index() < exceptionIndex)
+            .toList();
   }
 
   boolean suspends() {
@@ -58,7 +62,7 @@ final class Fallback {
         AopUtils.invokeJoinpointUsingReflection(
             withoutProxies(call.getThis()),
             signature.method(),
-            arguments(call.getArguments(), locked.arguments().parameters(), error));
+            arguments(call.getArguments(), error));
     return locked.result() == ResultType.BLOCKING ? boxedFor(call.getMethod(), result) : result;
   }
 
@@ -69,17 +73,12 @@ final class Fallback {
         .orElse(result);
   }
 
-  private @Nullable Object[] arguments(
-      @Nullable Object[] given, List<ValueParameter> ofLocked, Throwable error) {
+  private @Nullable Object[] arguments(@Nullable Object[] given, Throwable error) {
     Method method = signature.method();
     @Nullable Object[] arguments = Arrays.copyOf(given, method.getParameterCount());
-    List<ValueParameter> converted = new ArrayList<>(ofLocked);
-    converted.addAll(ownConversions);
-    for (ValueParameter parameter : converted) {
+    for (ValueParameter parameter : conversions) {
       int index = parameter.index();
-      if (index < exceptionIndex) {
-        arguments[index] = parameter.convert(given[index], parameter.isBoxedIn(method));
-      }
+      arguments[index] = parameter.convert(given[index], parameter.isBoxedIn(method));
     }
     arguments[exceptionIndex] = error;
     if (suspends()) {

@@ -42,7 +42,11 @@ final class FallbackReader {
 
   /** Returns at most one fallback for each exception type. */
   static List<Fallback> read(
-      String name, SourceSignature locked, ResultType result, boolean mayBeSkipped) {
+      String name,
+      SourceSignature locked,
+      KeyArguments arguments,
+      ResultType result,
+      boolean mayBeSkipped) {
     // AOT processing asks about a bean's declared type, whose subclass may have the fallback.
     boolean isOnlyDeclared =
         Boolean.getBoolean(AbstractAotProcessor.AOT_PROCESSING) || locked.beanClass().isInterface();
@@ -52,7 +56,7 @@ final class FallbackReader {
     FallbackReader reader = new FallbackReader(name, locked);
     List<SourceSignature> chosen = reader.chooseAll();
     chosen.forEach(fallback -> reader.check(fallback, result, mayBeSkipped));
-    return chosen.stream().map(Fallback::new).toList();
+    return chosen.stream().map(fallback -> new Fallback(fallback, arguments.parameters())).toList();
   }
 
   private List<SourceSignature> chooseAll() {

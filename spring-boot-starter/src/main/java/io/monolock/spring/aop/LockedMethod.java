@@ -154,6 +154,7 @@ record LockedMethod(
                 FallbackReader.read(
                     locked.getString("fallback"),
                     new SourceSignature(function, actualType),
+                    arguments,
                     result,
                     mayBeSkipped);
             return new LockedMethod(
