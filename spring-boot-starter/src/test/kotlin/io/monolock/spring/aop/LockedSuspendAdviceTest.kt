@@ -3,7 +3,6 @@ package io.monolock.spring.aop
 
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.spring.Locked
-import io.monolock.spring.functions.lockedSupport
 import io.monolock.store.LockStore
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.runBlocking
@@ -15,7 +14,6 @@ import org.springframework.aop.support.DefaultPointcutAdvisor
 import org.springframework.aop.support.NameMatchMethodPointcut
 import org.springframework.beans.factory.config.BeanDefinition
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext
-import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.cache.annotation.Cacheable
 import org.springframework.cache.annotation.EnableCaching
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager
@@ -27,8 +25,8 @@ import java.util.concurrent.atomic.AtomicInteger
 /** Locked suspend functions with other advice between the lock and the function. */
 class LockedSuspendAdviceTest {
   private val runner =
-    ApplicationContextRunner()
-      .withConfiguration(lockedSupport)
+    Runners
+      .withLockedSupport()
       .withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
 
   open class Prices {

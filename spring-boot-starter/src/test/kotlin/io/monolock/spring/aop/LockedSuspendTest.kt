@@ -6,7 +6,6 @@ import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
 import io.monolock.reactor.CurrentLock
 import io.monolock.spring.Locked
-import io.monolock.spring.functions.lockedSupport
 import io.monolock.store.LockStore
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
@@ -25,7 +24,6 @@ import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext
-import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.test.util.AopTestUtils
 import reactor.util.context.Context
 import java.io.IOException
@@ -35,8 +33,8 @@ import kotlin.coroutines.coroutineContext
 /** A locked suspend function holds its lock while it runs, and is cancelled with its caller. */
 class LockedSuspendTest {
   private val runner =
-    ApplicationContextRunner()
-      .withConfiguration(lockedSupport)
+    Runners
+      .withLockedSupport()
       .withPropertyValues("monolock.wait-at-most=0s")
       .withBean("store", LockStore::class.java, { InMemoryLockStore.create() })
 

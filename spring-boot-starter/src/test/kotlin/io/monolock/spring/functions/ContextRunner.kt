@@ -9,7 +9,8 @@ import org.springframework.boot.autoconfigure.AutoConfigurations
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 
-val lockedSupport: AutoConfigurations =
+// Consumer projects compile this package alone, without the Java test helpers.
+private val lockedSupport: AutoConfigurations =
   AutoConfigurations.of(
     AopAutoConfiguration::class.java,
     LockedAutoConfiguration::class.java,

@@ -180,7 +180,7 @@ class KotlinFallbackTest {
     whileBusy<Base<Long, Id>>(type) { assertThat(it.run(1, Id("a"))).isEqualTo("1 Id(text=a)") }
 
   @Test
-  fun onlyTheFallbackOfSuspendFunctionMayReturnNothing() {
+  fun suspendFunctionThatReturnsNothingFailsAtStartup() {
     contextRunner(classProxy = true).withBean(Endless::class.java).run {
       assertThat(it.startupFailure).hasMessageContainingAll("serve", "such as Unit")
     }
