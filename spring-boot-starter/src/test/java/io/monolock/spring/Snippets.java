@@ -137,11 +137,6 @@ class Snippets {
       LockOptions longer = monolockLocker.defaults().ttl(Duration.ofMinutes(5));
       return builder.defaults(longer).build();
     }
-
-    @Bean
-    LockerBuilderCustomizer ownScheduler() {
-      return builder -> builder.publishOn(Schedulers.boundedElastic());
-    }
   }
 
   private static WebApp app;
@@ -178,6 +173,7 @@ class Snippets {
   void concurrentPaymentIsRejectedWithStatus423(RedisServer server) {
     app.bean(ReactiveLocker.class)
         .acquire("order:42", LockOptions.of(Duration.ofSeconds(60)))
+        .publishOn(Schedulers.boundedElastic())
         .flatMap(
             lock ->
                 Mono.fromRunnable(

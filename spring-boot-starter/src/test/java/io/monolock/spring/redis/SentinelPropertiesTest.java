@@ -9,6 +9,7 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.docs.Manual;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisExtension;
@@ -16,9 +17,6 @@ import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
 import io.monolock.test.ServerNode;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -29,12 +27,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
-import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
-import org.springframework.core.env.PropertySource;
-import org.springframework.core.io.ByteArrayResource;
 
 /** The properties for replica acknowledgements and for the credentials of Sentinels. */
 @ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
@@ -49,9 +44,7 @@ class SentinelPropertiesTest {
 
   /** Returns the first code block in the given language of the documented safe configuration. */
   private static String recipe(String language) throws IOException {
-    String page = Files.readString(Path.of("../docs/topologies.md"));
-    String section = page.substring(page.indexOf("### A safe configuration"));
-    return section.split("```" + language + "\n", 2)[1].split("```", 2)[0];
+    return Manual.block("topologies.md", "A safe configuration", language);
   }
 
   @Test
@@ -75,14 +68,9 @@ class SentinelPropertiesTest {
           recipe("yaml")
               .replace("one:26379,two:26379,three:26379", sentinels)
               .replace("#orders", "#" + group.masterName());
-      PropertySource<?> documented =
-          new YamlPropertySourceLoader()
-              .load("docs", new ByteArrayResource(yaml.getBytes(StandardCharsets.UTF_8)))
-              .get(0);
 
       runner
-          .withInitializer(
-              context -> context.getEnvironment().getPropertySources().addLast(documented))
+          .withInitializer(Manual.properties(yaml))
           .withPropertyValues(
               "SENTINEL_PASSWORD=sentinel-secret", "monolock.ttl=5m", "monolock.wait-at-most=60s")
           .run(
