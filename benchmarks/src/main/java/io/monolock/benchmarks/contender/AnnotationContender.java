@@ -6,8 +6,10 @@ import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.aop.LockedAutoConfiguration;
 import java.util.List;
 import java.util.Map;
+import org.springframework.aop.support.AopUtils;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.util.Assert;
 import reactor.core.publisher.Mono;
 
 /** Calls a {@code @Locked} method with a key expression through its Spring proxy. */
@@ -39,6 +41,7 @@ final class AnnotationContender implements Contender {
     context.register(Orders.class, MonolockAutoConfiguration.class, LockedAutoConfiguration.class);
     context.refresh();
     orders = context.getBean(Orders.class);
+    Assert.state(AopUtils.isAopProxy(orders), "The methods would run without their locks");
   }
 
   static Contender blocking(String uri) {
@@ -48,7 +51,8 @@ final class AnnotationContender implements Contender {
 
   @Override
   public MethodCaller caller(List<String> keys, long owner) {
-    return work -> orders.reactive(keys.get(0), work);
+    String key = MethodCaller.onlyKey(keys);
+    return work -> orders.reactive(key, work);
   }
 
   @Override

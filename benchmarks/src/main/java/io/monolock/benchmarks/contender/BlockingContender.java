@@ -25,10 +25,11 @@ final class BlockingContender implements Contender {
 
   @Override
   public MethodCaller caller(List<String> keys, long owner) {
+    String key = MethodCaller.onlyKey(keys);
     Scheduler thread =
         Schedulers.fromExecutor(
             threads.computeIfAbsent(owner, any -> Executors.newSingleThreadExecutor()));
-    return work -> Mono.fromRunnable(() -> runLocked.accept(keys.get(0), work)).subscribeOn(thread);
+    return work -> Mono.fromRunnable(() -> runLocked.accept(key, work)).subscribeOn(thread);
   }
 
   @Override
