@@ -21,7 +21,8 @@ record SnippetFile(Path path, String statements, List<String> visibleNames) {
   private static final Pattern IMPORT = Pattern.compile("(?m)^import (?:static )?([\\w.]+);?$");
   private static final Pattern TOP_LEVEL_DECLARATION =
       Pattern.compile(
-          "(?m)^(?:\\w+ )*(?:class|@?interface|record|enum|object|fun|val) (?:\\w+\\.)?(\\w+)");
+          "(?m)^(?:\\w+ )*(?:class|@?interface|record|enum|object|fun|va[lr]|typealias)"
+              + " (?:<.*?> )?(?:[\\w<>]+\\.)?(\\w+)");
   private static final Pattern NAME = Pattern.compile("(?<![\\w.])[A-Z]\\w+|\\b[a-z]\\w+");
 
   static SnippetFile of(Path file) {

@@ -39,7 +39,8 @@ class SnippetsTest {
       "java\\.(time|util)\\.\\w+|reactor\\.core\\.publisher\\.(Mono|Flux)";
 
   private static final List<SnippetFile> SNIPPETS =
-      files(".*/(src/test/.*/Snippets|consumers/\\w+/src/main/.*/payments/\\w+)\\.(java|kt)")
+      files(
+              ".*/(src/test/.*/(Snippets|TakeTurns)|consumers/\\w+/src/main/.*/payments/\\w+)\\.(java|kt)")
           .map(SnippetFile::of)
           .toList();
 
