@@ -424,8 +424,9 @@ public final class BlockingLocker {
    * {@code withLock} on the same key waits like any other caller.
    *
    * <p>Unlike the locks of Redisson and Spring Integration, this one does not silently acquire the
-   * free key when a thread reenters a lost lock, and reentering never shortens a fixed lease. On an
-   * interrupted thread, {@code lock} and {@code unlock} succeed and keep the interrupt status.
+   * free key when a thread reenters a lost lock, unless it was a fixed lease that expired.
+   * Reentering never shortens a fixed lease. On an interrupted thread, {@code lock} and {@code
+   * unlock} succeed and keep the interrupt status.
    *
    * <p>It also differs from Redisson's in these cases:
    *

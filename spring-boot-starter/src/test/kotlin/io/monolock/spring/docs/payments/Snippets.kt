@@ -7,7 +7,6 @@ import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.reactor.awaitSingle
 import kotlinx.coroutines.withTimeout
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
@@ -16,11 +15,12 @@ import org.springframework.context.annotation.Bean
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
 import org.springframework.r2dbc.core.DatabaseClient
 import org.springframework.r2dbc.core.await
-import org.springframework.r2dbc.core.awaitRowsUpdated
+import org.springframework.r2dbc.core.awaitOneOrNull
 import org.springframework.transaction.annotation.Transactional
 import org.springframework.web.bind.annotation.PathVariable
 import org.springframework.web.bind.annotation.PostMapping
 import org.springframework.web.bind.annotation.RestController
+import java.util.concurrent.atomic.AtomicInteger
 import kotlin.time.Duration.Companion.seconds
 
 fun interface Gateway {
@@ -38,12 +38,20 @@ open class Payments(
   open suspend fun pay(
     @PathVariable id: Long,
   ): String {
+    val saved =
+      database
+        .sql("SELECT receipt FROM payments WHERE id = :id")
+        .bind("id", id)
+        .mapValue(String::class.java)
+        .awaitOneOrNull()
+    if (saved != null) return saved
+
     val receipt = withTimeout(20.seconds) { gateway.charge(id) }
     database
-      .sql("UPDATE orders SET paid = TRUE WHERE id = :id")
+      .sql("INSERT INTO payments (id, receipt) VALUES (:id, :receipt)")
       .bind("id", id)
-      .fetch()
-      .awaitRowsUpdated()
+      .bind("receipt", receipt)
+      .await()
     return receipt
   }
 }
@@ -52,9 +60,11 @@ open class Payments(
 class Snippets {
   class Backends : Gateway {
     val called = Job()
+    val charges = AtomicInteger()
     val receipt = CompletableDeferred<String>()
 
     override suspend fun charge(order: Long): String {
+      charges.incrementAndGet()
       called.complete()
       return receipt.await()
     }
@@ -70,7 +80,7 @@ class Snippets {
       val gateway = shop.context.getBean<Backends>()
       val database = shop.context.getBean<DatabaseClient>()
       shop.test {
-        database.sql("CREATE TABLE orders AS SELECT 42 id, FALSE paid").await()
+        database.sql("CREATE TABLE payments (id BIGINT, receipt VARCHAR)").await()
         val caller = launch { shop.context.getBean<Payments>().pay(42) }
         gateway.called.join()
 
@@ -79,13 +89,8 @@ class Snippets {
         gateway.receipt.complete("receipt")
         shop.awaitFree("order:42")
 
-        val order =
-          database
-            .sql("SELECT paid FROM orders")
-            .fetch()
-            .one()
-            .awaitSingle()
-        assertThat(order.values).containsExactly(true)
+        assertThat(shop.context.getBean<Payments>().pay(42)).isEqualTo("receipt")
+        assertThat(gateway.charges).hasValue(1)
       }
     }
 }
