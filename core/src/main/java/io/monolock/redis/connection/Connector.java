@@ -58,7 +58,7 @@ public final class Connector {
       RedisURI uri,
       Supplier<CompletionStage<? extends StatefulRedisConnection<String, String>>> start,
       Attempt attempt) {
-    if (uri.getSocket() == null && uri.getHost() != null && Address.isMalformed(uri.getHost())) {
+    if (uri.getSocket() == null && Address.isMalformed(uri.getHost())) {
       // The errors of Lettuce and of the resolver would quote the host.
       return CompletableFuture.failedFuture(ErrorMapping.malformedHost());
     }

@@ -2,6 +2,7 @@
 package io.monolock.redis.support;
 
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Where a server listens.
@@ -23,8 +24,8 @@ public record Address(String host, int port, boolean isSocket) {
   }
 
   /** Returns whether a host is the result of a misparsed URI, and so may contain a password. */
-  public static boolean isMalformed(String host) {
-    return !HOST.matcher(host).matches();
+  public static boolean isMalformed(@Nullable String host) {
+    return host != null && !HOST.matcher(host).matches();
   }
 
   @Override

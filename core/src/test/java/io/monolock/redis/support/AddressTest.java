@@ -27,4 +27,9 @@ class AddressTest {
   void socketPathIsShown() {
     assertThat(Address.ofSocket("/run/redis.sock")).hasToString("/run/redis.sock");
   }
+
+  @Test
+  void addressOfUriWithoutHostCanBePrinted() {
+    assertThat(new Address(null, 0)).hasToString("null:0");
+  }
 }

@@ -146,6 +146,7 @@ final class PolicyScript {
         : new Endpoint(address(configured.get(0)), name, null);
   }
 
+  /** A socket's address prints without a port, as the scripts write it. */
   private static Address address(String name) {
     return Address.ofSocket(name);
   }
