@@ -188,7 +188,6 @@ class Snippets {
                                 .exists("Retry-After")
                                 .expectBody(ProblemDetail.class))
                     .then(lock.release()))
-        .subscribeOn(Schedulers.boundedElastic())
         .block(Duration.ofSeconds(60));
     assertThat(server.commandAsLong("EXISTS", "order:42")).isZero();
   }
