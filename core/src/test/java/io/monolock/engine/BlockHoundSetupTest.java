@@ -21,6 +21,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import reactor.blockhound.BlockingOperationError;
 import reactor.core.publisher.Flux;
@@ -88,15 +89,23 @@ class BlockHoundSetupTest {
 
   @Test
   void lettuceMayWaitForMutexOfItsBoundedRequestQueue() throws Exception {
+    assertMayWaitForQueue("disconnectedBuffer", BoundedEndpoint::ping);
+  }
+
+  @Test
+  void lettuceMayWaitInInheritedMethodOfItsBoundedRequestQueue() throws Exception {
+    assertMayWaitForQueue("commandBuffer", BoundedEndpoint::addPingToBuffer);
+  }
+
+  private static void assertMayWaitForQueue(String queue, Consumer<BoundedEndpoint> write)
+      throws Exception {
     ClientResources resources = ClientResources.create();
     try {
-      DefaultEndpoint endpoint =
-          new DefaultEndpoint(ClientOptions.builder().requestQueueSize(10).build(), resources);
-      Runnable write = () -> endpoint.write(new Command<>(CommandType.PING, null));
-      write.run();
-      Field field = DefaultEndpoint.class.getDeclaredField("disconnectedBuffer");
+      BoundedEndpoint endpoint = new BoundedEndpoint(resources);
+      write.accept(endpoint);
+      Field field = DefaultEndpoint.class.getDeclaredField(queue);
       field.setAccessible(true);
-      FutureTask<?> task = new FutureTask<>(write, null);
+      FutureTask<?> task = new FutureTask<>(() -> write.accept(endpoint), null);
 
       // The queue holds its mutex while it visits its one element.
       ((Queue<?>) field.get(endpoint)).forEach(command -> runUntilWaiting(task));
@@ -134,6 +143,21 @@ class BlockHoundSetupTest {
     Thread thread = new NonBlockingThread(task);
     thread.start();
     await().until(() -> task.isDone() || thread.getState() == Thread.State.WAITING);
+  }
+
+  private static final class BoundedEndpoint extends DefaultEndpoint {
+    BoundedEndpoint(ClientResources resources) {
+      super(ClientOptions.builder().requestQueueSize(10).build(), resources);
+    }
+
+    void ping() {
+      write(new Command<>(CommandType.PING, null));
+    }
+
+    /** Skips the size check of a write, which would be the first to wait for the mutex. */
+    void addPingToBuffer() {
+      writeToBuffer(new Command<>(CommandType.PING, null));
+    }
   }
 
   private static final class NonBlockingThread extends Thread implements NonBlocking {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.test;
 
+import java.util.AbstractQueue;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.locks.ReentrantLock;
 import reactor.blockhound.BlockHound;
@@ -14,6 +16,10 @@ import reactor.blockhound.integration.BlockHoundIntegration;
  * Other violations are printed as well as thrown, because Netty and Lettuce can swallow the error.
  */
 public final class LettuceBlocks implements BlockHoundIntegration {
+
+  /** The request queue, and the superclass through which its {@code add} calls {@code offer}. */
+  private static final Set<String> QUEUE_CLASSES =
+      Set.of(ArrayBlockingQueue.class.getName(), AbstractQueue.class.getName());
 
   /** Created by BlockHound. */
   public LettuceBlocks() {}
@@ -60,9 +66,8 @@ public final class LettuceBlocks implements BlockHoundIntegration {
    * while waiting for a mutex leaves a dead waiter behind, which blocks all later ones.
    */
   private static boolean isRequestQueue(List<String> callers) {
-    return callers.size() > 1
-        && callers.get(0).equals(ArrayBlockingQueue.class.getName())
-        && callers.get(1).equals("io.lettuce.core.protocol.DefaultEndpoint");
+    int endpoint = callers.indexOf("io.lettuce.core.protocol.DefaultEndpoint");
+    return endpoint > 0 && QUEUE_CLASSES.containsAll(callers.subList(0, endpoint));
   }
 
   /**
