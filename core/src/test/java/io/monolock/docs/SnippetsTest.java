@@ -5,6 +5,7 @@ import static io.monolock.docs.Repository.ROOT;
 import static io.monolock.docs.Repository.files;
 import static io.monolock.docs.Repository.read;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -63,9 +64,7 @@ class SnippetsTest {
   @ParameterizedTest
   @MethodSource("documentedExamples")
   void everyExampleIsCompiledAndRun(String code) {
-    assertThat(SNIPPETS)
-        .withFailMessage("No Snippets file contains this example:%n%s", code)
-        .anyMatch(file -> file.contains(code));
+    assertThatNoException().isThrownBy(() -> fileOf(code));
   }
 
   @ParameterizedTest

@@ -8,18 +8,14 @@ import io.monolock.Lock;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.micrometer.MicrometerLockObserver;
+import io.monolock.spring.docs.Manual;
 import io.monolock.spring.metrics.MetricsAutoConfiguration;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -27,14 +23,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
-import org.springframework.core.io.ByteArrayResource;
 
 /** Properties that are deprecated, misspelled or padded with whitespace. */
 @ExtendWith(OutputCaptureExtension.class)
@@ -243,13 +237,7 @@ class PropertyInputTest {
   @ExtendWith(RedisExtension.class)
   void documentedYamlSetsKeyPrefixAndMetadata(RedisServer redis, CapturedOutput output)
       throws IOException {
-    Matcher yaml =
-        Pattern.compile("(?s)```yaml\n(.*?)```")
-            .matcher(Files.readString(Path.of("../docs/spring.md")));
-    assertThat(yaml.find()).isTrue();
-    var resource = new ByteArrayResource(yaml.group(1).getBytes(StandardCharsets.UTF_8));
-
-    with(new YamlPropertySourceLoader().load("docs", resource).get(0))
+    with(Manual.load(Manual.block("spring.md", "Set up", "yaml")))
         .withPropertyValues("monolock.store=redis", "REDIS_URL=" + redis.uri(), "HOSTNAME=node-7")
         .run(
             context -> {

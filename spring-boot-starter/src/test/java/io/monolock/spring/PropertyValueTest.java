@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.spring.docs.Manual;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
@@ -14,13 +14,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.PropertySource;
-import org.springframework.core.io.ByteArrayResource;
 
 /** Values that YAML or Spring Boot reads differently from how they were meant. */
 @ExtendWith(OutputCaptureExtension.class)
@@ -28,10 +26,7 @@ class PropertyValueTest {
 
   private static ApplicationContextRunner with(String name, String value) throws IOException {
     String yaml = "shard: 010\nport: 8080\nmonolock:\n  " + name + ": " + value;
-    PropertySource<?> source =
-        new YamlPropertySourceLoader()
-            .load("yaml", new ByteArrayResource(yaml.getBytes(UTF_8)))
-            .get(0);
+    PropertySource<?> source = Manual.load(yaml);
     return new ApplicationContextRunner()
         .withConfiguration(AutoConfigurations.of(MonolockAutoConfiguration.class))
         .withInitializer(context -> context.getEnvironment().getPropertySources().addFirst(source));

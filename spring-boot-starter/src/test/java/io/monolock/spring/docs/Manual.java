@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.context.ApplicationContextInitializer;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
 
 /** Reads configuration examples from the manual. */
@@ -24,8 +25,13 @@ public final class Manual {
 
   public static ApplicationContextInitializer<ConfigurableApplicationContext> properties(
       String yaml) throws IOException {
-    var sources =
-        new YamlPropertySourceLoader().load("docs", new ByteArrayResource(yaml.getBytes(UTF_8)));
-    return context -> sources.forEach(context.getEnvironment().getPropertySources()::addLast);
+    PropertySource<?> source = load(yaml);
+    return context -> context.getEnvironment().getPropertySources().addLast(source);
+  }
+
+  /** Parses one YAML document as Spring Boot does. */
+  public static PropertySource<?> load(String yaml) throws IOException {
+    var resource = new ByteArrayResource(yaml.getBytes(UTF_8));
+    return new YamlPropertySourceLoader().load("yaml", resource).get(0);
   }
 }

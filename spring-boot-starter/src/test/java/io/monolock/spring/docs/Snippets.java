@@ -91,12 +91,12 @@ class Snippets {
 
   @BeforeAll
   static void start(RedisServer server, @TempDir Path folder) throws IOException {
-    String connection = block("getting-started.md", "yaml");
+    String connection = Manual.block("getting-started.md", "Lock a WebFlux handler", "yaml");
     assertThat(connection).contains("redis://localhost:6379");
     String yaml =
         connection.replace("redis://localhost:6379", server.uri())
             + "---\n"
-            + block("runbook.md", "yaml");
+            + Manual.block("runbook.md", "Prepare", "yaml");
     Path file = Files.writeString(folder.resolve("application.yaml"), yaml);
     app =
         WebApp.start(
@@ -111,12 +111,6 @@ class Snippets {
   @AfterAll
   static void stop() {
     app.close();
-  }
-
-  /** Returns the first code block of a page in the given language. */
-  private static String block(String page, String language) throws IOException {
-    String text = Files.readString(Path.of("../docs", page));
-    return text.split("```" + language + "\n", 2)[1].split("```", 2)[0];
   }
 
   @Test
@@ -279,7 +273,7 @@ class Snippets {
   void databaseRejectsStaleHolder() throws IOException {
     try (var database = new SingleConnectionDataSource("jdbc:h2:mem:", true)) {
       JdbcTemplate jdbc = new JdbcTemplate(database);
-      jdbc.execute(block("recipes.md", "sql"));
+      jdbc.execute(Manual.block("recipes.md", "Protect a resource with fencing tokens", "sql"));
       jdbc.update("INSERT INTO account (id, balance) VALUES (1, 100)");
       Accounts accounts = new Accounts(jdbc);
       long stale = nextFencingToken();

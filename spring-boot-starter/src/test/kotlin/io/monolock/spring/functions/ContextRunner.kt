@@ -9,20 +9,20 @@ import org.springframework.boot.autoconfigure.AutoConfigurations
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 
-// Consumer projects compile this package alone, without the Java test helpers.
-private val lockedSupport: AutoConfigurations =
-  AutoConfigurations.of(
-    AopAutoConfiguration::class.java,
-    LockedAutoConfiguration::class.java,
-    MonolockAutoConfiguration::class.java,
-  )
-
-/** An application that supports `@Locked` and, unlike [Shop], needs no Redis. */
+/**
+ * An application that supports `@Locked` and, unlike [Shop], needs no Redis. It uses no Java test
+ * helper, because consumer projects compile this package alone.
+ */
 fun contextRunner(
   classProxy: Boolean,
   locker: ReactiveLocker = ReactiveLocker.builder(InMemoryLockStore.create()).build(),
 ): ApplicationContextRunner =
   ApplicationContextRunner()
-    .withConfiguration(lockedSupport)
-    .withBean(ReactiveLocker::class.java, { locker })
+    .withConfiguration(
+      AutoConfigurations.of(
+        AopAutoConfiguration::class.java,
+        LockedAutoConfiguration::class.java,
+        MonolockAutoConfiguration::class.java,
+      ),
+    ).withBean(ReactiveLocker::class.java, { locker })
     .withPropertyValues("spring.aop.proxy-target-class=$classProxy")
