@@ -9,7 +9,7 @@
   </parent>
   <artifactId>monolock-test-defaults</artifactId>
   <name>Monolock test defaults</name>
-  <description>Awaitility with the timeout of Monolock's own tests. It is separate from the published test support, which must not change the settings of an application's tests.</description>
+  <description>The Awaitility timeout and the check for open lockers in Monolock's own tests. It is separate from the published test support, which must not change the settings of an application's tests.</description>
 
   <properties>
     <module.name>io.monolock.testdefaults</module.name>
@@ -20,6 +20,16 @@
     <dependency>
       <groupId>org.awaitility</groupId>
       <artifactId>awaitility</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-api</artifactId>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>

@@ -9,6 +9,7 @@ import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.redis.Lockers;
 import io.monolock.test.CapturedLog;
 import java.io.IOException;
 import java.time.Duration;
@@ -22,6 +23,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -38,6 +40,8 @@ class FaultyObserverTest {
   private static final int KEYS = 16 * Runtime.getRuntime().availableProcessors();
 
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  @RegisterExtension final Lockers lockers = new Lockers();
 
   private volatile boolean testEnded;
 
@@ -79,7 +83,8 @@ class FaultyObserverTest {
   @Test
   void slowObserverDelaysOnlyItsOwnEvents() {
     ReactiveLocker locker =
-        ReactiveLocker.builder(InMemoryLockStore.create()).observer(new SlowObserver()).build();
+        lockers.build(
+            ReactiveLocker.builder(InMemoryLockStore.create()).observer(new SlowObserver()));
     load(locker, 20_000);
 
     assertSignalsAreDelivered(locker);
@@ -102,10 +107,10 @@ class FaultyObserverTest {
     Scheduler callbacks = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try (CapturedLog log = new CapturedLog()) {
       ReactiveLocker locker =
-          ReactiveLocker.builder(InMemoryLockStore.create())
-              .publishOn(callbacks)
-              .observer(hanging)
-              .build();
+          lockers.build(
+              ReactiveLocker.builder(InMemoryLockStore.create())
+                  .publishOn(callbacks)
+                  .observer(hanging));
       for (int i = 0; i < 40_000; i++) {
         locker.tryAcquire("a", OPTIONS).subscribe();
       }
@@ -146,10 +151,10 @@ class FaultyObserverTest {
     Scheduler callbacks = Schedulers.fromExecutorService(Executors.newFixedThreadPool(2));
     try {
       ReactiveLocker locker =
-          ReactiveLocker.builder(InMemoryLockStore.create())
-              .publishOn(callbacks)
-              .observer(hanging)
-              .build();
+          lockers.build(
+              ReactiveLocker.builder(InMemoryLockStore.create())
+                  .publishOn(callbacks)
+                  .observer(hanging));
       List<Lock> locks =
           Flux.range(0, 100)
               .concatMap(i -> locker.acquire("held" + i, OPTIONS))
@@ -183,7 +188,7 @@ class FaultyObserverTest {
           }
         };
     ReactiveLocker locker =
-        ReactiveLocker.builder(InMemoryLockStore.create()).observer(throwing).build();
+        lockers.build(ReactiveLocker.builder(InMemoryLockStore.create()).observer(throwing));
     for (int i = 0; i < 100; i++) {
       locker.withLock("a", OPTIONS, lock -> Mono.just(1)).block(TIMEOUT);
     }

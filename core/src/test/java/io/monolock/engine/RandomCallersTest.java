@@ -8,6 +8,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.redis.Lockers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -30,8 +32,10 @@ class RandomCallersTest {
   private static final List<String> KEYS = List.of("a", "b", "c");
   private static final int CALLS = 100;
 
+  @RegisterExtension final Lockers lockers = new Lockers();
+
   private final InMemoryLockStore store = InMemoryLockStore.create();
-  private final ReactiveLocker locker = ReactiveLocker.create(store);
+  private final ReactiveLocker locker = lockers.build(ReactiveLocker.builder(store));
   private final Map<String, Lock> holders = new ConcurrentHashMap<>();
   private final AtomicInteger overlaps = new AtomicInteger();
   private final AtomicInteger pendingCalls = new AtomicInteger();

@@ -11,6 +11,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.StoreOperation;
 import io.monolock.engine.runtime.BatchingDispatcher;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.redis.Lockers;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -29,6 +30,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -43,6 +45,8 @@ class SignalDeliveryTest {
       LockOptions.of(Duration.ofSeconds(30)).waitAtMost(Duration.ofSeconds(20));
   private static final Duration SOON = Duration.ofSeconds(20);
   private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
+
+  @RegisterExtension final Lockers lockers = new Lockers();
 
   private final Scheduler eventLoop = Schedulers.newSingle("event-loop");
   private final Scheduler timer = Schedulers.newSingle("timer");
@@ -376,7 +380,8 @@ class SignalDeliveryTest {
 
   @Test
   void manyWaitersAreServedOnImmediateSchedulerWithoutRecursion() {
-    ReactiveLocker locker = ReactiveLocker.builder(store).publishOn(Schedulers.immediate()).build();
+    ReactiveLocker locker =
+        lockers.build(ReactiveLocker.builder(store).publishOn(Schedulers.immediate()));
     Lock holder = locker.acquire("a", OPTIONS).block(SOON);
     AtomicInteger served = new AtomicInteger();
     for (int i = 0; i < 5_000; i++) {
@@ -454,7 +459,7 @@ class SignalDeliveryTest {
   @Test
   void bodySeesThreadLocalsOfItsSubscriber() throws InterruptedException {
     ThreadLocal<String> user = propagatedThreadLocal();
-    ReactiveLocker locker = ReactiveLocker.create(store);
+    ReactiveLocker locker = lockers.build(ReactiveLocker.builder(store));
     Collection<String> seen = new ConcurrentLinkedQueue<>();
     List<Thread> subscribers =
         IntStream.range(0, 4)
@@ -489,7 +494,7 @@ class SignalDeliveryTest {
   @Test
   void bodyThatWaitedSeesThreadLocalsOfItsSubscriber() {
     ThreadLocal<String> user = propagatedThreadLocal();
-    ReactiveLocker locker = ReactiveLocker.create(store);
+    ReactiveLocker locker = lockers.build(ReactiveLocker.builder(store));
     Collection<String> seen = new ConcurrentLinkedQueue<>();
     user.set("holder");
     Lock holder = locker.acquire("a", OPTIONS).block(SOON);
@@ -556,7 +561,7 @@ class SignalDeliveryTest {
   @Test
   void signalPendingInDisposedSchedulerIsDeliveredWithNextSignal() {
     Scheduler callbacks = Schedulers.newSingle("users");
-    ReactiveLocker locker = ReactiveLocker.builder(store).publishOn(callbacks).build();
+    ReactiveLocker locker = lockers.build(ReactiveLocker.builder(store).publishOn(callbacks));
     AtomicBoolean free = new AtomicBoolean();
     AtomicBoolean isBusy = new AtomicBoolean();
     callbacks.schedule(

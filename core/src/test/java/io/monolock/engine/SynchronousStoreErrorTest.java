@@ -9,12 +9,14 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.redis.Lockers;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A store that starts to fail permanently, and does so on the calling thread. */
 @Tag("thorough")
@@ -24,8 +26,10 @@ class SynchronousStoreErrorTest {
   private static final LockOptions OPTIONS =
       LockOptions.of(Duration.ofMinutes(1)).waitAtMost(Duration.ofMinutes(1));
 
+  @RegisterExtension final Lockers lockers = new Lockers();
+
   private final ScriptedStore store = new ScriptedStore(InMemoryLockStore.create());
-  private final ReactiveLocker locker = ReactiveLocker.create(store);
+  private final ReactiveLocker locker = lockers.build(ReactiveLocker.builder(store));
   private final Map<Object, Integer> errorCounts = new ConcurrentHashMap<>();
 
   @Test

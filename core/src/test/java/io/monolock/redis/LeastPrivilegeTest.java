@@ -222,6 +222,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         .isEqualTo(Reason.PERMISSION);
 
     await().until(() -> server.commandAsLong("EXISTS", "lock:a", "lock:a:shared") == 0);
+    locker.close().block(LIMIT);
   }
 
   @Test

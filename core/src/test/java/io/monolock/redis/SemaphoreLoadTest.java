@@ -121,6 +121,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     result(all.release());
 
     assertThat(served).succeedsWithin(TIMEOUT).isEqualTo(100L);
+    result(locker.close());
   }
 
   // Windows widen with the round trip, so other JVMs on the same cores would raise the count.
@@ -149,6 +150,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     Flux.range(0, callers).flatMap(call::apply, callers).blockLast(LONG);
 
     assertThat(calls(server, "evalsha") - before).isLessThan(15L * callers);
+    fleet.forEach(locker -> result(locker.close()));
   }
 
   @Test

@@ -79,5 +79,7 @@ class ObserverOverloadTest {
     startLoad(locker);
 
     assertAllCallsComplete(locker);
+    stopLoad();
+    locker.close().block(Duration.ofSeconds(30));
   }
 }
