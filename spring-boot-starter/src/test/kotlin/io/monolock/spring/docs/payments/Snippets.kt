@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.docs.payments
 
+import io.monolock.LockNotAcquiredException
+import io.monolock.LockOptions
+import io.monolock.ReactiveLocker
 import io.monolock.spring.Locked
 import io.monolock.spring.functions.Shop
 import kotlinx.coroutines.CompletableDeferred
@@ -12,6 +15,7 @@ import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import org.springframework.beans.factory.getBean
 import org.springframework.context.annotation.Bean
+import org.springframework.http.HttpStatus
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
 import org.springframework.r2dbc.core.DatabaseClient
 import org.springframework.r2dbc.core.await
@@ -20,11 +24,16 @@ import org.springframework.transaction.annotation.Transactional
 import org.springframework.web.bind.annotation.PathVariable
 import org.springframework.web.bind.annotation.PostMapping
 import org.springframework.web.bind.annotation.RestController
-import java.util.concurrent.atomic.AtomicInteger
+import org.springframework.web.server.ResponseStatusException
+import java.time.Duration
+import java.util.concurrent.ConcurrentLinkedQueue
 import kotlin.time.Duration.Companion.seconds
 
 fun interface Gateway {
-  suspend fun charge(order: Long): String
+  suspend fun charge(
+    order: Long,
+    idempotencyKey: String,
+  ): String
 }
 
 @RestController
@@ -33,7 +42,7 @@ open class Payments(
   private val database: DatabaseClient,
 ) {
   @PostMapping("/orders/{id}/payment")
-  @Locked(keys = ["'order:' + #id"], finishOnCancel = [true])
+  @Locked(keys = ["'order:' + #id"], finishOnCancel = [true], fallback = "busy")
   @Transactional
   open suspend fun pay(
     @PathVariable id: Long,
@@ -46,7 +55,7 @@ open class Payments(
         .awaitOneOrNull()
     if (saved != null) return saved
 
-    val receipt = withTimeout(20.seconds) { gateway.charge(id) }
+    val receipt = withTimeout(20.seconds) { gateway.charge(id, "order-$id") }
     database
       .sql("INSERT INTO payments (id, receipt) VALUES (:id, :receipt)")
       .bind("id", id)
@@ -54,17 +63,23 @@ open class Payments(
       .await()
     return receipt
   }
+
+  private fun busy(e: LockNotAcquiredException): String =
+    throw ResponseStatusException(HttpStatus.CONFLICT, "The order is being paid", e)
 }
 
 /** Runs the Kotlin controller of the manual. */
 class Snippets {
   class Backends : Gateway {
     val called = Job()
-    val charges = AtomicInteger()
+    val charges = ConcurrentLinkedQueue<String>()
     val receipt = CompletableDeferred<String>()
 
-    override suspend fun charge(order: Long): String {
-      charges.incrementAndGet()
+    override suspend fun charge(
+      order: Long,
+      idempotencyKey: String,
+    ): String {
+      charges.add(idempotencyKey)
       called.complete()
       return receipt.await()
     }
@@ -73,6 +88,24 @@ class Snippets {
     fun database(manager: R2dbcTransactionManager) =
       DatabaseClient.create(manager.connectionFactory!!)
   }
+
+  class WithoutWaiting {
+    @Bean
+    fun monolockLocker(builder: ReactiveLocker.Builder) =
+      builder.defaults(LockOptions.of(Duration.ofMinutes(5)).waitAtMost(Duration.ZERO)).build()
+  }
+
+  @Test
+  fun busyOrderIsRejectedWithConflict() =
+    Shop(Backends::class.java, Payments::class.java, WithoutWaiting::class.java).use { shop ->
+      shop.test {
+        shop.locker.withLock("order:42") {
+          val error = runCatching { shop.context.getBean<Payments>().pay(42) }.exceptionOrNull()
+
+          assertThat(error).hasFieldOrPropertyWithValue("statusCode", HttpStatus.CONFLICT)
+        }
+      }
+    }
 
   @Test
   fun paymentCommitsUnderItsLockAfterCallerHasLeft() =
@@ -90,7 +123,7 @@ class Snippets {
         shop.awaitFree("order:42")
 
         assertThat(shop.context.getBean<Payments>().pay(42)).isEqualTo("receipt")
-        assertThat(gateway.charges).hasValue(1)
+        assertThat(gateway.charges).containsExactly("order-42")
       }
     }
 }
