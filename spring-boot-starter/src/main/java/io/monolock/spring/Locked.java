@@ -305,8 +305,8 @@ public @interface Locked {
    *       holder's update.
    * </ul>
    *
-   * <p>The lock of a cancelled call does not reliably cover a statement outside a transaction, or a
-   * later transaction of the call that is still preparing its commit.
+   * <p>Without this attribute, the lock of a cancelled call does not reliably cover a statement
+   * outside a transaction, or a later transaction of the call that is still preparing its commit.
    *
    * @return one value, or none for the locker's default
    */
