@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.redis.Lockers;
@@ -56,7 +57,11 @@ class FaultyObserverTest {
         new Thread(
             () -> {
               for (int i = 0; !testEnded; i++) {
-                locker.tryAcquire("load" + i % 64, OPTIONS).flatMap(Lock::release).subscribe();
+                locker
+                    .tryAcquire("load" + i % 64, OPTIONS)
+                    .flatMap(Lock::release)
+                    .onErrorComplete(LockerClosedException.class)
+                    .subscribe();
                 LockSupport.parkNanos(pause);
               }
             },

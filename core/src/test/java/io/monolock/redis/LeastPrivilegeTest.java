@@ -65,8 +65,8 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
     return storeOf(DocumentedUser.named(user));
   }
 
-  private static ReactiveLocker lockerOver(LockStore store) {
-    return ReactiveLocker.builder(store).commandTimeout(LIMIT).build();
+  private ReactiveLocker lockerOver(LockStore store) {
+    return closedAfterTest(ReactiveLocker.builder(store).commandTimeout(LIMIT));
   }
 
   private static StoreFailure assertRefused(Mono<?> call) {
@@ -222,7 +222,6 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         .isEqualTo(Reason.PERMISSION);
 
     await().until(() -> server.commandAsLong("EXISTS", "lock:a", "lock:a:shared") == 0);
-    locker.close().block(LIMIT);
   }
 
   @Test
@@ -302,7 +301,5 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
 
     assertThat(waiter).succeedsWithin(LIMIT).matches(Lock::isValid);
     assertThat(isTracked()).isFalse();
-    holder.close().block(LIMIT);
-    other.close().block(LIMIT);
   }
 }

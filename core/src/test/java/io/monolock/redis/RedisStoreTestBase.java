@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.monolock.ReactiveLocker;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -20,7 +21,8 @@ import org.junit.jupiter.api.BeforeAll;
 import reactor.core.publisher.Mono;
 
 /**
- * Base class for store tests on real servers: shares one client and closes stores after each test.
+ * Base class for store tests on real servers: shares one client and closes lockers and stores after
+ * each test.
  */
 abstract class RedisStoreTestBase {
 
@@ -34,6 +36,7 @@ abstract class RedisStoreTestBase {
 
   static RedisClient client;
 
+  private final List<ReactiveLocker> openLockers = new ArrayList<>();
   private final List<RedisLockStore> stores = new ArrayList<>();
 
   @BeforeAll
@@ -48,6 +51,7 @@ abstract class RedisStoreTestBase {
 
   @AfterEach
   void closeStores() {
+    openLockers.forEach(locker -> locker.close().block(TIMEOUT));
     stores.forEach(store -> store.close().block(TIMEOUT));
   }
 
@@ -62,6 +66,12 @@ abstract class RedisStoreTestBase {
   RedisLockStore closedAfterTest(RedisLockStore store) {
     stores.add(store);
     return store;
+  }
+
+  ReactiveLocker closedAfterTest(ReactiveLocker.Builder builder) {
+    ReactiveLocker locker = builder.build();
+    openLockers.add(locker);
+    return locker;
   }
 
   static <T> T result(Mono<T> call) {

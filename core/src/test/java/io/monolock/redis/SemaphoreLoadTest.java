@@ -97,6 +97,10 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
 
+  private ReactiveLocker lockerOver(RedisLockStore redis) {
+    return closedAfterTest(ReactiveLocker.builder(redis).commandTimeout(TIMEOUT));
+  }
+
   private long entries() {
     return result(store.list("lock:a").single()).queued().orElseThrow();
   }
@@ -104,7 +108,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
   @ParameterizedTest
   @ValueSource(strings = {"one key", "own tokens", "own key sets"})
   void lockerKeepsTwoEntriesInAFullSemaphoreAndServesAllLater(String callers) {
-    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(TIMEOUT).build();
+    ReactiveLocker locker = lockerOver(store);
     LockOptions permit = OPTIONS.permits(32);
     Lock all = result(locker.acquire("lock:a", permit.weight(32)));
     IntFunction<Mono<Integer>> call =
@@ -121,7 +125,6 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     result(all.release());
 
     assertThat(served).succeedsWithin(TIMEOUT).isEqualTo(100L);
-    result(locker.close());
   }
 
   // Windows widen with the round trip, so other JVMs on the same cores would raise the count.
@@ -132,10 +135,7 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     int lockers = 16;
     int callers = 1_000;
     List<ReactiveLocker> fleet =
-        Stream.generate(
-                () -> ReactiveLocker.builder(storeOn(server)).commandTimeout(TIMEOUT).build())
-            .limit(lockers)
-            .toList();
+        Stream.generate(() -> lockerOver(storeOn(server))).limit(lockers).toList();
     LockOptions permit = OPTIONS.permits(32);
     IntFunction<Mono<Long>> call =
         i ->
@@ -150,12 +150,11 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     Flux.range(0, callers).flatMap(call::apply, callers).blockLast(LONG);
 
     assertThat(calls(server, "evalsha") - before).isLessThan(15L * callers);
-    fleet.forEach(locker -> result(locker.close()));
   }
 
   @Test
   void waitersThatLackAnotherKeyDoNotHoldBackLaterOnes() {
-    ReactiveLocker locker = ReactiveLocker.builder(store).commandTimeout(TIMEOUT).build();
+    ReactiveLocker locker = lockerOver(store);
     LockOptions permit = OPTIONS.permits(32);
     result(locker.acquire("lock:a", permit));
     for (int i = 0; i < 4; i++) {
@@ -169,6 +168,5 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     server.command("DEL", "user:last");
 
     assertThat(last).succeedsWithin(TIMEOUT);
-    result(locker.close());
   }
 }

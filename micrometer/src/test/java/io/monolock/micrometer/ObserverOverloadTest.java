@@ -8,6 +8,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import java.time.Duration;
@@ -29,20 +30,26 @@ class ObserverOverloadTest {
 
   private static final Duration ROUND_TIMEOUT = Duration.ofSeconds(3);
 
+  private ReactiveLocker locker;
   private volatile boolean stopped;
 
   @AfterEach
-  void stopLoad() {
+  void stop() {
     stopped = true;
+    locker.close().block(Duration.ofSeconds(30));
   }
 
   /** Acquires locks faster than the observer can be notified, until the test ends. */
-  private void startLoad(ReactiveLocker locker) {
+  private void startLoad() {
     Thread load =
         new Thread(
             () -> {
               for (int i = 0; !stopped; i++) {
-                locker.tryAcquire("load" + i % 64, OPTIONS).flatMap(Lock::release).subscribe();
+                locker
+                    .tryAcquire("load" + i % 64, OPTIONS)
+                    .flatMap(Lock::release)
+                    .onErrorComplete(LockerClosedException.class)
+                    .subscribe();
               }
             },
             "load");
@@ -50,7 +57,7 @@ class ObserverOverloadTest {
     load.start();
   }
 
-  private void assertAllCallsComplete(ReactiveLocker locker) {
+  private void assertAllCallsComplete() {
     for (int round = 0; round < 5; round++) {
       List<Integer> signalled =
           Flux.range(0, KEYS)
@@ -72,14 +79,12 @@ class ObserverOverloadTest {
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     ObservationRegistry observations = ObservationRegistry.create();
     observations.observationConfig().observationHandler(new DefaultMeterObservationHandler(meters));
-    ReactiveLocker locker =
+    locker =
         ReactiveLocker.builder(InMemoryLockStore.create())
             .observer(MicrometerLockObserver.builder(meters).observations(observations).build())
             .build();
-    startLoad(locker);
+    startLoad();
 
-    assertAllCallsComplete(locker);
-    stopLoad();
-    locker.close().block(Duration.ofSeconds(30));
+    assertAllCallsComplete();
   }
 }

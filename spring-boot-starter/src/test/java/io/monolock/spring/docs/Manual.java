@@ -2,6 +2,7 @@
 package io.monolock.spring.docs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,6 +33,8 @@ public final class Manual {
   /** Parses one YAML document as Spring Boot does. */
   public static PropertySource<?> load(String yaml) throws IOException {
     var resource = new ByteArrayResource(yaml.getBytes(UTF_8));
-    return new YamlPropertySourceLoader().load("yaml", resource).get(0);
+    var documents = new YamlPropertySourceLoader().load("yaml", resource);
+    assertThat(documents).as("YAML documents").hasSize(1);
+    return documents.get(0);
   }
 }

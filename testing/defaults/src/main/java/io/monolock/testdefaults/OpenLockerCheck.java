@@ -12,7 +12,7 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Fails a test class that leaves a locker's timer thread running. The locks of that locker would
+ * Fails a test class that leaves a locker's default timer running. The locks of that locker would
  * expire during later tests, and add warnings to the log that those tests check. JUnit loads it as
  * a service in the modules that enable extension autodetection.
  */
