@@ -52,6 +52,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
 
   @AfterEach
   void deleteUser() {
+    closeStores(); // Their releases still need the user.
     user.deleteFrom(server);
   }
 
