@@ -65,7 +65,7 @@ open class Payments(
   }
 
   private fun busy(e: LockNotAcquiredException): String =
-    throw ResponseStatusException(HttpStatus.CONFLICT, "The order is being paid", e)
+    throw ResponseStatusException(HttpStatus.LOCKED, "The order is being paid", e)
 }
 
 /** Runs the Kotlin controller of the manual. */
@@ -96,13 +96,13 @@ class Snippets {
   }
 
   @Test
-  fun busyOrderIsRejectedWithConflict() =
+  fun busyOrderIsRejectedByFallback() =
     Shop(Backends::class.java, Payments::class.java, WithoutWaiting::class.java).use { shop ->
       shop.test {
         shop.locker.withLock("order:42") {
           val error = runCatching { shop.context.getBean<Payments>().pay(42) }.exceptionOrNull()
 
-          assertThat(error).hasFieldOrPropertyWithValue("statusCode", HttpStatus.CONFLICT)
+          assertThat(error).hasFieldOrPropertyWithValue("statusCode", HttpStatus.LOCKED)
         }
       }
     }
