@@ -3,6 +3,7 @@ package io.monolock.redis;
 
 import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
+import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -21,6 +22,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import reactor.core.publisher.Mono;
 
 class ConnectWarningTest {
 
@@ -38,9 +40,9 @@ class ConnectWarningTest {
     return url.replace("://", "://shop:mistyped@");
   }
 
-  private static void failRepeatedly(RedisLockStore store) {
-    for (int call = 0; call < 3; call++) {
-      assertThatThrownBy(() -> get(store.inspect("a"))).isInstanceOf(StoreFailure.class);
+  private static void failRepeatedly(Mono<?> call) {
+    for (int time = 0; time < 3; time++) {
+      assertThatThrownBy(() -> get(call)).isInstanceOf(StoreFailure.class);
     }
   }
 
@@ -50,9 +52,12 @@ class ConnectWarningTest {
   }
 
   private void assertRefusedLoginWarnsOnce(RedisLockStore store) {
-    failRepeatedly(store);
+    failRepeatedly(retryIfLost(store.inspect("a")));
 
-    assertThat(warnings())
+    // If the first refusal is lost, the store cannot tell it from an outage.
+    List<String> warnings = warnings();
+    assertThat(warnings).isNotEmpty();
+    assertThat(warnings.stream().skip(LostRefusals.isLost(warnings.get(0)) ? 1 : 0))
         .singleElement()
         .asString()
         .contains("password")
@@ -88,7 +93,7 @@ class ConnectWarningTest {
       proxy.refuse();
       proxy.cut();
 
-      failRepeatedly(store);
+      failRepeatedly(store.inspect("a"));
 
       assertThat(warnings()).hasSize(outage);
       proxy.accept();
@@ -99,10 +104,10 @@ class ConnectWarningTest {
   void outageDoesNotHideRefusedLogin() {
     RedisLockStore store = storeAt(withWrongLogin(proxy.uri()));
     proxy.refuse();
-    failRepeatedly(store);
+    failRepeatedly(store.inspect("a"));
 
     proxy.accept();
-    failRepeatedly(store);
+    failRepeatedly(retryIfLost(store.inspect("a")));
 
     assertThat(warnings()).hasSize(2).last().asString().contains("denied access");
   }

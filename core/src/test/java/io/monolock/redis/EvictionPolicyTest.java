@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -92,6 +93,7 @@ class EvictionPolicyTest extends RedisStoreTestBase {
   void rejectedLoginIsAnError() {
     server.configure("requirepass", "secret");
 
-    assertThat(failure(answerOf(storeOn(server))).reason()).isEqualTo(Reason.PERMISSION);
+    assertThat(failure(retryIfLost(answerOf(storeOn(server)))).reason())
+        .isEqualTo(Reason.PERMISSION);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -262,16 +263,13 @@ class ServerStatesTest extends RedisStoreTestBase {
             .withAuthentication("modest", "wrong")
             .build();
     RedisLockStore refused = storeOn(uri);
-    // Lettuce sometimes first reports that the connection was closed, which it closed itself.
-    await()
-        .untilAsserted(() -> assertFailure(refused.remaining(A, ALICE), Reason.PERMISSION, false));
+    assertFailure(retryIfLost(refused.remaining(A, ALICE)), Reason.PERMISSION, false);
   }
 
   @Test
   void missingPasswordIsPermissionError() {
     server.command("CONFIG", "SET", "requirepass", "secret");
-    // Lettuce sometimes first reports that the connection was closed, which it closed itself.
-    await().untilAsserted(() -> assertFailure(store.remaining(A, ALICE), Reason.PERMISSION, false));
+    assertFailure(retryIfLost(store.remaining(A, ALICE)), Reason.PERMISSION, false);
   }
 
   @Test

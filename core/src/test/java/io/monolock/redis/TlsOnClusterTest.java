@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Locks in a cluster whose servers accept only TLS and require client certificates. */
 @Tag("thorough")
@@ -34,6 +36,8 @@ class TlsOnClusterTest {
 
   private static RedisCluster cluster;
 
+  @RegisterExtension final Lockers lockers = new Lockers();
+
   @BeforeAll
   static void start() {
     cluster = RedisCluster.start(RedisServer.builder().mutualTls());
@@ -44,25 +48,18 @@ class TlsOnClusterTest {
     cluster.close();
   }
 
-  private static RedisClusterClient client(SslOptions.Builder ssl) {
-    RedisClusterClient client =
-        RedisClusterClient.create(cluster.uris().stream().map(RedisURI::create).toList());
+  private RedisClusterClient client(SslOptions.Builder ssl) {
+    RedisClusterClient client = lockers.client(cluster);
     client.setOptions(ClusterClientOptions.builder().sslOptions(ssl.build()).build());
     return client;
-  }
-
-  private static void shutDown(RedisClusterClient client) {
-    client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
   }
 
   @Test
   void lockSurvivesMigrationAndFailover() {
     RedisClusterClient client = client(TlsTest.presenting(Certificates.ofServers()));
     ReactiveLocker locker =
-        ReactiveLocker.builder(
-                RedisLockStore.builder(client, RedisURI.create(cluster.uris().get(0))).build())
-            .commandTimeout(LIMIT)
-            .build();
+        lockers.over(
+            RedisLockStore.builder(client, RedisURI.create(cluster.uris().get(0))).build(), LIMIT);
     Lock lock = locker.acquire(KEY, OPTIONS.fenced(true)).block(LIMIT);
     ServerNode owner = cluster.ownerOf(KEY);
     ServerNode other =
@@ -74,22 +71,17 @@ class TlsOnClusterTest {
     lock.extend(Duration.ofSeconds(80)).block(LIMIT);
 
     assertThat(lock.release().block(LIMIT)).isTrue();
-    locker.close().block(LIMIT);
-    shutDown(client);
   }
 
   @Test
   void clientWithoutCertificateIsRejected() {
     RedisClusterClient client = client(TlsTest.trusting(Certificates.ofServers()));
-    ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(client));
+    ReactiveLocker locker = lockers.over(RedisLockStore.create(client), LIMIT);
 
     LockStoreException refused =
         assertThatExceptionOfType(LockStoreException.class)
-            .isThrownBy(() -> locker.tryAcquire(KEY, OPTIONS).block(LIMIT))
+            .isThrownBy(() -> retryIfLost(locker.tryAcquire(KEY, OPTIONS)).block(LIMIT))
             .actual();
     assertThat(refused.reason()).isEqualTo(StoreProblem.Reason.PERMISSION);
-
-    locker.close().block(LIMIT);
-    shutDown(client);
   }
 }
