@@ -156,7 +156,7 @@ class PermissionTest extends LockerUnderFault {
   }
 
   private static void awaitPermissionError(ReactiveLocker locker) {
-    // Lettuce sometimes first reports that the connection is closed, which it did itself.
+    // A call may first fail on the killed connection, or because Lettuce loses the refusal.
     await()
         .untilAsserted(
             () ->

@@ -222,7 +222,8 @@ public @interface Locked {
    *   <li>{@link io.monolock.LockStoreException}: a transient store failure. It still reaches the
    *       locker's observers, and is logged at most every 10 seconds per method. A permanent
    *       failure and an {@linkplain io.monolock.LockStoreException#isLimitExceeded exceeded limit}
-   *       always reach the caller.
+   *       reach the caller. In rare cases, Lettuce reports a rejected login as a closed connection,
+   *       which is a transient failure.
    * </ul>
    *
    * <p>The fallback runs only if this call's own acquisition fails, so never after the method has
