@@ -282,21 +282,8 @@ public interface LockStoreContract {
     assertAbout(year, remaining(AB, ALICE));
   }
 
-  /** Whether concurrent attempts can all be refused, as in a split vote. */
-  default boolean maySplitVotes() {
-    return false;
-  }
-
   @Test
   default void exactlyOneConcurrentAcquisitionIsGranted() {
-    long winners = winnersOfConcurrentAttempts();
-    for (int round = 1; winners == 0 && maySplitVotes() && round < 3; round++) {
-      winners = winnersOfConcurrentAttempts();
-    }
-    assertThat(winners).isOne();
-  }
-
-  private long winnersOfConcurrentAttempts() {
     List<Grant> grants =
         Flux.range(10, 16)
             .flatMap(
@@ -307,7 +294,7 @@ public interface LockStoreContract {
             .collectList()
             .block(Duration.ofSeconds(20));
     assertThat(grants).hasSize(16);
-    return grants.stream().filter(Granted.class::isInstance).count();
+    assertThat(grants).filteredOn(Granted.class::isInstance).hasSize(1);
   }
 
   // extend

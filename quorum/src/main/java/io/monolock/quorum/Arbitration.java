@@ -51,7 +51,8 @@ final class Arbitration {
 
   /** Returns the member to ask first, or null if all are to be asked at once. */
   synchronized @Nullable Member arbiter() {
-    if (!isActive) {
+    // Without enough voters, a rejection would report an outage as a busy lock.
+    if (!isActive || quorum.members.stream().filter(Member::mayVote).count() < quorum.majority()) {
       return null;
     }
     long limit = quorum.promptResponse().toNanos();

@@ -7,6 +7,7 @@ import static java.util.stream.Collectors.toSet;
 
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -18,6 +19,8 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.util.context.ContextView;
@@ -48,6 +51,9 @@ final class Broadcast<A> {
       new TreeMap<>(comparingInt(member -> member.number));
   private final List<StoreFailure> failures = new ArrayList<>(); // guarded by this
 
+  private final Disposable.Swap timer = Disposables.swap();
+  private volatile Runnable decision = () -> {};
+
   /** Prepares a broadcast. The function creates the call to a member, and sends it now or later. */
   Broadcast(Quorum quorum, BiFunction<Member, ContextView, MemberCall<A>> sender) {
     this.quorum = quorum;
@@ -68,15 +74,15 @@ final class Broadcast<A> {
         context -> {
           quorum.members.forEach(member -> calls.add(sender.apply(member, context)));
           Sinks.One<Mono<R>> result = Sinks.one();
+          decision = () -> decide(rule, result);
           for (MemberCall<A> call : calls) {
-            call.outcome().subscribe(null, null, () -> onOutcome(call, rule, result));
+            call.outcome().subscribe(null, null, () -> onOutcome(call));
           }
-          return result.asMono().flatMap(Function.identity());
+          return result.asMono().doOnNext(any -> timer.dispose()).flatMap(Function.identity());
         });
   }
 
-  private <R> void onOutcome(MemberCall<A> call, Rule<A, R> rule, Sinks.One<Mono<R>> result) {
-    Mono<R> decided;
+  private void onOutcome(MemberCall<A> call) {
     synchronized (this) {
       pending.remove(call.member);
       StoreFailure failure = call.failure();
@@ -86,6 +92,20 @@ final class Broadcast<A> {
       } else if (answer != null) {
         answers.put(call.member, answer);
       }
+    }
+    decision.run();
+  }
+
+  /** Applies the rule again after the delay, even if no member has responded by then. */
+  void decideAgainAfter(Duration delay) {
+    if (!timer.isDisposed()) {
+      timer.update(quorum.settings.after(delay, decision));
+    }
+  }
+
+  private <R> void decide(Rule<A, R> rule, Sinks.One<Mono<R>> result) {
+    Mono<R> decided;
+    synchronized (this) {
       decided = rule.result(this);
     }
     if (decided != null) {
@@ -96,6 +116,15 @@ final class Broadcast<A> {
   /** Returns the number of members that have neither answered nor failed. */
   synchronized int pending() {
     return pending.size();
+  }
+
+  /** Returns the first member that has not failed, unless it has answered. */
+  synchronized @Nullable Member pendingFirst() {
+    return pending.stream()
+        .filter(member -> member.answersWithin(Long.MAX_VALUE))
+        .findFirst()
+        .filter(member -> answers.headMap(member).isEmpty())
+        .orElse(null);
   }
 
   /** Returns the number of pending members that are up and usually answer within this time. */

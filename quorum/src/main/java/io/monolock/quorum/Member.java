@@ -31,6 +31,7 @@ final class Member {
   private volatile @Nullable Long downSince; // the first failure since the last answer
   private volatile boolean isReported;
   private volatile long roundTrip;
+  private volatile long votesFrom; // according to its last grant
 
   /** Creates a member. Its number is its position in the quorum, starting at 1. */
   Member(LockStore store, int number, QuorumSettings settings) {
@@ -40,6 +41,7 @@ final class Member {
     this.retries = new ReleaseRetries(settings);
     this.server = toString();
     this.openBy = settings.now();
+    this.votesFrom = openBy;
   }
 
   String server() {
@@ -49,12 +51,27 @@ final class Member {
   /** Determines whether the response to an attempt counts as a vote. */
   MemberGrant toMemberGrant(Grant grant) {
     if (!(grant instanceof Grant.Granted granted)) {
-      return new MemberGrant(grant, Duration.ZERO);
+      return new MemberGrant(grant, votesIn());
     }
     granted.incarnation().ifPresent(now -> server = now.server());
     Duration age = granted.incarnation().map(Incarnation::age).orElse(Duration.ZERO);
     Duration missing = settings.votingDelay().minus(age);
-    return new MemberGrant(grant, missing.isNegative() ? Duration.ZERO : missing);
+    Duration votesIn = missing.isNegative() ? Duration.ZERO : missing;
+    votesFrom = settings.now() + votesIn.toNanos();
+    return new MemberGrant(grant, votesIn);
+  }
+
+  private Duration votesIn() {
+    return Duration.ofNanos(Math.max(0, votesFrom - settings.now()));
+  }
+
+  /** Returns whether the member answered its last call, and is not known to have lost data. */
+  boolean mayVote() {
+    return downSince == null && votesIn().isZero();
+  }
+
+  void onDeclaredNew() {
+    votesFrom = settings.now();
   }
 
   /** Allows new calls this much time from now, until any call has an outcome. */

@@ -17,7 +17,8 @@ import java.util.Optional;
  * server's incarnation itself, so no restart can come between the grant and that check.
  *
  * @param grant granted or busy
- * @param votesIn the time until this member's grants are votes; zero for a vote or a refusal
+ * @param votesIn the time until this member's grants are votes; for a refusal, according to the
+ *     member's last grant
  */
 record MemberGrant(Grant grant, Duration votesIn) {
 
@@ -35,7 +36,11 @@ record MemberGrant(Grant grant, Duration votesIn) {
   }
 
   boolean isVote() {
-    return isGranted() && votesIn.isZero();
+    return isGranted() && isFromVoter();
+  }
+
+  boolean isFromVoter() {
+    return votesIn.isZero();
   }
 
   /** Returns whether the keys were taken within this time, assuming the same TTL. */

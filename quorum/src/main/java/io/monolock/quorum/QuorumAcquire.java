@@ -41,14 +41,14 @@ import reactor.util.context.ContextView;
  *
  * <p>{@link Arbitration} prevents most split votes among waiters. Other attempts may still each get
  * a minority, and could repeat that indefinitely if all gave up. The attempt that won the arbiter,
- * or the first member that answered, therefore keeps its grants for a few milliseconds and asks all
+ * or the first member that is up, therefore keeps its grants for a few milliseconds and asks all
  * members again. The others roll back. After waiting for a silent member, it repeats at most once,
  * because each round takes that long.
  *
  * <p>Once a majority has answered and one member is busy, the attempt does not wait for a member
  * whose last call timed out. Otherwise the grants that attempts keep meanwhile would block each
  * other indefinitely. If the busy key was taken just now, it does not wait for a comparatively
- * distant member either.
+ * distant member either, except the first.
  */
 final class QuorumAcquire {
 
@@ -167,12 +167,33 @@ final class QuorumAcquire {
     int expected = isBusy ? broadcast.expected(patience(broadcast)) : pending;
     boolean isUnlikely = votes + expected < quorum.majority();
     if (isUnlikely && (pending == 0 || isBusy)) {
-      return Mono.just(false);
+      long wait = waitForTieBreaker(broadcast);
+      if (wait <= 0) {
+        return Mono.just(false);
+      }
+      broadcast.decideAgainAfter(Duration.ofNanos(wait));
     }
     if (isBusy) {
       broadcast.calls.stream().filter(MemberCall::isConnecting).forEach(this::limitTieBreaker);
     }
     return null;
+  }
+
+  /**
+   * Returns how much longer to wait for the member that breaks a tie, because its winner must learn
+   * that it has to repeat the vote. Unless the busy key was taken just now, a split vote is
+   * unlikely, so that member gets only its usual time. A waiter attempts again anyway.
+   */
+  private long waitForTieBreaker(Broadcast<MemberGrant> broadcast) {
+    Member first = broadcast.pendingFirst();
+    if (first == null || quorum.wakeUps.arbitration(keys) != null) {
+      return 0;
+    }
+    long limit = quorum.settings.memberTimeout().toNanos();
+    if (!isTakenJustNow(broadcast)) {
+      limit = 2 * Math.min(first.roundTrip(), limit) + quorum.promptResponse().toNanos();
+    }
+    return limit - (quorum.settings.now() - votingSince);
   }
 
   /** A split vote blocks the keys for all contenders, so it allows no extra time for connecting. */
@@ -183,10 +204,11 @@ final class QuorumAcquire {
 
   /** Returns how long to wait for a member although another one is busy. */
   private long patience(Broadcast<MemberGrant> broadcast) {
-    Duration attempt = quorum.settings.memberTimeout();
-    return broadcast.count(grant -> grant.isTakenWithin(attempt, ttl)) == 0
-        ? Long.MAX_VALUE
-        : 4 * (quorum.settings.now() - votingSince);
+    return isTakenJustNow(broadcast) ? 4 * (quorum.settings.now() - votingSince) : Long.MAX_VALUE;
+  }
+
+  private boolean isTakenJustNow(Broadcast<MemberGrant> broadcast) {
+    return broadcast.count(grant -> grant.isTakenWithin(quorum.settings.memberTimeout(), ttl)) > 0;
   }
 
   /**
@@ -206,9 +228,10 @@ final class QuorumAcquire {
     return !quorum.areMembersChecked() && ttl.compareTo(longest.multipliedBy(2)) >= 0;
   }
 
+  /** A refusal means "busy" only if enough voters have answered to grant a free lock. */
   private boolean isBusy(Broadcast<MemberGrant> broadcast) {
     return broadcast.count(grant -> !grant.isGranted()) > 0
-        && broadcast.answers().size() >= quorum.majority();
+        && broadcast.count(MemberGrant::isFromVoter) >= quorum.majority();
   }
 
   private Mono<Grant> withMajority(Broadcast<MemberGrant> broadcast) {
@@ -292,15 +315,16 @@ final class QuorumAcquire {
     int missing = quorum.majority() - broadcast.count(MemberGrant::isVote);
     return isBusy(broadcast)
         ? Mono.just(MemberGrant.refusal(broadcast.answers().values(), Math.max(1, missing)))
-        : Mono.error(failure(broadcast, missing));
+        : Mono.error(failure(broadcast));
   }
 
   /** Reports how many members may vote and until when, or how many answered if that is too few. */
-  private StoreFailure failure(Broadcast<MemberGrant> broadcast, int missing) {
+  private StoreFailure failure(Broadcast<MemberGrant> broadcast) {
+    int missing = quorum.majority() - broadcast.count(MemberGrant::isFromVoter);
     List<StoreFailure> problems = broadcast.failures();
     List<Long> waits = new ArrayList<>();
     Map<Member, MemberGrant> grants = broadcast.answers();
-    grants.values().removeIf(grant -> grant.votesIn().isZero());
+    grants.values().removeIf(MemberGrant::isFromVoter);
     grants.forEach(
         (member, grant) -> {
           long wait = grant.votesIn().toMillis();

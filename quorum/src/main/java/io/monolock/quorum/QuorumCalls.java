@@ -161,7 +161,14 @@ abstract class QuorumCalls implements LockStore {
         () -> {
           quorum.members.forEach(
               member -> member.extendTimeout(QuorumSettings.DECLARE_NEW_TIMEOUT));
-          return Broadcast.of(quorum, member -> member.store.declareNew().thenReturn(true))
+          return Broadcast.of(
+                  quorum,
+                  member ->
+                      member
+                          .store
+                          .declareNew()
+                          .doOnSuccess(done -> member.onDeclaredNew())
+                          .thenReturn(true))
               .ask(one -> one.pending() > 0 ? null : Flux.fromIterable(one.failures()).next())
               .flatMap(Mono::<Void>error);
         });

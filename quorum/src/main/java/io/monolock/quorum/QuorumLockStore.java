@@ -40,6 +40,9 @@ import reactor.core.scheduler.Schedulers;
  * has passed since its first grant after the loss. This includes new members, so <b>a new quorum
  * grants no lock during that time unless you call {@link #declareNew}</b>.
  *
+ * <p>While too few members may vote, acquisitions fail even if the key is held. A store learns from
+ * each member's last grant when that member may vote.
+ *
  * <p>On Redis, a flush or any change of the replication ID counts as data loss: a restart, a
  * failover, the first replica or {@code redis-cli --rdb} backup, and the expiry of {@code
  * repl-backlog-ttl} afterwards. {@code BGSAVE} does not count.
@@ -80,8 +83,10 @@ import reactor.core.scheduler.Schedulers;
  * <h2>Latency and listing</h2>
  *
  * <p>An unavailable minority delays only a store's first lock and calls that its vote would decide,
- * by up to {@code memberTimeout}. A {@code tryAcquire} can find a key busy that is only being
- * contended, so in rare cases all simultaneous calls are refused.
+ * by up to {@code memberTimeout}. The first member that is up breaks a split vote, so a refusal
+ * waits for it too: up to {@code memberTimeout} if the key was taken just now, and otherwise for a
+ * few round trips. Its winner repeats the vote a few times, so simultaneous calls for a free key
+ * very likely have a winner, but not certainly.
  *
  * <p>{@code list} shows no queue lengths. While a member is down, it can show a stale key of a
  * minority.

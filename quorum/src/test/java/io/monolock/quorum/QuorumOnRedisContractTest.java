@@ -57,11 +57,6 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
     return store;
   }
 
-  @Override
-  public boolean maySplitVotes() {
-    return true;
-  }
-
   @Test
   void applicationDataIsNotReportedAsLock() {
     for (RedisServer server : redis.servers) {
