@@ -134,8 +134,13 @@ public interface Lock {
    * the others are released in the background.
    *
    * <p>The result fails with {@link LockStoreException} if the store does not confirm the release
-   * within the command timeout. The locker keeps retrying in the background until the store
-   * responds or the TTL expires.
+   * within the command timeout, or before a held lock expires. The locker keeps retrying in the
+   * background until the store responds or the TTL expires.
+   *
+   * <p>{@code true} does not prove that the lock was held until the end. If a request gets no
+   * response and its repetition finds the keys gone, the locker cannot know whether that request
+   * freed them or they were lost before. It emits {@code true}, which then means only that this
+   * handle no longer has the keys. A local handoff emits {@code true} without asking the store.
    *
    * <p>Repeated calls report the outcome of the first. Cancellation does not stop the release.
    *
@@ -150,11 +155,21 @@ public interface Lock {
    * effect if the lock has already been released or lost. It replaces a longer TTL, so wait for the
    * result before another process {@linkplain ReactiveLocker#attach attaches}.
    *
+   * <p>The result is {@code true} only if the store has confirmed that it keeps all keys. It is
+   * {@code false} if the lock was lost or already released, for example by closing the locker, or
+   * if the time passed before the request could be sent. It is also {@code false} if an enclosing
+   * scope or transaction holds any of the keys; the handle's own keys are still kept. A repeated
+   * call reports the first outcome, unless it asks for a longer time.
+   *
+   * <p>After {@code true}, the locker sends no further release for a {@linkplain #token() token}
+   * that was read or supplied. A request that it sent earlier can still arrive late, and then sets
+   * the TTL again.
+   *
    * <p>The default implementation fails with {@link UnsupportedOperationException} unless the time
    * is zero. A handle that wraps another one should forward this method.
    *
    * @param holdAtLeast 0 to 365 days from subscription, rounded up to whole milliseconds
-   * @return the result of {@link #release()}
+   * @return whether the keys were kept; for a time of zero, the result of {@link #release()}
    * @throws IllegalArgumentException if the time is out of range
    */
   default Mono<Boolean> releaseAndKeepFor(Duration holdAtLeast) {

@@ -127,7 +127,8 @@ public interface ReactiveLocker {
    * same keys in this locker, or, for fair, shared and permit locks, a waiter in any process. A
    * non-fair exclusive lock defers to waiters in other processes only right after this locker's
    * {@linkplain Builder#turn turn}. A store error is signalled as {@link LockStoreException} and
-   * never as an empty result.
+   * never as an empty result. A waiter in this locker does not count once its attempts fail, unless
+   * the store has reported another holder whose lease is still running.
    *
    * <p>If the connection is dead or the store does not respond, the request is resent once with the
    * same token. If it is refused while this locker is still releasing one of the keys, for example

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Code that the engine and the Redis store share. Internal API. */
+/** Code that the engine and the stores share. Internal API. */
 @NullMarked
 package io.monolock.internal;
 

@@ -148,4 +148,11 @@ class LoanTest extends InVirtualTime {
     assertThat(run(loan.value().release()).value()).isTrue();
     assertThat(heldKeys()).isEmpty();
   }
+
+  @Test
+  void keysThatTheLenderWillReleaseAreNotReportedAsKept() {
+    Lock loan = borrow(acquire(LONG), LONG);
+
+    assertThat(run(loan.releaseAndKeepFor(ofHours(1))).value()).isFalse();
+  }
 }

@@ -277,4 +277,27 @@ class ReleaseTest {
   private Lock acquireWithHoldAtLeast(Duration ttl, Duration atLeast) {
     return env.get(env.locker.acquire("b", LockOptions.of(ttl).holdAtLeast(atLeast)));
   }
+
+  @Test
+  void heldLockThatCannotBeReleasedBeforeItsExpiryFails() {
+    env.advanceTime(lock.remaining().minusSeconds(1));
+    env.store.always(StoreOperation.RELEASE, fails(StoreProblem.Reason.UNAVAILABLE, true));
+
+    var release = env.run(lock.release());
+    env.advanceTime(Duration.ofSeconds(1));
+
+    assertThat(release.error).isInstanceOf(LockStoreException.class);
+  }
+
+  @Test
+  void lockThatIsKnownToBeTakenEmitsFalseAfterLostRequest() {
+    env.get(env.memory.forceRelease("a"));
+    env.run(lock.extend(Duration.ofSeconds(30)));
+    env.store.next(StoreOperation.RELEASE, fails(StoreProblem.Reason.UNKNOWN_OUTCOME, true));
+
+    var release = env.run(lock.release());
+    env.advanceTime(Duration.ofSeconds(1));
+
+    assertThat(release.value()).isFalse();
+  }
 }

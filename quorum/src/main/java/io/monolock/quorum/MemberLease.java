@@ -11,7 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -36,6 +35,9 @@ import reactor.util.context.ContextView;
  *
  * <p>An acquisition whose response was lost may take effect later, too. Its keys are therefore
  * released again after a second, half the TTL and the full TTL, unless the token is in use then.
+ *
+ * <p>Once a majority has confirmed a handover, no release of those keys is sent, because it would
+ * shorten the receiver's lease. A member that has yet to keep them gets an extension instead.
  */
 final class MemberLease {
 
@@ -100,12 +102,18 @@ final class MemberLease {
   }
 
   private MemberCall<Boolean> begin(PendingRelease release, ContextView context) {
-    Supplier<Mono<Boolean>> request =
-        () -> store.release(release.keys, lease.token, release.keepFor(member.settings.now()));
-    MemberCall<Boolean> call = MemberCall.begin(member, request, context);
+    MemberCall<Boolean> call = MemberCall.begin(member, () -> send(release), context);
     release.onCallBegun(call);
     call.whenOver(() -> released(release, call));
     return call;
+  }
+
+  private Mono<Boolean> send(PendingRelease release) {
+    Duration keepFor = release.keepFor(member.settings.now());
+    if (!lease.isHandedOver(release.keys)) {
+      return store.release(release.keys, lease.token, keepFor);
+    }
+    return keepFor.isZero() ? Mono.just(true) : store.extend(release.keys, lease.token, keepFor);
   }
 
   private void next() {

@@ -75,7 +75,10 @@ abstract class QuorumCalls implements LockStore {
     return bounded(
         ttl,
         token,
-        lease -> lease.inOrder(new QuorumAcquire(lease, keys, metadata, ttl, fenced)::begin));
+        lease -> {
+          lease.takeBack(keys);
+          return lease.inOrder(new QuorumAcquire(lease, keys, metadata, ttl, fenced)::begin);
+        });
   }
 
   /**

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
+import io.monolock.internal.HandOver;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -33,6 +35,8 @@ final class QuorumLease {
 
   /** The keys that the token is known to hold, with their latest expiry. */
   private final Map<LockKeys, Long> held = new ConcurrentHashMap<>();
+
+  private final Set<LockKeys> handedOver = ConcurrentHashMap.newKeySet();
 
   /** The actions of {@link #unlessReleased} that have not run yet. */
   private final Map<LockKeys, Disposable> delayed = new ConcurrentHashMap<>();
@@ -75,6 +79,30 @@ final class QuorumLease {
 
   /** Releases the keys, or lets them expire. Emits whether a majority had them. */
   Mono<Boolean> release(LockKeys keys, Duration keepFor) {
+    return Mono.deferContextual(
+        context -> {
+          takeBack(keys);
+          return releaseWithParts(keys, keepFor)
+              .doOnNext(
+                  released -> {
+                    if (released && HandOver.isMarked(context)) {
+                      handedOver.add(keys);
+                    }
+                  });
+        });
+  }
+
+  /** Returns whether another process may have extended some of the keys; see {@link HandOver}. */
+  boolean isHandedOver(LockKeys keys) {
+    return handedOver.stream().anyMatch(keys::overlaps);
+  }
+
+  /** Records that a caller in this process acquires or releases the keys. */
+  void takeBack(LockKeys keys) {
+    handedOver.removeIf(keys::overlaps);
+  }
+
+  private Mono<Boolean> releaseWithParts(LockKeys keys, Duration keepFor) {
     List<LockKeys> parts = parts(keys);
     held.keySet().removeIf(keys::overlaps);
     delayed.forEach(
@@ -91,7 +119,7 @@ final class QuorumLease {
         .delayUntil(
             released ->
                 Flux.fromIterable(released ? parts : List.<LockKeys>of())
-                    .flatMap(part -> release(part, keepFor))
+                    .flatMap(part -> releaseWithParts(part, keepFor))
                     .onErrorComplete());
   }
 

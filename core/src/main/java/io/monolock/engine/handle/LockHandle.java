@@ -9,6 +9,7 @@ import io.monolock.LockLostException.Reason;
 import io.monolock.LockMode;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.HoldListener;
+import io.monolock.engine.lease.Release;
 import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
@@ -129,16 +130,20 @@ public final class LockHandle implements Lock, HoldListener {
   @Override
   public Mono<Boolean> releaseAndKeepFor(Duration holdAtLeast) {
     Duration time = hold.options().holdAtLeast(holdAtLeast).holdAtLeast();
+    if (time.isZero()) {
+      return release();
+    }
     return Mono.defer(
         () -> {
-          engine.lock().run(() -> hold.holdAtLeastFor(time));
-          return release();
+          boolean isCovered = engine.lock().call(() -> hold.holdAtLeastFor(time));
+          return ReleaseRequest.mono(
+              engine, hold, engine.commandTimeout(), result -> isCovered && result.wasKept());
         });
   }
 
   /** Releases the lock, and waits for the result for at most the timeout. */
   Mono<Boolean> release(Duration timeout) {
-    return ReleaseRequest.mono(engine, hold, timeout);
+    return ReleaseRequest.mono(engine, hold, timeout, Release.Result::wasOwned);
   }
 
   @Override

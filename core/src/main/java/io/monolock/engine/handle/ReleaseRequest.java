@@ -8,6 +8,7 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.ResultSubscription;
 import java.time.Duration;
+import java.util.function.Predicate;
 import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Mono;
 
@@ -19,15 +20,17 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
 
   private final Release release;
   private final Duration timeout;
+  private final Predicate<Release.Result> answer;
 
   /** Read without the engine lock. A stale value only causes a redundant transition. */
   private boolean started;
 
-  static Mono<Boolean> mono(EngineContext engine, Hold hold, Duration timeout) {
+  static Mono<Boolean> mono(
+      EngineContext engine, Hold hold, Duration timeout, Predicate<Release.Result> answer) {
     return new DirectMono<>(
         subscriber -> {
           Release release = engine.lock().call(hold::prepareRelease);
-          ReleaseRequest request = new ReleaseRequest(engine, release, timeout, subscriber);
+          ReleaseRequest request = new ReleaseRequest(engine, release, timeout, answer, subscriber);
           try {
             subscriber.onSubscribe(request);
           } finally {
@@ -43,10 +46,12 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
       EngineContext engine,
       Release release,
       Duration timeout,
+      Predicate<Release.Result> answer,
       CoreSubscriber<? super Boolean> subscriber) {
     super(engine, subscriber);
     this.release = release;
     this.timeout = timeout;
+    this.answer = answer;
   }
 
   @Override
@@ -68,8 +73,8 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
   }
 
   @Override
-  public void onReleased(boolean wasOwned) {
-    complete(wasOwned);
+  public void onReleased(Release.Result result) {
+    complete(answer.test(result));
   }
 
   @Override

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Starts one release for each part of a lock and combines their results, so that a failing part
  * neither delays nor repeats the others. The keys that another hold keeps because of a {@link Loan}
- * form parts of their own.
+ * form parts of their own, as do keys with different minimum hold times.
  */
 final class CompositeRelease extends Release {
 
@@ -36,8 +36,14 @@ final class CompositeRelease extends Release {
       List<String> inherited = new ArrayList<>();
       part.asList().forEach(key -> (keysOfHeirs.contains(key) ? inherited : freed).add(key));
       if (!freed.isEmpty()) {
-        LockKeys keys = inherited.isEmpty() ? part : LockKeys.of(freed);
-        lease.addRelease(whole.add(new KeyRelease(lease, keys, hold, holdWasValid, whole)));
+        for (LockKeys keys :
+            lease.groupByMinimumHold(inherited.isEmpty() ? part : LockKeys.of(freed))) {
+          KeyRelease release = whole.add(new KeyRelease(lease, keys, hold, holdWasValid, whole));
+          if (inherited.isEmpty()) {
+            release.addEndedLock(part);
+          }
+          lease.addRelease(release);
+        }
       }
       if (!inherited.isEmpty()) {
         LockKeys keys = LockKeys.of(inherited);
@@ -73,6 +79,7 @@ final class CompositeRelease extends Release {
       finish(
           new Result(
               parts.stream().allMatch(part -> part.hasResult(Result::wasOwned)),
+              parts.stream().allMatch(part -> part.hasResult(Result::wasKept)),
               parts.stream().anyMatch(part -> part.hasResult(Result::foundLoss)),
               parts.stream().anyMatch(CompositeRelease::hasFailed) ? currentError() : null));
     }

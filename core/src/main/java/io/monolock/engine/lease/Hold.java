@@ -56,6 +56,7 @@ public final class Hold implements KeyedSet.Element {
   private @Nullable Renewal renewal;
   private @Nullable Release release;
   private @Nullable String exposedToken;
+  private long keptFor;
   private boolean extended;
   private boolean inheritedKeys;
   private boolean releaseAnnounced;
@@ -363,6 +364,11 @@ public final class Hold implements KeyedSet.Element {
         && (reason == Reason.TAKEN || (refreshFailed && !lease.isTokenExposed()));
   }
 
+  /** Returns whether the store has denied that the token owns the keys. */
+  boolean wasTaken() {
+    return endReason == Reason.TAKEN;
+  }
+
   /** Logs a loss and notifies the observer, unless no caller ever received the hold. */
   void reportLoss(Reason reason) {
     if (listener == null) {
@@ -410,12 +416,18 @@ public final class Hold implements KeyedSet.Element {
     return releaseAnnounced;
   }
 
-  /** Raises the minimum hold time, unless the keys may already belong to another caller. */
-  public void holdAtLeastFor(Duration time) {
+  /**
+   * Raises the minimum hold time, unless the keys may already belong to another caller.
+   *
+   * @return whether the release covers this time, because of this call or an earlier one
+   */
+  public boolean holdAtLeastFor(Duration time) {
     expireIfDue();
     if (!hasEnded()) {
       lease.holdAtLeastUntil(keys(), Nanos.after(engine.now(), time));
+      keptFor = Math.max(keptFor, Nanos.of(time));
     }
+    return Nanos.of(time) <= keptFor;
   }
 
   /** Ends the hold and releases its keys in the background. Idempotent. */
@@ -487,9 +499,9 @@ public final class Hold implements KeyedSet.Element {
   }
 
   private void warnIfKeptAtShutdown() {
-    Duration keptFor = lease.remainingMinimumHold(keys());
-    if (engine.isShuttingDown() && !keptFor.isZero()) {
-      engine.warnings().cancelledAtShutdown(keys(), keptFor);
+    Duration remaining = lease.remainingMinimumHold(keys());
+    if (engine.isShuttingDown() && !remaining.isZero()) {
+      engine.warnings().cancelledAtShutdown(keys(), remaining);
     }
   }
 

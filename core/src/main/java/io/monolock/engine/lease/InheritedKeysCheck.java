@@ -40,7 +40,7 @@ final class InheritedKeysCheck extends Release {
 
   private void onChecked(boolean owned) {
     if (!isFinished()) {
-      finish(new Result(holdWasValid && owned, holdWasValid && !owned, null));
+      finish(holdWasValid && owned ? Result.OWNED : Result.gone(holdWasValid));
       lease.listener().onKeysFreed(endedLock, lease);
     }
   }

@@ -6,12 +6,13 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.LockStoreException;
 import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.TimerWheel;
+import io.monolock.internal.HandOver;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -39,12 +40,14 @@ final class KeyRelease extends Release implements KeyedSet.Element {
   /** The parts of all locks that this release ends, including those of the token's other holds. */
   private final SmallSet<LockKeys> endedLocks = new SmallSet<>();
 
+  /** Whether the keys are known to be this locker's, unlike those of an attempt in doubt. */
+  private boolean endsOwnLease;
+
   private boolean transferTried;
   private boolean keptKeys;
-  private Collection<List<String>> keptTooLong = List.of();
 
-  /** Whether an earlier command may have freed the keys, in which case "not owned" is a success. */
-  private boolean possiblyFreed;
+  /** From when an earlier command may have freed the keys, so that "not owned" is a success. */
+  private long possiblyFreedAt = Nanos.NEVER;
 
   private long retryDelay = FIRST_RETRY_DELAY;
   private int unknownReplies;
@@ -84,11 +87,6 @@ final class KeyRelease extends Release implements KeyedSet.Element {
     return keptKeys;
   }
 
-  /** Returns the keys that need another release, because a command keeps all for the same time. */
-  Collection<List<String>> keptTooLong() {
-    return keptTooLong;
-  }
-
   @Override
   void onStart() {
     if (hold != null && canHandOff(hold)) {
@@ -100,6 +98,11 @@ final class KeyRelease extends Release implements KeyedSet.Element {
       return;
     }
     lease.announceRelease(keys);
+    endsOwnLease = hold != null ? holdWasValid : lease.hasUnclaimedGrant();
+    if (endsOwnLease) {
+      long keptUntil = Nanos.after(engine.now(), lease.remainingMinimumHold(keys));
+      lease.registry().ownLeases().onReleaseStarted(keys, lease.longestTtl(), keptUntil);
+    }
     submitCommand();
     if (lease.areReleasesAbandoned()) {
       engine.lock().afterUnlock(() -> engine.lock().run(this::abandon));
@@ -123,7 +126,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
   }
 
   void onFreedByOtherRelease() {
-    possiblyFreed = true;
+    possiblyFreedAt = Nanos.PAST;
   }
 
   /** Stops waiting for the store because the locker is closed. */
@@ -140,7 +143,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
 
   private void onCommandFailed(StoreFailure failure, boolean wasTransfer) {
     lastFailure = failure;
-    possiblyFreed |= failure.isInDoubt() || (wasTransfer && holdWasValid);
+
     if (wasTransfer) {
       submitCommand();
     } else if (failure.isTransient()
@@ -161,7 +164,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
       retryTimer = engine.timers().at(time, this::retryNow);
       retryDelay = Math.min(2 * retryDelay, MAX_RETRY_DELAY);
     } else {
-      leaveToExpire(possiblyFreed ? currentError() : null);
+      leaveToExpire(holdWasValid || possiblyFreedAt != Nanos.NEVER ? currentError() : null);
     }
   }
 
@@ -179,6 +182,9 @@ final class KeyRelease extends Release implements KeyedSet.Element {
   @Override
   void finish(Result result) {
     engine.timers().cancel(retryTimer);
+    if (endsOwnLease) {
+      lease.registry().ownLeases().onReleaseFinished(keys);
+    }
     super.finish(result);
   }
 
@@ -186,6 +192,8 @@ final class KeyRelease extends Release implements KeyedSet.Element {
   private final class ReleaseCommand extends LeaseCommand<Boolean> {
 
     private boolean transfer;
+    private boolean handsOver;
+    private long sentAt;
     private Duration keepFor = Duration.ZERO;
 
     ReleaseCommand(Context context) {
@@ -194,13 +202,14 @@ final class KeyRelease extends Release implements KeyedSet.Element {
 
     @Override
     protected void onUnblocked() {
+      sentAt = engine.now();
       transfer = !transferTried && lease.isTransferable(keys) && listener.tryTransfer(this);
       if (transfer) {
         transferTried = true;
         markInFlight();
       } else {
         keepFor = lease.remainingMinimumHold(keys);
-        keptTooLong = lease.keysWithShorterMinimumHold(keys);
+        handsOver = !keepFor.isZero() && lease.isTokenExposed();
         keptKeys |= !keepFor.isZero();
         send();
       }
@@ -209,21 +218,33 @@ final class KeyRelease extends Release implements KeyedSet.Element {
 
     @Override
     protected Mono<Boolean> call() {
-      return lease.store().release(keys, lease.token(), keepFor);
+      Mono<Boolean> release = lease.store().release(keys, lease.token(), keepFor);
+      return handsOver ? release.contextWrite(HandOver.mark()) : release;
     }
 
     @Override
     protected void onResponse(Boolean owned) {
       lease.onReleaseResponse(KeyRelease.this, owned);
       if (!isFinished()) {
-        finish(owned || possiblyFreed ? Result.OWNED : new Result(false, holdWasValid, null));
+        finish(resultOf(owned));
         lease.onReleaseFinished(KeyRelease.this);
       }
+    }
+
+    private Result resultOf(boolean owned) {
+      if (owned) {
+        return keepFor.isZero() ? Result.OWNED : Result.KEPT;
+      }
+      boolean wasFreed = engine.now() >= possiblyFreedAt && (hold == null || !hold.wasTaken());
+      return wasFreed ? Result.OWNED : Result.gone(holdWasValid);
     }
 
     @Override
     protected void onFailure(StoreFailure failure) {
       if (!isFinished()) {
+        if (failure.isInDoubt() || (transfer && holdWasValid)) {
+          possiblyFreedAt = Math.min(possiblyFreedAt, Hold.deadline(sentAt, keepFor));
+        }
         onCommandFailed(failure, transfer);
       }
     }

@@ -9,9 +9,11 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
-import java.util.Collection;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,10 @@ import org.jspecify.annotations.Nullable;
  * are therefore cleaned up only if the store confirmed that this locker newly acquired them.
  * Otherwise they are left to expire. The same applies once application code has read a generated
  * token.
+ *
+ * <p>If a release keeps the keys of such a token, they are <em>handed over</em>. Another process
+ * may then extend them, and any further release would shorten its lease, so they are not cleaned up
+ * at all.
  */
 public final class Lease {
 
@@ -72,12 +78,20 @@ public final class Lease {
   /** When the keys expire if every command took effect. */
   private long latestExpiry = Nanos.PAST;
 
+  private long longestTtl;
+
   /** Null unless a hold has {@code holdAtLeast}. */
   private @Nullable MinimumHolds minimumHolds;
+
+  /**
+   * The keys that were handed over, until the next attempt for them. Null if there never were any.
+   */
+  private @Nullable Set<String> handedOver;
 
   private @Nullable Runnable lossCleanup;
   private GrantTimes grantTimes = GrantTimes.NONE;
 
+  private boolean granted;
   private boolean everHeld;
   private boolean tokenExposed;
 
@@ -138,6 +152,11 @@ public final class Lease {
     return everHeld;
   }
 
+  /** Returns whether the store has granted keys that no caller has taken. */
+  boolean hasUnclaimedGrant() {
+    return granted && !everHeld;
+  }
+
   /** Returns whether the store may have granted keys that no caller has received yet. */
   boolean mayHaveUndeliveredGrant() {
     return !everHeld
@@ -165,6 +184,11 @@ public final class Lease {
 
   public long latestExpiry() {
     return latestExpiry;
+  }
+
+  /** Returns the longest TTL that the keys can have. Others can extend a caller-supplied token. */
+  long longestTtl() {
+    return generatedToken ? longestTtl : Long.MAX_VALUE;
   }
 
   EngineContext engine() {
@@ -246,6 +270,7 @@ public final class Lease {
   }
 
   void recordExpiry(long requestedAt, Duration ttl) {
+    longestTtl = Math.max(longestTtl, Nanos.of(ttl));
     latestExpiry = Math.max(latestExpiry, Nanos.after(requestedAt, ttl));
   }
 
@@ -278,6 +303,9 @@ public final class Lease {
 
   /** Submits an acquire or transfer command on behalf of an acquisition. */
   public void submitAttempt(LeaseCommand<Grant> command, Acquisition acquisition, long now) {
+    if (handedOver != null) {
+      handedOver.removeAll(command.keys().asSet());
+    }
     lastAcquisition = acquisition;
     recordExpiry(now, acquisition.options().ttl());
     submit(command);
@@ -293,7 +321,8 @@ public final class Lease {
     if (commands.hasBlockedRelease(keys)) {
       return false;
     }
-    if (!tokenExposed || fresh) {
+    if (!tokenExposed || (fresh && !isHandedOver(keys))) {
+      granted = true;
       acquiredKeys.add(keys);
     }
     if (holds.isEmpty()) {
@@ -378,10 +407,12 @@ public final class Lease {
 
   void addHold(Hold hold) {
     holds.add(hold);
+    registry.ownLeases().onHoldStarted(hold);
   }
 
   void removeHold(Hold hold) {
     holds.remove(hold);
+    registry.ownLeases().onHoldEnded(hold);
     acquiredKeys.checkAgain(hold.keys());
   }
 
@@ -426,9 +457,9 @@ public final class Lease {
     return minimumHolds == null ? Duration.ZERO : minimumHolds.remaining(keys, engine.now());
   }
 
-  /** See {@link MinimumHolds#endingSooner}. */
-  Collection<List<String>> keysWithShorterMinimumHold(LockKeys keys) {
-    return minimumHolds == null ? List.of() : minimumHolds.endingSooner(keys, engine.now());
+  /** Splits the keys of a release, because one command keeps all its keys for the same time. */
+  List<LockKeys> groupByMinimumHold(LockKeys keys) {
+    return minimumHolds == null ? List.of(keys) : minimumHolds.groupByEnd(keys, engine.now());
   }
 
   // Releasing
@@ -510,7 +541,7 @@ public final class Lease {
           other.onFreedByOtherRelease();
         }
       }
-      release.keptTooLong().forEach(keys -> acquiredKeys.add(LockKeys.of(keys)));
+
       return;
     }
     if (engine.now() < latestExpiry) {
@@ -533,6 +564,11 @@ public final class Lease {
 
   /** Handles the end of a release that went to the store. */
   void onReleaseFinished(KeyRelease release) {
+    if (tokenExposed && release.hasResult(Release.Result::wasKept)) {
+      handedOver = handedOver == null ? new HashSet<>() : handedOver;
+      handedOver.addAll(release.keys().asSet());
+      acquiredKeys.remove(release.keys());
+    }
     removeRelease(release);
     boolean mayBeReacquired = inDoubt || commands.hasAcquisitionInFlight(release.keys());
     // An exposed token may be in use elsewhere by the time holdAtLeast ends.
@@ -542,6 +578,10 @@ public final class Lease {
       RepeatedRelease.schedule(this, release.keys(), mayBeExtended);
     }
     release.endedLocks().forEach(keys -> listener.onKeysFreed(keys, this));
+  }
+
+  boolean isHandedOver(LockKeys keys) {
+    return handedOver != null && !Collections.disjoint(handedOver, keys.asList());
   }
 
   boolean hasCommandWaitingForRelease(LockKeys keys) {
@@ -622,6 +662,7 @@ public final class Lease {
   private void releaseUnusedKeys() {
     List<KeyRelease> cleanups =
         acquiredKeys.removeUnneeded(this::needsAny).stream()
+            .flatMap(keys -> groupByMinimumHold(keys).stream())
             .map(keys -> KeyRelease.ofUnusedKeys(this, keys))
             .toList();
     cleanups.forEach(this::addRelease);

@@ -42,6 +42,7 @@ public final class LeaseRegistry {
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
   private final PendingReleases pendingReleases = new PendingReleases();
+  private final OwnLeases ownLeases = new OwnLeases();
   private final OwnershipChecks ownershipChecks;
 
   /** The refresh groups that have room for another member. */
@@ -79,6 +80,10 @@ public final class LeaseRegistry {
 
   public PendingReleases pendingReleases() {
     return pendingReleases;
+  }
+
+  public OwnLeases ownLeases() {
+    return ownLeases;
   }
 
   public int size() {

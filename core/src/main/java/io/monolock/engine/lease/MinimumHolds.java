@@ -6,10 +6,10 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.store.LockKeys;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /** When {@code holdAtLeast} ends, for each key of a token that has one. */
@@ -32,13 +32,14 @@ final class MinimumHolds {
     return Duration.ofMillis(NANOSECONDS.toMillis(remaining + MILLISECONDS.toNanos(1) - 1));
   }
 
-  /** Returns the keys that are due sooner than {@link #remaining}, grouped by their end. */
-  Collection<List<String>> endingSooner(LockKeys keys, long now) {
-    long last = lastEnd(keys, now);
+  /** Groups the keys by their end. */
+  List<LockKeys> groupByEnd(LockKeys keys, long now) {
     return keys.asList().stream()
-        .filter(key -> end(key, now) < last)
-        .collect(Collectors.groupingBy(key -> end(key, now)))
-        .values();
+        .collect(Collectors.groupingBy(key -> end(key, now), TreeMap::new, Collectors.toList()))
+        .values()
+        .stream()
+        .map(LockKeys::of)
+        .toList();
   }
 
   private long lastEnd(LockKeys keys, long now) {

@@ -22,7 +22,7 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   /** Receives the result of a release, under the engine lock. */
   public interface Callback {
 
-    void onReleased(boolean wasOwned);
+    void onReleased(Result result);
 
     void onReleaseFailed(LockStoreException error);
   }
@@ -30,21 +30,30 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   /**
    * How a release has ended.
    *
+   * @param wasKept whether the store has confirmed that it keeps all keys for their minimum hold
+   *     time
    * @param foundLoss whether the hold was valid although the store no longer had its keys
    */
-  record Result(boolean wasOwned, boolean foundLoss, @Nullable LockStoreException error) {
+  public record Result(
+      boolean wasOwned, boolean wasKept, boolean foundLoss, @Nullable LockStoreException error) {
 
-    static final Result OWNED = new Result(true, false, null);
+    static final Result OWNED = new Result(true, false, false, null);
+    static final Result KEPT = new Result(true, true, false, null);
 
     static Result notOwned(@Nullable LockStoreException error) {
-      return new Result(false, false, error);
+      return new Result(false, false, false, error);
+    }
+
+    /** Returns the result for keys that the store no longer has. */
+    static Result gone(boolean holdWasValid) {
+      return new Result(false, false, holdWasValid, null);
     }
 
     private void reportTo(Callback callback) {
       if (error != null) {
         callback.onReleaseFailed(error);
       } else {
-        callback.onReleased(wasOwned);
+        callback.onReleased(this);
       }
     }
   }
@@ -81,7 +90,9 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
   /** Makes a new release responsible for the keys of a hold that has ended. */
   static Release open(Lease lease, Hold hold, boolean holdWasValid) {
     List<Hold> heirs = lease.heirsOf(hold);
-    if (hold.parts().size() > 1 || !heirs.isEmpty()) {
+    if (hold.parts().size() > 1
+        || !heirs.isEmpty()
+        || lease.groupByMinimumHold(hold.keys()).size() > 1) {
       return CompositeRelease.open(lease, hold, holdWasValid, heirs);
     }
     KeyRelease release = new KeyRelease(lease, hold.keys(), hold, holdWasValid, null);

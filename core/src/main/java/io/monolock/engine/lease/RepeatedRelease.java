@@ -18,7 +18,8 @@ import reactor.core.publisher.Mono;
  * <p>The release is repeated after one second, after half the TTL, and when {@code holdAtLeast}
  * ends. Only generated tokens are treated this way: another process may have legitimately acquired
  * the keys with a caller-supplied token in the meantime. For the same reason, a failed repetition
- * is retried only if application code has not read the token.
+ * is retried only if application code has not read the token, and keys that were handed over get
+ * none.
  */
 final class RepeatedRelease extends StoreCommand<Boolean> {
 
@@ -47,7 +48,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
         .after(
             delay,
             () -> {
-              if (!lease.isTokenInUse()) {
+              if (!lease.isTokenInUse() && !lease.isHandedOver(keys)) {
                 RepeatedRelease command = new RepeatedRelease(engine, lease, keys);
                 command.send();
                 command.startTimeout();

@@ -194,9 +194,14 @@ public final class OverlapArbiter {
 
   // Starvation
 
+  /** A waiter that needs the store to recover does not count. */
   public boolean hasStarvingWaiter(LockKeys keys) {
     return !keyStates.isEmpty()
-        && trackedKeys(keys).stream().anyMatch(key -> !key.starving.isEmpty());
+        && trackedKeys(keys).stream()
+            .anyMatch(
+                key ->
+                    !key.starving.isEmpty()
+                        && !key.starving.firstEntry().getValue().queue.isStoreFailing());
   }
 
   public boolean isBehindStarvingWaiter(OverlappingQueue queue) {

@@ -27,6 +27,9 @@ public interface OverlappingQueue {
 
   boolean isInStoreQueue();
 
+  /** Returns whether its waiters wait for the store to recover, and not for the keys. */
+  boolean isStoreFailing();
+
   /** Makes the head attempt. The arbiter calls this only from a timer, never while it answers. */
   void attemptNow();
 }

@@ -69,6 +69,7 @@ final class Attempt extends LeaseCommand<Grant> {
   private final long throttleNumber;
   private final boolean wasFirst;
   private final long sequence;
+  private final long ownLeasesMark;
   private final long requestedAt;
 
   private @Nullable LeaveCommand leave;
@@ -100,6 +101,7 @@ final class Attempt extends LeaseCommand<Grant> {
     this.throttleNumber = parked ? 0 : throttle.onAttemptStarted();
     this.wasFirst = place.isFirst();
     this.sequence = queues.nextSequence();
+    this.ownLeasesMark = queues.leases().ownLeases().mark();
     this.requestedAt = engine.now();
   }
 
@@ -117,6 +119,10 @@ final class Attempt extends LeaseCommand<Grant> {
 
   long requestedAt() {
     return requestedAt;
+  }
+
+  long ownLeasesMark() {
+    return ownLeasesMark;
   }
 
   boolean isTransfer() {

@@ -9,6 +9,7 @@ import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
+import io.monolock.engine.lease.OwnLeases;
 import io.monolock.engine.lease.PendingReleases;
 import io.monolock.engine.multikey.OverlapArbiter;
 import io.monolock.engine.multikey.OverlappingQueue;
@@ -47,6 +48,7 @@ final class WaitQueue implements OverlappingQueue {
   private final EngineContext engine;
   private final WaitQueues queues;
   private final OverlapArbiter arbiter;
+  private final OwnLeases ownLeases;
   private final LockKeys keys;
   private final @Nullable String token;
   private final boolean singleAttempt;
@@ -90,12 +92,14 @@ final class WaitQueue implements OverlappingQueue {
     this.engine = queues.engine();
     this.queues = queues;
     this.arbiter = queues.arbiter();
+    this.ownLeases = queues.leases().ownLeases();
     this.keys = first.keys();
     this.token = first.call().suppliedToken();
     this.singleAttempt = first.call().isSingleAttempt();
     this.movedAt = engine.now();
     this.handOff = new LocalHandOff(this, timeSlice);
     this.defaultLock = new DefaultLockStrategy(this, timeSlice);
+    ownLeases.track(keys);
   }
 
   EngineContext engine() {
@@ -145,7 +149,7 @@ final class WaitQueue implements OverlappingQueue {
     return singleAttempt || token != null;
   }
 
-  /** Returns whether a caller has had to wait, in which case a single attempt must not overtake. */
+  /** Returns whether a caller has had to wait. */
   boolean isContended() {
     return admittedWaiters > 0;
   }
@@ -189,7 +193,12 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   LastResponse lastResponse() {
-    return lastResponse;
+    return lastResponse.asOf(engine.now(), keys, ownLeases);
+  }
+
+  @Override
+  public boolean isStoreFailing() {
+    return lastResponse().failure() != null;
   }
 
   /** Returns when a waiter was last served, or moved up in the store's queue. */
@@ -278,6 +287,7 @@ final class WaitQueue implements OverlappingQueue {
       engine.timers().cancel(attemptTimer);
       if (!retired && !isHeldLocally()) {
         retired = true;
+        ownLeases.untrack(keys);
         queues.onRetired(this);
       }
       return;
@@ -472,7 +482,7 @@ final class WaitQueue implements OverlappingQueue {
     place.onGranted(attempt);
     places.remove(place);
     seenRoom = !attempt.lease().isExclusive() && (seenRoom || !attempt.isTransfer());
-    lastResponse = lastResponse.withGrant(engine.now());
+    lastResponse = lastResponse().withGrant(engine.now());
     if (place.wasRefused() && notified) {
       queues.recentContention().onGrantedAfterRefusal(keys, engine.now());
     }
@@ -516,7 +526,7 @@ final class WaitQueue implements OverlappingQueue {
     refusal = null;
     movedAt = engine.now();
     if (handOff.onServed(waiter, lease, passedOn)) {
-      onBusy(waiter.options().ttl());
+      onBusy(waiter.options().ttl(), ownLeases.mark());
     }
   }
 
@@ -544,14 +554,15 @@ final class WaitQueue implements OverlappingQueue {
 
   // Refusals and failures
 
-  private void onBusy(@Nullable Duration holderTtl) {
+  private void onBusy(@Nullable Duration holderTtl, long mark) {
     boolean isReleasing = queues.leases().pendingReleases().mark(keys) != PendingReleases.NONE;
-    lastResponse = lastResponse.withRefusal(engine.now(), holderTtl, isReleasing);
+    lastResponse = lastResponse.withRefusal(engine.now(), holderTtl, mark, isReleasing);
   }
 
   void onRefused(Place place, Attempt attempt, Grant.Busy busy) {
     Duration holderTtl = busy.remaining().orElse(null);
-    onBusy(holderTtl);
+    // A transfer is refused only after its release.
+    onBusy(holderTtl, attempt.isTransfer() ? ownLeases.mark() : attempt.ownLeasesMark());
     if (place.awaits(attempt)) {
       if (place.onRefused(attempt, busy, engine.now())) {
         movedAt = engine.now();
@@ -579,7 +590,7 @@ final class WaitQueue implements OverlappingQueue {
     } else if (failure.isUnknownReply()
         && attempt.waiter().call().waitsForStore()
         && (!place.awaits(attempt) || place.tryRepeatAfterUnknownReply(engine.now()))) {
-      lastResponse = lastResponse.withFailure(engine.now(), failure);
+      lastResponse = lastResponse.withFailure(failure);
       advance();
     } else {
       reportFailure(place, attempt, failure);
@@ -599,7 +610,7 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   private void reportFailure(Place place, Attempt attempt, StoreFailure failure) {
-    lastResponse = lastResponse.withFailure(engine.now(), failure);
+    lastResponse = lastResponse.withFailure(failure);
     if (place.awaits(attempt)) {
       place.onFailed(engine.now());
       onUnsuccessful(
@@ -632,7 +643,7 @@ final class WaitQueue implements OverlappingQueue {
       markWaiting(waiters.lastKey());
     }
     // With a single key, it is clear which key is busy, and all overlapping queues need it.
-    arbiter.onRefused(this, requestedAt, lastResponse.isBusy() && keys.size() == 1);
+    arbiter.onRefused(this, requestedAt, lastResponse().isBusy() && keys.size() == 1);
     if (attempt.wasFirst()) {
       refusal = report == null ? null : attempt;
       attendedHead = refusalApplies(head) ? head : null;

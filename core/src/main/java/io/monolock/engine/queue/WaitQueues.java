@@ -172,12 +172,15 @@ public final class WaitQueues implements LeaseListener {
     retries.remove(queue);
   }
 
-  /** Returns whether a single attempt must be refused locally because waiters come first. */
+  /**
+   * Returns whether a single attempt must be refused locally because waiters come first. If they
+   * wait for the store, only the attempt itself can tell whether the outage is over.
+   */
   boolean wouldOvertakeWaiter(Waiter attempt) {
     LockKeys keys = attempt.keys();
     String token = attempt.call().suppliedToken();
     WaitQueue queue = token == null ? queues.get(keys) : null;
-    return (queue != null && queue.isContended())
+    return (queue != null && queue.isContended() && !queue.isStoreFailing())
         || (arbiter.hasStarvingWaiter(keys) && !leases.holdsAny(token, keys));
   }
 

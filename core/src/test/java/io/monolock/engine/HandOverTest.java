@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static io.monolock.engine.ScriptedStore.replyLost;
+import static io.monolock.engine.ScriptedStore.succeeds;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.engine.ScriptedStore.CallOutcome;
+import io.monolock.engine.ScriptedStore.HeldBack;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Once {@code releaseAndKeepFor} has emitted true, the giver leaves the keys alone. */
+class HandOverTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(ofSeconds(30));
+  private static final String TOKEN = "t".repeat(22);
+
+  private final VirtualLocker env = new VirtualLocker();
+
+  static Stream<LockOptions> options() {
+    return Stream.of(OPTIONS, OPTIONS.fair(true), OPTIONS.shared(true), OPTIONS.permits(2));
+  }
+
+  private Lock acquireAfter(CallOutcome firstAttempt, LockOptions options) {
+    env.store.next(ACQUIRE, firstAttempt);
+    var call = env.run(env.locker.acquire("a", options));
+    env.advanceTime(ofSeconds(5));
+    return call.value();
+  }
+
+  private Lock handOver(Lock lock, LockOptions options) {
+    String token = lock.token();
+    assertThat(env.get(lock.releaseAndKeepFor(ofSeconds(4)))).isTrue();
+    return env.get(env.otherLocker().attach(lock.keys(), token, options.ttl(ofHours(1))));
+  }
+
+  private void assertKeepsItsLease(Lock received) {
+    env.advanceTime(ofMinutes(1));
+    assertThat(env.get(received.ttl())).isEqualTo(ofMinutes(59));
+  }
+
+  @ParameterizedTest
+  @MethodSource("options")
+  void acquisitionInDoubtCausesNoFurtherRelease(LockOptions options) {
+    assertKeepsItsLease(handOver(acquireAfter(replyLost(), options), options));
+  }
+
+  @ParameterizedTest
+  @MethodSource("options")
+  void lateGrantCausesNoFurtherRelease(LockOptions options) {
+    HeldBack firstGrant = HeldBack.reply();
+    Lock received = handOver(acquireAfter(firstGrant, options), options);
+
+    firstGrant.letThrough();
+
+    assertKeepsItsLease(received);
+  }
+
+  @Test
+  void holdAtLeastHandsOverToo() {
+    Lock lock = acquireAfter(replyLost(), OPTIONS.holdAtLeast(ofSeconds(20)));
+    String token = lock.token();
+    assertThat(env.get(lock.release())).isTrue();
+
+    assertKeepsItsLease(
+        env.get(env.otherLocker().attach(lock.keys(), token, OPTIONS.ttl(ofHours(1)))));
+  }
+
+  @Test
+  void resultWaitsForKeysWithDifferentMinimumHolds() {
+    env.get(env.locker.acquire("a", OPTIONS.token(TOKEN).holdAtLeast(ofMinutes(1))));
+    Lock both = env.get(env.locker.acquire(List.of("a", "b"), OPTIONS.token(TOKEN)));
+    HeldBack second = HeldBack.call();
+    env.store.next(RELEASE, succeeds(), second);
+
+    var kept = env.run(both.releaseAndKeepFor(ofSeconds(4)));
+    assertThat(kept.isPending()).isTrue();
+
+    second.letThrough();
+    env.advanceTime(Duration.ZERO);
+    assertThat(kept.value()).isTrue();
+  }
+
+  @Test
+  void laterAcquisitionWithTheSameTokenIsCleanedUp() {
+    LockOptions options = OPTIONS.token(TOKEN);
+    env.get(env.locker.acquire("keeps the lease open", options));
+    env.get(env.get(env.locker.acquire("a", options)).releaseAndKeepFor(ofSeconds(1)));
+    env.advanceTime(ofSeconds(2));
+    HeldBack grant = HeldBack.reply();
+    env.store.next(ACQUIRE, grant);
+
+    env.run(env.locker.acquire("a", options)).cancel();
+    grant.letThrough();
+
+    assertThat(env.isFree("a")).isTrue();
+  }
+}

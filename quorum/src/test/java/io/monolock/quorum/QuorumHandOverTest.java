@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.quorum;
+
+import static io.monolock.quorum.TestMember.down;
+import static io.monolock.quorum.TestMember.replyLost;
+import static io.monolock.quorum.TestMember.slow;
+import static io.monolock.quorum.VirtualQuorum.TTL;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.Lock;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** A member that lags behind a handover never gets a release that shortens the receiver's lease. */
+class QuorumHandOverTest {
+
+  private final VirtualQuorum quorum = new VirtualQuorum();
+  private final TestMember lagging = quorum.member(3);
+
+  private ReactiveLocker locker() {
+    return ReactiveLocker.builder(quorum.store(ofHours(1), builder -> builder))
+        .timer(quorum.time)
+        .publishOn(quorum.time)
+        .build();
+  }
+
+  private Lock acquire() {
+    return quorum.runForOneSecond(locker().acquire("a", LockOptions.of(TTL))).value();
+  }
+
+  private String handOver(Lock lock, Duration time) {
+    String token = lock.token();
+    assertThat(quorum.run(lock.releaseAndKeepFor(time)).value()).isTrue();
+    lagging.recover();
+    return token;
+  }
+
+  private void assertReceiverKeepsAllMembers(Lock given) {
+    String token = handOver(given, ofSeconds(3));
+    quorum.run(locker().attach(given.keys(), token, LockOptions.of(ofHours(1))));
+    quorum.advanceTime(ofMinutes(1));
+    assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void failedReleaseIsNotRetried() {
+    Lock lock = acquire();
+    lagging.is(down());
+
+    assertReceiverKeepsAllMembers(lock);
+  }
+
+  @Test
+  void releaseBehindSlowGrantIsNotSent() {
+    lagging.is(slow(Duration.ZERO, ofMillis(1_200), quorum.time));
+
+    assertReceiverKeepsAllMembers(acquire());
+  }
+
+  @Test
+  void acquisitionInDoubtIsNotCleanedUp() {
+    lagging.is(replyLost());
+    Lock lock = acquire();
+    lagging.recover();
+
+    assertReceiverKeepsAllMembers(lock);
+  }
+
+  @Test
+  void memberThatMissedTheReleaseStillKeepsTheKey() {
+    Lock lock = acquire();
+    lagging.is(down());
+
+    String token = handOver(lock, ofMinutes(10));
+    quorum.advanceTime(ofMinutes(9));
+
+    assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void releaseIsRetriedIfTheTokenWasNotRead() {
+    Lock lock = acquire();
+    lagging.is(down());
+
+    quorum.run(lock.releaseAndKeepFor(ofSeconds(1)));
+    lagging.recover();
+    quorum.advanceTime(ofSeconds(2));
+
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+  }
+}
