@@ -143,7 +143,17 @@ final class BuggyStore extends DelegatingLockStore {
     return switch (bug) {
       case EXTENDED_AFTER_RELEASE ->
           released.flatMap(owned -> store.extend(keys, token, InjectedBug.SHORT).thenReturn(owned));
-      case HOLD_AT_LEAST_IS_IGNORED -> store.release(keys, token, Duration.ZERO);
+      case RELEASE_IS_DENIED -> Mono.just(false);
+      case KEEPING_IS_REPEATED, RECEIVED_LEASE_IS_SHORTENED ->
+          keepFor.isZero()
+              ? released
+              : released.doOnNext(
+                  owned ->
+                      released
+                          .delaySubscription(InjectedBug.SHORT, timer)
+                          .subscribe(null, e -> {}));
+      case HOLD_AT_LEAST_IS_IGNORED, KEPT_KEYS_ARE_FREED ->
+          store.release(keys, token, Duration.ZERO);
       case RELEASE_REPORTS_FALSE -> released.thenReturn(false);
       case RELEASES_ARE_SWALLOWED -> random.oneIn(5) ? Mono.just(true) : released;
       default -> released;

@@ -44,6 +44,16 @@ enum InjectedBug {
 
   /** A successful release reports false. */
   RELEASE_REPORTS_FALSE("ReleaseResult: false although it freed the keys"),
+  /** A release reports false without reaching the store. */
+  RELEASE_IS_DENIED("ReleaseResult: false although the lock is held"),
+  /** A release that should keep the keys frees them. */
+  KEPT_KEYS_ARE_FREED("KeepResult: true although the keys were not kept"),
+  /** A release that keeps the keys is sent again later. */
+  KEEPING_IS_REPEATED("NoReleaseAfterHandOver: the giver releases again"),
+  /** Like {@link #KEEPING_IS_REPEATED}, until the receiver's keys have expired. */
+  RECEIVED_LEASE_IS_SHORTENED("ValidLockIsStored: a valid lock with a supplied token"),
+  /** A single attempt completes empty after a store error. */
+  OUTAGE_IS_BUSY("BusyResult: a single attempt is refused"),
   ATTEMPTS_ARE_MULTIPLIED("BoundedCommands: too many attempts"),
   RELEASES_ARE_SWALLOWED("NoLeaks: a key"),
 
@@ -120,6 +130,8 @@ enum InjectedBug {
           kind == Kind.KEEP_ALIVE ? source.onErrorResume(e -> Mono.never()) : source;
       case RESULT_IS_DROPPED ->
           kind == Kind.SCOPE ? source.filter(value -> !random.oneIn(4)) : source;
+      case OUTAGE_IS_BUSY ->
+          kind == Kind.TRY_ACQUIRE ? source.onErrorComplete(LockStoreException.class) : source;
       case NO_TERMINAL_SIGNAL -> isQuery ? source.concatWith(Mono.never()) : source;
       case TIMER_SIGNALS -> isQuery ? source.publishOn(process.timer()) : source;
       case REPLY_IS_IGNORED -> isQuery ? source.concatWith(Mono.error(timeout())) : source;

@@ -2,11 +2,9 @@
 package io.monolock.simulation;
 
 import io.monolock.LockOptions;
-import io.monolock.simulation.check.Call;
 import io.monolock.simulation.check.Call.Kind;
 import io.monolock.simulation.check.Handle;
 import io.monolock.store.LockKeys;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /** What a caller does with a locker. */
@@ -54,7 +52,9 @@ enum Operation implements Caller.Action {
         }
         context.recordCall(Kind.CLOSE, context.keys(), context.locker().close());
         context.replaceProcess();
-      });
+      }),
+  /** Acquires a lock, and passes it to a caller in any process. */
+  HAND_OVER(4, HandOver::start);
 
   private final int weight;
 
@@ -99,14 +99,7 @@ enum Operation implements Caller.Action {
     LockOptions options =
         (sameMode ? CallOptions.in(other.mode(), callOptions, context.swarm()) : callOptions)
             .token(other.lock().token());
-    LockKeys keys = LockKeys.of(other.lock().keys());
-    AtomicReference<Handle> delivered = new AtomicReference<>();
-    context.useDeliveredLock(
-        context.recorded(
-            context.locker().attach(keys.asSet(), other.lock().token(), options),
-            () -> context.call(Call.Kind.ATTACH, keys, new CallOptions(options, 0), null),
-            delivered::set),
-        delivered);
+    context.attach(other, options, context::useAndRelease);
   }
 
   private static void inspect(OperationContext context) {

@@ -80,6 +80,19 @@ final class OperationContext {
     var unused = instance.process().after(nanos, action);
   }
 
+  /** Continues the operation in a random process, after a delay. */
+  void inAnyProcess(long nanos, Consumer<OperationContext> action) {
+    OperationContext other =
+        new OperationContext(run, caller, run.anyInstance(random), random, () -> {});
+    other.later(
+        nanos,
+        () -> {
+          if (!other.isStopped() && !other.instance.isClosing()) {
+            action.accept(other);
+          }
+        });
+  }
+
   void replaceProcess() {
     run.replace(instance);
   }
@@ -210,13 +223,24 @@ final class OperationContext {
 
   /** Acquires a lock and then uses it. */
   void take(Call.Kind kind, LockKeys keys, CallOptions callOptions) {
-    AtomicReference<Handle> received = new AtomicReference<>();
+    take(kind, keys, callOptions, this::useAndRelease);
+  }
+
+  void take(Call.Kind kind, LockKeys keys, CallOptions callOptions, Consumer<Handle> then) {
     Mono<Lock> source =
         kind == Call.Kind.ACQUIRE
             ? locker().acquire(keys.asSet(), callOptions.options())
             : locker().tryAcquire(keys.asSet(), callOptions.options());
-    useDeliveredLock(
-        recorded(source, () -> call(kind, keys, callOptions, null), received::set), received);
+    awaitLock(source, () -> call(kind, keys, callOptions, null), then);
+  }
+
+  /** Attaches to the keys of another handle, with the token in the options. */
+  void attach(Handle other, LockOptions options, Consumer<Handle> then) {
+    LockKeys keys = LockKeys.of(other.lock().keys());
+    awaitLock(
+        locker().attach(keys.asSet(), options.token().orElseThrow(), options),
+        () -> call(Call.Kind.ATTACH, keys, new CallOptions(options, 0), null),
+        then);
   }
 
   /** Waits for a lock for the given time, and releases it at once if it is granted. */
@@ -240,35 +264,50 @@ final class OperationContext {
         newCall -> run.signals(newCall.kind(), source, instance), checker(), call, delivered);
   }
 
-  void useDeliveredLock(Flux<Lock> source, AtomicReference<Handle> received) {
+  private void awaitLock(Mono<Lock> source, Supplier<Call> call, Consumer<Handle> then) {
+    AtomicReference<Handle> received = new AtomicReference<>();
     subscribe(
-        source,
+        recorded(source, call, received::set),
         lock -> {
           Handle handle = received.get();
           if (handle != null) {
-            remember(handle);
-            use(random.below(MAX_USES), handle);
+            then.accept(handle);
           }
         });
   }
 
-  private void use(int uses, Handle handle) {
+  /** Uses a lock that other callers may attach to. */
+  void useAndRelease(Handle handle) {
+    use(remember(handle), () -> finishWith(handle));
+  }
+
+  /** Makes a random number of calls on a lock. */
+  void use(Handle handle, Runnable then) {
+    use(random.below(MAX_USES), handle, then);
+  }
+
+  private void use(int uses, Handle handle, Runnable then) {
     caller.holds(handle);
     if (isStopped()) {
       return;
     }
     if (uses == 0) {
-      if (!random.oneIn(15)) {
-        releaseHandle(handle, this::done);
-        if (random.oneIn(10)) {
-          releaseHandle(handle, () -> {});
-        } else if (random.oneIn(10)) {
-          random.pick(swarm().uses()).apply(this, handle, () -> {});
-        }
-      }
-      return;
+      then.run();
+    } else {
+      random.pick(swarm().uses()).apply(this, handle, () -> use(uses - 1, handle, then));
     }
-    random.pick(swarm().uses()).apply(this, handle, () -> use(uses - 1, handle));
+  }
+
+  /** Usually releases a lock, and sometimes makes another call on it. */
+  void finishWith(Handle handle) {
+    if (!random.oneIn(15)) {
+      releaseHandle(handle, this::done);
+      if (random.oneIn(10)) {
+        releaseHandle(handle, () -> {});
+      } else if (random.oneIn(10)) {
+        random.pick(swarm().uses()).apply(this, handle, () -> {});
+      }
+    }
   }
 
   /** Returns whether the process has died or the run is ending. */
@@ -276,7 +315,7 @@ final class OperationContext {
     return instance.process().isDead() || run.isOver();
   }
 
-  private void releaseHandle(@Nullable Handle handle, Runnable then) {
+  void releaseHandle(@Nullable Handle handle, Runnable then) {
     if (handle != null) {
       caller.onReleased(handle);
       recordCall(Call.Kind.RELEASE, handle, handle.lock().release(), then);
@@ -288,6 +327,16 @@ final class OperationContext {
     Handle handle = checker().handleOf(lock);
     return recorded(lock.release(), () -> callOn(Call.Kind.RELEASE, handle), received -> {})
         .singleOrEmpty();
+  }
+
+  Flux<Boolean> releaseAndKeepFor(Handle handle, Duration time) {
+    LockKeys keys = LockKeys.of(handle.lock().keys());
+    CallOptions callOptions = new CallOptions(LockOptions.of(time).holdAtLeast(time), 0);
+    caller.onReleased(handle);
+    return recorded(
+        handle.lock().releaseAndKeepFor(time),
+        () -> call(Call.Kind.RELEASE_AND_KEEP, keys, callOptions, handle),
+        received -> {});
   }
 
   /** Acquires another lock from inside a body. */

@@ -6,6 +6,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.engine.LockerSnapshot;
 import io.monolock.quorum.QuorumLockStore;
 import io.monolock.quorum.QuorumSnapshot;
+import io.monolock.simulation.check.AttemptRecorder;
 import io.monolock.simulation.check.Call;
 import io.monolock.simulation.check.CallRecorder;
 import io.monolock.simulation.check.Checker;
@@ -174,9 +175,9 @@ final class SimulationRun {
       stores.add(
           bug == InjectedBug.NONE ? store : new BuggyStore(store, bug, bugRandom, process.timer()));
     }
+    LockStore store = stores.size() == 1 ? stores.get(0) : quorum(stores, process, settings);
     ReactiveLocker locker =
-        ReactiveLocker.builder(
-                stores.size() == 1 ? stores.get(0) : quorum(stores, process, settings))
+        ReactiveLocker.builder(new AttemptRecorder(store, checker, settings.commandTimeout()))
             .timer(process.timer())
             .publishOn(process.publishOn())
             .commandTimeout(settings.commandTimeout())

@@ -72,7 +72,7 @@ final class BoundedCommands extends Invariant {
   @Override
   void subscribed(Call call) {
     if (call.wantsLock() || call.kind == Call.Kind.TRY_ACQUIRE) {
-      boolean single = call.kind == Call.Kind.TRY_ACQUIRE || call.options.waitAtMost().isZero();
+      boolean single = call.isSingleAttempt();
       for (LockKeys part : parts(call)) {
         Window window = window(call.instance.process(), part);
         // A single attempt is repeated if its locker was still giving up the keys.

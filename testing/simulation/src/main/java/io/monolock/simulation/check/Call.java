@@ -20,6 +20,8 @@ public final class Call {
     ATTACH,
     EXTEND,
     RELEASE,
+    /** The time is the {@code holdAtLeast} of the call's options. */
+    RELEASE_AND_KEEP,
     TTL,
     KEEP_ALIVE,
     WHILE_HELD,
@@ -37,6 +39,7 @@ public final class Call {
   final List<Object> values = new ArrayList<>();
   long requestedAt;
   long requestOrder;
+  long endedAt = World.NEVER;
   boolean cancelled;
   boolean waits;
 
@@ -87,6 +90,10 @@ public final class Call {
 
   boolean wantsLock() {
     return kind == Kind.ACQUIRE || kind == Kind.SCOPE;
+  }
+
+  boolean isSingleAttempt() {
+    return kind == Kind.TRY_ACQUIRE || (wantsLock() && options.waitAtMost().isZero());
   }
 
   boolean hasLock() {

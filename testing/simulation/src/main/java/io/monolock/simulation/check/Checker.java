@@ -13,6 +13,7 @@ import io.monolock.simulation.world.SimulatedStore;
 import io.monolock.simulation.world.StoreListener;
 import io.monolock.simulation.world.World;
 import io.monolock.store.Grant;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,6 +22,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +35,7 @@ public final class Checker implements StoreListener {
   final World world;
   final List<Server> servers;
   final DataLosses dataLosses;
+  final Attempts attempts = new Attempts();
   final Coverage coverage;
   final Settings settings;
   final List<Call> calls = new ArrayList<>();
@@ -102,6 +105,9 @@ public final class Checker implements StoreListener {
       new AllOrNothing(checker),
       new HoldAtLeast(checker),
       new ReleaseResult(checker),
+      new KeepResult(checker),
+      new NoReleaseAfterHandOver(checker),
+      new BusyResult(checker),
       new TimelyNotification(checker),
       new BodyResult(checker),
       new SingleTermination(checker),
@@ -214,6 +220,39 @@ public final class Checker implements StoreListener {
         || dataLosses.excusesOverlap(key, Math.min(first.since(), second.since()), world.now());
   }
 
+  /** Returns for how long a release has kept the keys of a token that application code has read. */
+  long keptForReceiver(TokenHistory history) {
+    return history.handles.stream()
+        .filter(handle -> handle.keepFor > 0 || settings.readsTokens)
+        .filter(handle -> history.freedAt.size() >= dataLosses.majority())
+        .mapToLong(handle -> Math.max(handle.keepFor, handle.options().holdAtLeast().toNanos()))
+        .max()
+        .orElse(0);
+  }
+
+  /** Returns whether each key meets the condition on a majority of the servers. */
+  boolean isTrueOnMajority(LockKeys keys, BiPredicate<Server, String> condition) {
+    return keys.asList().stream()
+        .allMatch(
+            key ->
+                servers.stream().filter(server -> condition.test(server, key)).count()
+                    >= dataLosses.majority());
+  }
+
+  /**
+   * Returns whether a lock was valid at its release and is still stored, on servers that have not
+   * denied that since. A delayed command can store it again after such a denial.
+   */
+  boolean isStillHeld(Handle handle) {
+    return handle.wasValidAtRelease
+        && isTrueOnMajority(
+            handle.keys,
+            (server, key) ->
+                handle.isStoredOn(server, key)
+                    && handle.history.notFreedAt.getOrDefault(server, -1L)
+                        < handle.releaseRequestedAt);
+  }
+
   /** Returns whether the process has run, and could deliver signals, ever since that time. */
   boolean isResponsiveSince(Instance instance, long time) {
     return instance.process().isResponsiveSince(time);
@@ -232,8 +271,11 @@ public final class Checker implements StoreListener {
         dataLosses.forced(call.keys.asList().get(0));
       }
       case CLOSE -> close(call.instance);
-      case RELEASE -> {
+      case RELEASE, RELEASE_AND_KEEP -> {
         if (call.handle != null) {
+          if (!call.handle.released) {
+            call.handle.keepFor = call.options.holdAtLeast().toNanos();
+          }
           releaseRequested(call.handle);
         }
       }
@@ -263,9 +305,19 @@ public final class Checker implements StoreListener {
     if (!handle.released) {
       handle.released = true;
       handle.releaseRequestedAt = world.now();
+      handle.wasValidAtRelease = handle.isValid();
     }
-    handle.history.releaseRequested = true;
-    handle.history.releasedIn.add(handle.instance());
+    if (!handle.isHandedOver) {
+      handle.history.releaseRequested = true;
+      handle.history.releasedIn.add(handle.instance());
+    }
+  }
+
+  /** Records that a caller passes its token on, because {@code releaseAndKeepFor} emitted true. */
+  public void handedOver(Handle handle) {
+    coverage.reached(State.HANDED_OVER);
+    world.trace(handle.instance(), () -> "hands over " + handle);
+    handle.history.handedOver(world.now());
   }
 
   /** Records the start of a body. */
@@ -311,6 +363,7 @@ public final class Checker implements StoreListener {
   }
 
   void ended(Call call) {
+    call.endedAt = world.now();
     if (call.kind == Call.Kind.ATTACH) {
       call.options.token().ifPresent(token -> history(token).attaching--);
     }
@@ -362,7 +415,7 @@ public final class Checker implements StoreListener {
       history.process = command.process();
     }
     if (command.kind() == Command.Kind.RELEASE) {
-      history.releaseSentAt = world.now();
+      history.releaseSent(command, world.now());
 
     } else if (command.kind() == Command.Kind.TRANSFER) {
       history(command.next()).keys.addAll(command.keys().asList());
@@ -377,6 +430,9 @@ public final class Checker implements StoreListener {
   public void tookEffect(Server server, Command command, @Nullable Object result) {
     TokenHistory history = history(command.token());
     coverage.executed(command, result);
+    if (result instanceof Grant.Busy) {
+      attempts.onRefusedBy(server, command);
+    }
     if (result instanceof Grant.Busy && server.data().overflows(command.keys().asList().get(0))) {
       coverage.reached(State.QUEUE_OVERFLOWED);
     }
@@ -430,7 +486,8 @@ public final class Checker implements StoreListener {
   public void late(Command command) {
     coverage.reached(State.EXECUTED_LATE);
     if (command.kind() == Command.Kind.RELEASE || command.kind() == Command.Kind.TRANSFER) {
-      history(command.token()).releasedLate = true;
+      TokenHistory history = history(command.token());
+      history.releasedLate |= history.handedOverAt < 0;
     }
   }
 

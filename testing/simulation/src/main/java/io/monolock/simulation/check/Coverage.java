@@ -31,6 +31,7 @@ public final class Coverage {
     GRANT_ABANDONED,
     STORE_FAILED,
     ATTACHED,
+    HANDED_OVER,
     FORCE_RELEASED,
     CLOSED_WITH_WAITERS,
     DATA_LOST,

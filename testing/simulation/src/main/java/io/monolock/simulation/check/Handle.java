@@ -2,7 +2,10 @@
 package io.monolock.simulation.check;
 
 import io.monolock.Lock;
+import io.monolock.LockOptions;
 import io.monolock.simulation.Instance;
+import io.monolock.simulation.world.Entry;
+import io.monolock.simulation.world.Server;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
 import java.util.Map;
@@ -37,6 +40,13 @@ public final class Handle {
 
   boolean released;
   long releaseRequestedAt;
+  boolean wasValidAtRelease;
+
+  /** The time that its first release asked to keep the keys for, in nanoseconds. */
+  long keepFor;
+
+  /** Whether its token was passed on, after which it excuses nothing. */
+  boolean isHandedOver;
 
   /** When it was first seen to be invalid; 0 until then. */
   long invalidSince;
@@ -60,6 +70,10 @@ public final class Handle {
 
   public Lock lock() {
     return lock;
+  }
+
+  public LockOptions options() {
+    return call.options;
   }
 
   /** Returns the mode in which it was acquired. */
@@ -87,6 +101,11 @@ public final class Handle {
     return isTokenSupplied ? grantedOrder : grantedOrderByKey.getOrDefault(key, grantedOrder);
   }
 
+  boolean isStoredOn(Server server, String key) {
+    Entry entry = server.data().get(key);
+    return entry != null && entry.isHeldBy(token, permits > 1);
+  }
+
   boolean sharesWith(Handle other) {
     return permits > 1 && other.permits > 1;
   }
@@ -108,7 +127,7 @@ public final class Handle {
   }
 
   private boolean isClosingInOtherInstanceThan(Handle other) {
-    return call.instance.isClosing() && !call.instance.equals(other.call.instance);
+    return !isHandedOver && call.instance.isClosing() && !call.instance.equals(other.call.instance);
   }
 
   @Override

@@ -4,7 +4,10 @@ package io.monolock.simulation.check;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Within a locker, waiters for the same keys are served in FIFO order. */
+/**
+ * Within a locker, waiters for the same keys are served in FIFO order. A single attempt may
+ * overtake them only after their last attempt has failed.
+ */
 final class LocalFifoOrder extends Invariant {
 
   private final List<Call> waiting = new ArrayList<>();
@@ -16,10 +19,9 @@ final class LocalFifoOrder extends Invariant {
   @Override
   void subscribed(Call call) {
     waiting.removeIf(waiter -> !waiter.isQueued());
-    boolean isSingleAttempt =
-        call.kind == Call.Kind.TRY_ACQUIRE
-            || (call.wantsLock() && call.options.waitAtMost().isZero());
-    if (isSingleAttempt && call.options.token().isEmpty()) {
+    if (call.isSingleAttempt()
+        && call.options.token().isEmpty()
+        && !checker.attempts.mayBeFailing(call, checker.world.now())) {
       call.overtaken =
           waiting.stream().filter(waiter -> waiter.isInSameQueue(call) && waiter.waits).toList();
     } else if (call.isQueued()) {

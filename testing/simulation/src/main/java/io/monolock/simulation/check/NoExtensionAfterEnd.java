@@ -22,10 +22,17 @@ final class NoExtensionAfterEnd extends Invariant {
         && history.attaching == 0
         && !history.isTokenSupplied
         && !mayAwaitEarlierReply(history)
+        && !completesHandOver(command, history)
         && !mayAwaitAnotherSlot(command)
         && !hasJustLostAnotherSlot(history)) {
       violated("an ended handle is extended", command.token(), command.toString());
     }
+  }
+
+  /** A member that has missed a handover gets an extension for the rest of its time. */
+  private boolean completesHandOver(Command command, TokenHistory history) {
+    return checker.servers.size() > 1
+        && command.time().toNanos() <= checker.keptForReceiver(history);
   }
 
   /** The slots that a caller has are extended before it gets its handle. */

@@ -181,6 +181,7 @@ final class NoLeaks extends Invariant {
         || history.denied
         || history.wasNotFreed(server)
         || isReleasedAgain(server, history)
+        || isLeftToReceiver(server, history)
         || hasOutlastedRepeats(server, process, history)
         || !checker.isHealthy(server, process, checker.world.now())
         || wasLost(key, history)
@@ -202,6 +203,14 @@ final class NoLeaks extends Invariant {
         && !history.handles.isEmpty()
         && history.freedAt.getOrDefault(server, World.NEVER) < writtenAt
         && !checker.isHealthy(server, process, writtenAt);
+  }
+
+  /**
+   * After a handover, nothing undoes a delayed command or makes up for a member's missed release.
+   */
+  private boolean isLeftToReceiver(Server server, TokenHistory history) {
+    return checker.keptForReceiver(history) > 0
+        && history.freedAt.getOrDefault(server, -1L) <= history.writtenAt.getOrDefault(server, -1L);
   }
 
   /** If a command reaches a member after the release, a quorum releases again at half the TTL. */
@@ -227,6 +236,7 @@ final class NoLeaks extends Invariant {
   private boolean isLeftToExpire(TokenHistory history, Handle handle) {
     long minHold = handle.call.options.holdAtLeast().toNanos();
     return !handle.released
+        || checker.world.now() < handle.releaseRequestedAt + 2 * handle.keepFor
         || (minHold > 0 && checker.world.now() < history.grantedAt + 2 * minHold + 1_000_000_000);
   }
 

@@ -3,7 +3,7 @@ package io.monolock.simulation.check;
 
 import org.jspecify.annotations.Nullable;
 
-/** A release that has freed the keys does not report that the lock was no longer held. */
+/** A release reports "no longer held" neither for keys that it has freed nor for held ones. */
 final class ReleaseResult extends Invariant {
 
   ReleaseResult(Checker checker) {
@@ -15,6 +15,12 @@ final class ReleaseResult extends Invariant {
     @Nullable Handle handle = call.handle;
     if (call.kind != Call.Kind.RELEASE || handle == null || !call.values.contains(false)) {
       return;
+    }
+    if (checker.isStillHeld(handle)) {
+      violated(
+          "false although the lock is held" + checker.settings.kind(),
+          handle.token,
+          call + " of " + handle);
     }
     TokenHistory history = checker.history(handle.token);
     if (history.isTokenSupplied

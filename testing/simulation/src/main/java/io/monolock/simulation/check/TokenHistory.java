@@ -8,6 +8,7 @@ import io.monolock.simulation.world.Server;
 import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -52,6 +53,15 @@ final class TokenHistory {
 
   /** The instances in which one of its handles was released. */
   final Set<Instance> releasedIn = new LinkedHashSet<>();
+
+  /** When it was last handed over; negative if never. */
+  long handedOverAt = -1;
+
+  /**
+   * The value of {@link #handedOverAt} when each release was sent. Equal commands are different
+   * releases.
+   */
+  private final IdentityHashMap<Command, Long> releases = new IdentityHashMap<>();
 
   int attaching;
   long grantedAt;
@@ -100,7 +110,32 @@ final class TokenHistory {
   void freed(Server server, Command command, long now) {
     freedAt.put(server, now);
     freedLast.put(server, command.keys());
-    freedBy.add(command.process());
+    if (handedOverAt < 0) {
+      freedBy.add(command.process());
+    } else if (wasSentBeforeHandOver(command)) {
+      // It can do harm only by deleting the keys, or by following the receiver's extension.
+      releasedLate |=
+          command.time().isZero() || writtenAt.getOrDefault(server, -1L) >= handedOverAt;
+    }
+  }
+
+  void releaseSent(Command command, long now) {
+    releaseSentAt = now;
+    releases.put(command, handedOverAt);
+  }
+
+  private boolean wasSentBeforeHandOver(Command release) {
+    return releases.getOrDefault(release, -1L) < handedOverAt;
+  }
+
+  /** Forgets the releases so far, so that they excuse nothing that happens to the receiver. */
+  void handedOver(long now) {
+    handedOverAt = now;
+    handles.forEach(handle -> handle.isHandedOver = true);
+    releaseRequested = false;
+    releasedLate = false;
+    releasedIn.clear();
+    freedBy.clear();
   }
 
   /** Returns the number of servers that have freed all these keys together since that time. */

@@ -2,14 +2,14 @@
 package io.monolock.simulation.check;
 
 import io.monolock.simulation.world.Command;
-import io.monolock.simulation.world.Entry;
 import io.monolock.simulation.world.Server;
 import io.monolock.store.Grant;
 import org.jspecify.annotations.Nullable;
 
 /**
  * While a handle is valid, its keys hold its token on a majority of the servers, unless those have
- * lost data or a caller has released the token explicitly.
+ * lost data or a caller has released the token explicitly. A release before a handover does not
+ * count.
  */
 final class ValidLockIsStored extends Invariant {
 
@@ -62,8 +62,7 @@ final class ValidLockIsStored extends Invariant {
   private boolean isStored(Handle handle, String key) {
     int confirming = 0;
     for (Server server : checker.servers) {
-      Entry entry = server.data().get(key);
-      if ((entry != null && entry.isHeldBy(handle.token, handle.permits > 1))
+      if (handle.isStoredOn(server, key)
           || checker.dataLosses.isLost(key, server, handle.since())) {
         confirming++;
       }
