@@ -123,7 +123,11 @@ final class ClusterNodes {
   /** Starts a refresh; see {@link ClusterRefresh#of}. */
   Flux<SlotMap> views(SlotMap current) {
     if (!hasReadableSeeds) {
-      return Commands.fromFuture(connector.runOnNewThread(cluster::refreshPartitionsAsync))
+      Mono<Void> refresh =
+          Mono.defer(
+              () -> Commands.fromFuture(connector.runOnNewThread(cluster::refreshPartitionsAsync)));
+      return refresh
+          .onErrorResume(ErrorMapping::mayHideRefusal, e -> refresh)
           .then(Mono.fromSupplier(this::lettuceView))
           .flux();
     }

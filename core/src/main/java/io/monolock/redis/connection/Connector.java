@@ -16,6 +16,7 @@ import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.SharedTimer;
 import io.netty.channel.EventLoopGroup;
 import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.FutureListener;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Map;
@@ -51,6 +52,9 @@ public final class Connector {
    * Opens a connection once the credentials provider has responded. Lettuce queries it again and
    * blocks a thread meanwhile, so a provider that hangs would otherwise leak threads.
    *
+   * <p>Connects a second time if the failure {@linkplain ErrorMapping#mayHideRefusal may hide a
+   * refusal}. Both connects belong to the attempt, and share its time limit.
+   *
    * @param start makes the client connect; may block
    */
   public CompletionStage<PipelinedConnection> connect(
@@ -66,7 +70,9 @@ public final class Connector {
         .thenCompose(
             login ->
                 runOnNewThread(
-                    () -> connectNow(client, start, () -> Credentials.areOutdated(login, uri))))
+                    () ->
+                        connectNow(
+                            client, start, () -> Credentials.areOutdated(login, uri), attempt)))
         .thenApply(
             connection -> {
               attempt.own(connection);
@@ -74,23 +80,50 @@ public final class Connector {
             });
   }
 
-  private static CompletionStage<PipelinedConnection> connectNow(
+  private CompletionStage<PipelinedConnection> connectNow(
       RedisClient client,
       Supplier<CompletionStage<? extends StatefulRedisConnection<String, String>>> start,
-      BooleanSupplier hasOutdatedLogin) {
+      BooleanSupplier hasOutdatedLogin,
+      Attempt attempt) {
     EventLoopGroupProvider provider = client.getResources().eventLoopGroupProvider();
     EventLoopGroup loops = provider.allocate(Transports.eventLoopGroupClass());
     try {
       Links links = new Links(loops, hasOutdatedLogin);
       client.addListener(links);
-      return CompletableFuture.completedFuture(start)
-          .thenCompose(Supplier::get)
-          .whenComplete((opened, e) -> client.removeListener(links))
-          .thenApply(opened -> wrap(opened, links.of(opened)));
+      Supplier<CompletableFuture<PipelinedConnection>> open =
+          () ->
+              CompletableFuture.completedFuture(start)
+                  .thenCompose(Supplier::get)
+                  .thenApply(opened -> wrap(opened, links.of(opened)));
+      return open.get()
+          .exceptionallyCompose(
+              e ->
+                  ErrorMapping.mayHideRefusal(e)
+                      ? runOnNewThread(() -> repeat(open, e, loops, attempt))
+                      : CompletableFuture.failedFuture(e))
+          .whenComplete((opened, e) -> client.removeListener(links));
     } finally {
       // The provider counts references, and the client has its own by now.
       var unused = provider.release(loops, 0, 2, TimeUnit.SECONDS);
     }
+  }
+
+  /**
+   * Connects a second time. The first failure stands if the event loops stop: a client's shutdown
+   * causes the same failure, and Lettuce never completes a connect on stopped loops.
+   */
+  private static CompletionStage<PipelinedConnection> repeat(
+      Supplier<CompletableFuture<PipelinedConnection>> open,
+      Throwable failure,
+      EventLoopGroup loops,
+      Attempt attempt) {
+    if (attempt.isSuperseded() || loops.isShuttingDown()) {
+      return CompletableFuture.failedFuture(failure);
+    }
+    CompletableFuture<PipelinedConnection> result = open.get();
+    FutureListener<Object> onStopped = any -> result.completeExceptionally(failure);
+    var termination = loops.terminationFuture().addListener(onStopped);
+    return result.whenComplete((opened, e) -> termination.removeListener(onStopped));
   }
 
   private static PipelinedConnection wrap(

@@ -153,6 +153,23 @@ public final class ErrorMapping {
         : unavailable(true, "Could not connect to Redis", redacted);
   }
 
+  /**
+   * Returns whether a connect failed in a way that can hide a rejected login or certificate.
+   *
+   * <p>Lettuce closes the channel after a failed handshake, and only then reports the cause. If the
+   * thread that connects or logs in is delayed, Lettuce notices the closed channel first. It
+   * reports the same errors if the server closes the connection during the handshake.
+   */
+  public static boolean mayHideRefusal(Throwable error) {
+    for (Throwable t = error; t != null; t = t.getCause()) {
+      if (messageContains(t, "RedisHandshakeHandler not registered")
+          || messageContains(t, "Connection closed prematurely")) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** Whether a class or method was missing, which no retry can change. */
   public static boolean isLinkageError(Throwable error) {
     for (Throwable t = error; t != null; t = t.getCause()) {
