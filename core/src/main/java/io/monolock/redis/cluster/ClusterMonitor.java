@@ -54,8 +54,10 @@ final class ClusterMonitor {
   /** The nodes that have been announced as owners; none before the first view. */
   private volatile List<Address> announced = List.of();
 
-  private OrderedFuture<Boolean> lastRefresh =
-      OrderedFuture.failed(ErrorMapping.closed()); // guarded by this
+  /** The latest refresh, then the earlier ones that were still resuming calls when it began. */
+  private volatile List<OrderedFuture<Boolean>> refreshes =
+      List.of(OrderedFuture.failed(ErrorMapping.closed())); // written under this
+
   private long refreshedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private volatile boolean closed; // written under this
 
@@ -115,11 +117,27 @@ final class ClusterMonitor {
     return primary;
   }
 
-  synchronized boolean hasWaitingCalls() {
-    return lastRefresh.hasListeners();
+  /**
+   * Returns the refresh that a call must wait for, to learn the slot's owner or to stay behind
+   * earlier calls. Returns null if the call can proceed.
+   */
+  @Nullable OrderedFuture<Boolean> refreshToAwait(int slot) {
+    OrderedFuture<Boolean> latest = refreshes.get(0);
+    // Read first, because the refresh may find the owner between the two reads.
+    boolean isDone = latest.isDone();
+    if (currentSlots().owner(slot) == null) {
+      return isDone ? refresh() : latest;
+    }
+    return refreshes.stream()
+        .filter(refresh -> refresh.hasListeners() && !refresh.hasFailed())
+        .findFirst()
+        .orElse(null);
   }
 
-  /** Returns the refresh that is in progress, or starts one after a pause. */
+  /**
+   * Returns the refresh that is in progress, or starts one after a pause. A finished refresh is not
+   * reused even while it resumes its calls, because a call that retries at once would spin on it.
+   */
   OrderedFuture<Boolean> refresh() {
     OrderedFuture<Boolean> started;
     long pause;
@@ -128,12 +146,14 @@ final class ClusterMonitor {
         return OrderedFuture.failed(ErrorMapping.closed());
       }
       long now = System.nanoTime();
-      // Calls that arrive during delivery queue behind the earlier calls.
-      if (!lastRefresh.isDone() || lastRefresh.hasListeners()) {
-        return lastRefresh;
+      OrderedFuture<Boolean> latest = refreshes.get(0);
+      if (!latest.isDone()) {
+        return latest;
       }
       started = new OrderedFuture<>();
-      lastRefresh = started;
+      refreshes =
+          Stream.concat(Stream.of(started), refreshes.stream().filter(OrderedFuture::hasListeners))
+              .toList();
       pause = Math.max(0, refreshedAt + PAUSE.toNanos() - now);
       refreshedAt = now + pause;
     }
@@ -192,11 +212,8 @@ final class ClusterMonitor {
 
   /** See {@code Topology.onTimeout}. */
   Duration onTimeout(Duration timeout) {
-    OrderedFuture<Boolean> last;
-    synchronized (this) {
-      last = this.lastRefresh;
-    }
-    last.expire(ReconnectingConnection.timeoutCutoff(timeout), ErrorMapping.connectionNotReady());
+    long cutoff = ReconnectingConnection.timeoutCutoff(timeout);
+    refreshes.forEach(refresh -> refresh.expire(cutoff, ErrorMapping.connectionNotReady()));
     Duration connectingTime =
         primaries()
             .map(primary -> primary.node.onTimeout(timeout))
@@ -210,7 +227,7 @@ final class ClusterMonitor {
     OrderedFuture<Boolean> last;
     synchronized (this) {
       closed = true;
-      last = lastRefresh;
+      last = refreshes.get(0);
     }
     last.fail(ErrorMapping.closed());
     subscription.dispose();

@@ -54,20 +54,21 @@ final class SlotRoute implements Route {
   public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
     if (redirections > MAX_REDIRECTIONS) {
       call.onResult(null, clusterUnstable("slot " + slot + " was redirected too many times"));
-    } else if (monitor.owner(slot) != null && !monitor.hasWaitingCalls()) {
+      return;
+    }
+    OrderedFuture<Boolean> refresh = monitor.refreshToAwait(slot);
+    if (refresh == null) {
       openNow(since, call);
     } else {
-      monitor
-          .refresh()
-          .addListener(
-              since,
-              (done, e) -> {
-                if (e != null) {
-                  call.onResult(null, e);
-                } else {
-                  openNow(since, call);
-                }
-              });
+      refresh.addListener(
+          since,
+          (done, e) -> {
+            if (e != null) {
+              call.onResult(null, e);
+            } else {
+              openNow(since, call);
+            }
+          });
     }
   }
 

@@ -109,6 +109,10 @@ public final class OrderedFuture<T> {
     return value != null || failure != null;
   }
 
+  public synchronized boolean hasFailed() {
+    return failure != null;
+  }
+
   /** Returns the value, if it is set, even if listeners are still queued. */
   public synchronized @Nullable T value() {
     return value;
