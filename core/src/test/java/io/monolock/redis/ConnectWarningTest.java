@@ -3,12 +3,12 @@ package io.monolock.redis;
 
 import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
-import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
@@ -22,7 +22,6 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import reactor.core.publisher.Mono;
 
 class ConnectWarningTest {
 
@@ -36,13 +35,13 @@ class ConnectWarningTest {
     return lockers.store(RedisLockStore.create(url));
   }
 
-  private static String withWrongLogin(String url) {
-    return url.replace("://", "://shop:mistyped@");
+  private static RedisURI withWrongLogin(String url) {
+    return RedisURI.create(url.replace("://", "://shop:mistyped@"));
   }
 
-  private static void failRepeatedly(Mono<?> call) {
-    for (int time = 0; time < 3; time++) {
-      assertThatThrownBy(() -> get(call)).isInstanceOf(StoreFailure.class);
+  private static void failRepeatedly(RedisLockStore store) {
+    for (int call = 0; call < 3; call++) {
+      assertThatThrownBy(() -> get(store.inspect("a"))).isInstanceOf(StoreFailure.class);
     }
   }
 
@@ -52,12 +51,9 @@ class ConnectWarningTest {
   }
 
   private void assertRefusedLoginWarnsOnce(RedisLockStore store) {
-    failRepeatedly(retryIfLost(store.inspect("a")));
+    failRepeatedly(store);
 
-    // If the first refusal is lost, the store cannot tell it from an outage.
-    List<String> warnings = warnings();
-    assertThat(warnings).isNotEmpty();
-    assertThat(warnings.stream().skip(LostRefusals.isLost(warnings.get(0)) ? 1 : 0))
+    assertThat(warnings())
         .singleElement()
         .asString()
         .contains("password")
@@ -66,23 +62,25 @@ class ConnectWarningTest {
 
   @Test
   void refusedLoginWarnsOnce() {
-    assertRefusedLoginWarnsOnce(storeAt(withWrongLogin(server.uri())));
+    assertRefusedLoginWarnsOnce(lockers.storeWithoutHandshakeRace(withWrongLogin(server.uri())));
   }
 
   @Test
   @Tag("thorough")
   void refusedLoginBehindSentinelsWarnsOnce() {
     assertRefusedLoginWarnsOnce(
-        storeAt(withWrongLogin(lockers.closing(RedisSentinels.start()).uri())));
+        lockers.storeWithoutHandshakeRace(
+            withWrongLogin(lockers.closing(RedisSentinels.start()).uri())));
   }
 
   @Test
   @Tag("thorough")
   void refusedLoginToClusterWarnsOnce() {
-    RedisURI seed =
-        RedisURI.create(withWrongLogin(lockers.closing(RedisCluster.start()).uris().get(0)));
+    RedisURI seed = withWrongLogin(lockers.closing(RedisCluster.start()).uris().get(0));
+    HandshakeRace race = lockers.closing(new HandshakeRace());
+    RedisClusterClient client = lockers.closing(RedisClusterClient.create(race.resources, seed));
 
-    assertRefusedLoginWarnsOnce(lockers.store(RedisLockStore.create(lockers.client(seed))));
+    assertRefusedLoginWarnsOnce(lockers.store(RedisLockStore.create(client)));
   }
 
   @Test
@@ -93,7 +91,7 @@ class ConnectWarningTest {
       proxy.refuse();
       proxy.cut();
 
-      failRepeatedly(store.inspect("a"));
+      failRepeatedly(store);
 
       assertThat(warnings()).hasSize(outage);
       proxy.accept();
@@ -102,12 +100,12 @@ class ConnectWarningTest {
 
   @Test
   void outageDoesNotHideRefusedLogin() {
-    RedisLockStore store = storeAt(withWrongLogin(proxy.uri()));
+    RedisLockStore store = lockers.storeWithoutHandshakeRace(withWrongLogin(proxy.uri()));
     proxy.refuse();
-    failRepeatedly(store.inspect("a"));
+    failRepeatedly(store);
 
     proxy.accept();
-    failRepeatedly(retryIfLost(store.inspect("a")));
+    failRepeatedly(store);
 
     assertThat(warnings()).hasSize(2).last().asString().contains("denied access");
   }

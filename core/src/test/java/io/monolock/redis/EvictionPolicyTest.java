@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.RedisURI;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
@@ -12,12 +12,15 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.util.retry.Retry;
 
 class EvictionPolicyTest extends RedisStoreTestBase {
+
+  @RegisterExtension final Lockers lockers = new Lockers();
 
   private final RedisServer server = RedisServer.start();
   private final RedisLockStore store = storeOn(server);
@@ -92,8 +95,8 @@ class EvictionPolicyTest extends RedisStoreTestBase {
   @Test
   void rejectedLoginIsAnError() {
     server.configure("requirepass", "secret");
+    RedisLockStore refused = lockers.storeWithoutHandshakeRace(RedisURI.create(server.uri()));
 
-    assertThat(failure(retryIfLost(answerOf(storeOn(server)))).reason())
-        .isEqualTo(Reason.PERMISSION);
+    assertThat(failure(answerOf(refused)).reason()).isEqualTo(Reason.PERMISSION);
   }
 }

@@ -80,6 +80,12 @@ public final class Lockers implements AfterEachCallback {
     return client;
   }
 
+  /** Creates a store whose client never loses the reply that rejects a login. */
+  RedisLockStore storeWithoutHandshakeRace(RedisURI uri) {
+    RedisClient client = closing(RedisClient.create(closing(new HandshakeRace()).resources));
+    return store(RedisLockStore.create(client, uri));
+  }
+
   public RedisClusterClient client(RedisCluster cluster) {
     return client(cluster.uris().stream().map(RedisURI::create).toArray(RedisURI[]::new));
   }

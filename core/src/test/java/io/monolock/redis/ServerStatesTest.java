@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -26,11 +25,14 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import reactor.core.publisher.Mono;
 
 /** Servers that reject commands with an error reply, because of their state or permissions. */
 @Tag("thorough")
 class ServerStatesTest extends RedisStoreTestBase {
+
+  @RegisterExtension final Lockers lockers = new Lockers();
 
   private final RedisServer server =
       RedisServer.builder().config("repl-diskless-sync-delay", "0").start();
@@ -262,14 +264,15 @@ class ServerStatesTest extends RedisStoreTestBase {
             .withPort(server.port())
             .withAuthentication("modest", "wrong")
             .build();
-    RedisLockStore refused = storeOn(uri);
-    assertFailure(retryIfLost(refused.remaining(A, ALICE)), Reason.PERMISSION, false);
+    RedisLockStore refused = lockers.storeWithoutHandshakeRace(uri);
+    assertFailure(refused.remaining(A, ALICE), Reason.PERMISSION, false);
   }
 
   @Test
   void missingPasswordIsPermissionError() {
     server.command("CONFIG", "SET", "requirepass", "secret");
-    assertFailure(retryIfLost(store.remaining(A, ALICE)), Reason.PERMISSION, false);
+    RedisLockStore refused = lockers.storeWithoutHandshakeRace(RedisURI.create(server.uri()));
+    assertFailure(refused.remaining(A, ALICE), Reason.PERMISSION, false);
   }
 
   @Test

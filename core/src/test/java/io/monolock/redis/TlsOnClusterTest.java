@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.LostRefusals.retryIfLost;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -80,7 +79,7 @@ class TlsOnClusterTest {
 
     LockStoreException refused =
         assertThatExceptionOfType(LockStoreException.class)
-            .isThrownBy(() -> retryIfLost(locker.tryAcquire(KEY, OPTIONS)).block(LIMIT))
+            .isThrownBy(() -> locker.tryAcquire(KEY, OPTIONS).block(LIMIT))
             .actual();
     assertThat(refused.reason()).isEqualTo(StoreProblem.Reason.PERMISSION);
   }

@@ -251,11 +251,10 @@ class FallbackTest {
       assertThat(ran).containsExactly("method", "busy")
     }
 
-  /** Waits, because Lettuce occasionally reports a rejected login as a closed connection. */
   @ParameterizedTest
   @EnumSource
   fun wrongPasswordAndClosedLockerReachTheCaller(kind: Kind) =
-    withOrders(wait = limit, url = server.uri().replace("://", "://shop:mistyped@")) {
+    withOrders(url = server.uri().replace("://", "://shop:mistyped@")) {
       assertThat(failure(kind)).isInstanceOf(LockStoreException::class.java)
       locker.close().block(limit)
       assertThat(failure(kind)).isInstanceOf(LockerClosedException::class.java)
