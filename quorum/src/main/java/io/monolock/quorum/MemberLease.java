@@ -246,6 +246,11 @@ final class MemberLease {
     return scheduledCleanups > 0;
   }
 
+  /** Returns whether a retry or a cleanup may still release the keys. */
+  synchronized boolean mayRelease(LockKeys keys) {
+    return isInDoubt() || pendingReleases.containsKey(keys);
+  }
+
   /** Returns whether no call is in flight, queued or able to take effect later. */
   synchronized boolean isIdle() {
     return inFlight == null

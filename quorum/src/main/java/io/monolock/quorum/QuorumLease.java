@@ -86,10 +86,15 @@ final class QuorumLease {
               .doOnNext(
                   released -> {
                     if (released && HandOver.isMarked(context)) {
+                      handedOver.removeIf(this::isDoneWith);
                       handedOver.add(keys);
                     }
                   });
         });
+  }
+
+  private boolean isDoneWith(LockKeys keys) {
+    return !held.containsKey(keys) && leases.stream().noneMatch(at -> at.mayRelease(keys));
   }
 
   /** Returns whether another process may have extended some of the keys; see {@link HandOver}. */

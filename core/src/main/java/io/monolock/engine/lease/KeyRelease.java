@@ -143,7 +143,6 @@ final class KeyRelease extends Release implements KeyedSet.Element {
 
   private void onCommandFailed(StoreFailure failure, boolean wasTransfer) {
     lastFailure = failure;
-
     if (wasTransfer) {
       submitCommand();
     } else if (failure.isTransient()

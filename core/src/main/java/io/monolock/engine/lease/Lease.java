@@ -9,11 +9,8 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,17 +80,13 @@ public final class Lease {
   /** Null unless a hold has {@code holdAtLeast}. */
   private @Nullable MinimumHolds minimumHolds;
 
-  /**
-   * The keys that were handed over, until the next attempt for them. Null if there never were any.
-   */
-  private @Nullable Set<String> handedOver;
-
   private @Nullable Runnable lossCleanup;
   private GrantTimes grantTimes = GrantTimes.NONE;
 
   private boolean granted;
   private boolean everHeld;
   private boolean tokenExposed;
+  private boolean handedOver;
 
   /** Whether the token may own keys after its release, for example through a delayed command. */
   private boolean inDoubt;
@@ -303,9 +296,6 @@ public final class Lease {
 
   /** Submits an acquire or transfer command on behalf of an acquisition. */
   public void submitAttempt(LeaseCommand<Grant> command, Acquisition acquisition, long now) {
-    if (handedOver != null) {
-      handedOver.removeAll(command.keys().asSet());
-    }
     lastAcquisition = acquisition;
     recordExpiry(now, acquisition.options().ttl());
     submit(command);
@@ -321,7 +311,10 @@ public final class Lease {
     if (commands.hasBlockedRelease(keys)) {
       return false;
     }
-    if (!tokenExposed || (fresh && !isHandedOver(keys))) {
+    // A caller-supplied token can have other locks, and its releases wait for attempts in flight.
+    boolean mayBeHandedOver =
+        handedOver && (generatedToken || !commands.hasAcquisitionInFlight(keys));
+    if (!tokenExposed || (fresh && !mayBeHandedOver)) {
       granted = true;
       acquiredKeys.add(keys);
     }
@@ -541,7 +534,6 @@ public final class Lease {
           other.onFreedByOtherRelease();
         }
       }
-
       return;
     }
     if (engine.now() < latestExpiry) {
@@ -565,8 +557,7 @@ public final class Lease {
   /** Handles the end of a release that went to the store. */
   void onReleaseFinished(KeyRelease release) {
     if (tokenExposed && release.hasResult(Release.Result::wasKept)) {
-      handedOver = handedOver == null ? new HashSet<>() : handedOver;
-      handedOver.addAll(release.keys().asSet());
+      handedOver = true;
       acquiredKeys.remove(release.keys());
     }
     removeRelease(release);
@@ -580,8 +571,8 @@ public final class Lease {
     release.endedLocks().forEach(keys -> listener.onKeysFreed(keys, this));
   }
 
-  boolean isHandedOver(LockKeys keys) {
-    return handedOver != null && !Collections.disjoint(handedOver, keys.asList());
+  boolean isHandedOver() {
+    return handedOver;
   }
 
   boolean hasCommandWaitingForRelease(LockKeys keys) {

@@ -48,7 +48,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
         .after(
             delay,
             () -> {
-              if (!lease.isTokenInUse() && !lease.isHandedOver(keys)) {
+              if (!lease.isTokenInUse() && !lease.isHandedOver()) {
                 RepeatedRelease command = new RepeatedRelease(engine, lease, keys);
                 command.send();
                 command.startTimeout();
