@@ -7,7 +7,6 @@ import static java.util.stream.Collectors.toSet;
 
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -19,8 +18,6 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import reactor.core.Disposable;
-import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.util.context.ContextView;
@@ -51,9 +48,6 @@ final class Broadcast<A> {
       new TreeMap<>(comparingInt(member -> member.number));
   private final List<StoreFailure> failures = new ArrayList<>(); // guarded by this
 
-  private final Disposable.Swap timer = Disposables.swap();
-  private volatile Runnable decision = () -> {};
-
   /** Prepares a broadcast. The function creates the call to a member, and sends it now or later. */
   Broadcast(Quorum quorum, BiFunction<Member, ContextView, MemberCall<A>> sender) {
     this.quorum = quorum;
@@ -74,15 +68,15 @@ final class Broadcast<A> {
         context -> {
           quorum.members.forEach(member -> calls.add(sender.apply(member, context)));
           Sinks.One<Mono<R>> result = Sinks.one();
-          decision = () -> decide(rule, result);
           for (MemberCall<A> call : calls) {
-            call.outcome().subscribe(null, null, () -> onOutcome(call));
+            call.outcome().subscribe(null, null, () -> onOutcome(call, rule, result));
           }
-          return result.asMono().doOnNext(any -> timer.dispose()).flatMap(Function.identity());
+          return result.asMono().flatMap(Function.identity());
         });
   }
 
-  private void onOutcome(MemberCall<A> call) {
+  private <R> void onOutcome(MemberCall<A> call, Rule<A, R> rule, Sinks.One<Mono<R>> result) {
+    Mono<R> decided;
     synchronized (this) {
       pending.remove(call.member);
       StoreFailure failure = call.failure();
@@ -92,20 +86,6 @@ final class Broadcast<A> {
       } else if (answer != null) {
         answers.put(call.member, answer);
       }
-    }
-    decision.run();
-  }
-
-  /** Applies the rule again after the delay, even if no member has responded by then. */
-  void decideAgainAfter(Duration delay) {
-    if (!timer.isDisposed()) {
-      timer.update(quorum.settings.after(delay, decision));
-    }
-  }
-
-  private <R> void decide(Rule<A, R> rule, Sinks.One<Mono<R>> result) {
-    Mono<R> decided;
-    synchronized (this) {
       decided = rule.result(this);
     }
     if (decided != null) {
@@ -118,12 +98,13 @@ final class Broadcast<A> {
     return pending.size();
   }
 
-  /** Returns the first member that has not failed, unless it has answered. */
-  synchronized @Nullable Member pendingFirst() {
+  /** Returns the call to the first member that is up, unless that member has answered. */
+  synchronized @Nullable MemberCall<A> pendingFirst() {
     return pending.stream()
         .filter(member -> member.answersWithin(Long.MAX_VALUE))
         .findFirst()
         .filter(member -> answers.headMap(member).isEmpty())
+        .map(member -> calls.get(member.number - 1))
         .orElse(null);
   }
 

@@ -5,6 +5,7 @@ import static io.monolock.store.StoreProblem.Reason.SERVER_STATE;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
 import static io.monolock.store.StoreProblem.Reason.UNKNOWN_OUTCOME;
 
+import io.monolock.internal.CallHint;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
@@ -41,14 +43,19 @@ import reactor.util.context.ContextView;
  *
  * <p>{@link Arbitration} prevents most split votes among waiters. Other attempts may still each get
  * a minority, and could repeat that indefinitely if all gave up. The attempt that won the arbiter,
- * or the first member that is up, therefore keeps its grants for a few milliseconds and asks all
+ * or the first member that answered, therefore keeps its grants for a few milliseconds and asks all
  * members again. The others roll back. After waiting for a silent member, it repeats at most once,
  * because each round takes that long.
  *
  * <p>Once a majority has answered and one member is busy, the attempt does not wait for a member
  * whose last call timed out. Otherwise the grants that attempts keep meanwhile would block each
  * other indefinitely. If the busy key was taken just now, it does not wait for a comparatively
- * distant member either, except the first.
+ * distant member either.
+ *
+ * <p>An attempt can thus lose the vote before it learns that it has won the first member, and
+ * nobody would repeat the vote. It therefore rolls back the other members, so that it blocks no
+ * contender there, and then awaits that answer. A waiter does not, because it attempts again anyway
+ * and needs the refusal within its time limit.
  */
 final class QuorumAcquire {
 
@@ -167,33 +174,12 @@ final class QuorumAcquire {
     int expected = isBusy ? broadcast.expected(patience(broadcast)) : pending;
     boolean isUnlikely = votes + expected < quorum.majority();
     if (isUnlikely && (pending == 0 || isBusy)) {
-      long wait = waitForTieBreaker(broadcast);
-      if (wait <= 0) {
-        return Mono.just(false);
-      }
-      broadcast.decideAgainAfter(Duration.ofNanos(wait));
+      return Mono.just(false);
     }
     if (isBusy) {
       broadcast.calls.stream().filter(MemberCall::isConnecting).forEach(this::limitTieBreaker);
     }
     return null;
-  }
-
-  /**
-   * Returns how much longer to wait for the member that breaks a tie, because its winner must learn
-   * that it has to repeat the vote. Unless the busy key was taken just now, a split vote is
-   * unlikely, so that member gets only its usual time. A waiter attempts again anyway.
-   */
-  private long waitForTieBreaker(Broadcast<MemberGrant> broadcast) {
-    Member first = broadcast.pendingFirst();
-    if (first == null || quorum.wakeUps.arbitration(keys) != null) {
-      return 0;
-    }
-    long limit = quorum.settings.memberTimeout().toNanos();
-    if (!isTakenJustNow(broadcast)) {
-      limit = 2 * Math.min(first.roundTrip(), limit) + quorum.promptResponse().toNanos();
-    }
-    return limit - (quorum.settings.now() - votingSince);
   }
 
   /** A split vote blocks the keys for all contenders, so it allows no extra time for connecting. */
@@ -291,6 +277,8 @@ final class QuorumAcquire {
   }
 
   private Mono<Grant> withoutMajority(Broadcast<MemberGrant> broadcast) {
+    // Read first, because its answer may arrive just after the next check.
+    MemberCall<MemberGrant> tieBreaker = broadcasts.get(0).pendingFirst();
     if (mayAskAgain(broadcast)) {
       Duration pause = Duration.ofMillis(1L << (broadcasts.size() - 1));
       return Mono.delay(pause, quorum.settings.timer()).then(Mono.defer(this::askAll));
@@ -301,21 +289,43 @@ final class QuorumAcquire {
           .filter(MemberCall::isInDoubt)
           .forEach(call -> call.member.reconnect());
     }
-    return rollBack().then(Mono.defer(() -> answer(broadcast)));
+    return tieBreaker == null || CallHint.WAITER.isIn(tieBreaker.context)
+        ? rollBack().then(answer(broadcast))
+        : awaitTieBreaker(tieBreaker, broadcast);
   }
 
   private boolean mayAskAgain(Broadcast<MemberGrant> broadcast) {
     boolean inTime = quorum.settings.now() - startedAt < quorum.settings.memberTimeout().toNanos();
     return broadcasts.size() <= (inTime ? MAX_REPETITIONS : 1)
         && isBusy(broadcast)
-        && (hasWonArbitration || broadcast.answers().values().iterator().next().isGranted());
+        && (hasWonArbitration
+            || broadcasts.get(0).answers().values().iterator().next().isGranted());
+  }
+
+  /** Unless the busy key was taken just now, a split vote is unlikely and not worth a timeout. */
+  private Mono<Grant> awaitTieBreaker(
+      MemberCall<MemberGrant> call, Broadcast<MemberGrant> broadcast) {
+    Duration timeout = quorum.settings.memberTimeout();
+    long roundTrip = Math.min(call.member.roundTrip(), timeout.toNanos());
+    Duration limit =
+        isTakenJustNow(broadcast) ? timeout : quorum.promptResponse().plusNanos(2 * roundTrip);
+    Predicate<Member> isTieBreaker = call.member::equals;
+    return rollBack(isTieBreaker.negate())
+        .and(call.outcome().or(quorum.settings.delay(limit)))
+        .then(
+            Mono.defer(
+                () ->
+                    hasGranted(call) ? askAll() : rollBack(isTieBreaker).then(answer(broadcast))));
   }
 
   private Mono<Grant> answer(Broadcast<MemberGrant> broadcast) {
-    int missing = quorum.majority() - broadcast.count(MemberGrant::isVote);
-    return isBusy(broadcast)
-        ? Mono.just(MemberGrant.refusal(broadcast.answers().values(), Math.max(1, missing)))
-        : Mono.error(failure(broadcast));
+    return Mono.defer(
+        () -> {
+          int missing = quorum.majority() - broadcast.count(MemberGrant::isVote);
+          return isBusy(broadcast)
+              ? Mono.just(MemberGrant.refusal(broadcast.answers().values(), Math.max(1, missing)))
+              : Mono.error(failure(broadcast));
+        });
   }
 
   /** Reports how many members may vote and until when, or how many answered if that is too few. */
@@ -379,6 +389,10 @@ final class QuorumAcquire {
 
   /** Releases what the attempt has taken, or may have. */
   private Mono<Void> rollBack() {
+    return rollBack(member -> true);
+  }
+
+  private Mono<Void> rollBack(Predicate<Member> where) {
     if (lease.isHolding(keys)) {
       return Mono.empty();
     }
@@ -390,7 +404,8 @@ final class QuorumAcquire {
     List<Mono<Void>> answers = new ArrayList<>();
     for (MemberCall<MemberGrant> call : broadcasts.get(0).calls) {
       boolean hasGranted = grants.containsKey(call.member);
-      if (hasGranted || (!isReentered && doubtful.contains(call.member))) {
+      if (where.test(call.member)
+          && (hasGranted || (!isReentered && doubtful.contains(call.member)))) {
         MemberCall<Boolean> release =
             lease.at(call.member).release(keys, Duration.ZERO, call.context);
         answers.add(

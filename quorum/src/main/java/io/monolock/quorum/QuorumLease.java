@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.internal.HandOver;
+import io.monolock.internal.CallHint;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
@@ -85,7 +85,7 @@ final class QuorumLease {
           return releaseWithParts(keys, keepFor)
               .doOnNext(
                   released -> {
-                    if (released && HandOver.isMarked(context)) {
+                    if (released && CallHint.HANDOVER.isIn(context)) {
                       handedOver.removeIf(this::isDoneWith);
                       handedOver.add(keys);
                     }
@@ -97,7 +97,7 @@ final class QuorumLease {
     return !held.containsKey(keys) && leases.stream().noneMatch(at -> at.mayRelease(keys));
   }
 
-  /** Returns whether another process may have extended some of the keys; see {@link HandOver}. */
+  /** Returns whether another process may have extended some of the keys. */
   boolean isHandedOver(LockKeys keys) {
     return handedOver.stream().anyMatch(keys::overlaps);
   }

@@ -83,10 +83,10 @@ import reactor.core.scheduler.Schedulers;
  * <h2>Latency and listing</h2>
  *
  * <p>An unavailable minority delays only a store's first lock and calls that its vote would decide,
- * by up to {@code memberTimeout}. The first member that is up breaks a split vote, so a refusal
- * waits for it too: up to {@code memberTimeout} if the key was taken just now, and otherwise for a
- * few round trips. Its winner repeats the vote a few times, so simultaneous calls for a free key
- * very likely have a winner, but not certainly.
+ * by up to {@code memberTimeout}. The first member that is up breaks a split vote, and its winner
+ * repeats the vote a few times. Simultaneous calls for a free key therefore very likely have a
+ * winner, but not certainly. The refusal of a single attempt waits for that member: up to {@code
+ * memberTimeout} if the key was taken or extended just now, and otherwise for a few round trips.
  *
  * <p>{@code list} shows no queue lengths. While a member is down, it can show a stale key of a
  * minority.

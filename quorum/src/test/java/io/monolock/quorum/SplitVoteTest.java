@@ -3,6 +3,7 @@ package io.monolock.quorum;
 
 import static io.monolock.quorum.TestMember.down;
 import static io.monolock.quorum.TestMember.silent;
+import static io.monolock.quorum.TestMember.slow;
 import static io.monolock.quorum.VirtualQuorum.A;
 import static io.monolock.quorum.VirtualQuorum.ALICE;
 import static io.monolock.quorum.VirtualQuorum.B;
@@ -13,6 +14,10 @@ import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.Lock;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
 import io.monolock.quorum.VirtualQuorum.Result;
 import io.monolock.store.Grant;
 import java.time.Duration;
@@ -21,6 +26,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -30,7 +36,8 @@ class SplitVoteTest {
   private static final int PROCESSES = 4;
 
   /**
-   * Each link has a round trip of up to 2 ms, and those to the first member that is up add more.
+   * Each link has a round trip of up to 2 ms, and those to the first member that is up add at most
+   * the given time.
    */
   @ParameterizedTest
   @CsvSource({
@@ -66,8 +73,11 @@ class SplitVoteTest {
       VirtualQuorum quorum, TestMember distant, Duration distance, Random random) {
     List<RemoteMember> links = new ArrayList<>();
     for (TestMember member : quorum.members) {
-      Duration roundTrip =
-          (member == distant ? distance : Duration.ZERO).plusNanos(random.nextInt(2_000_000));
+      Duration extra =
+          member == distant
+              ? distance.multipliedBy(random.nextInt(101)).dividedBy(100)
+              : Duration.ZERO;
+      Duration roundTrip = extra.plusNanos(random.nextInt(2_000_000));
       links.add(new RemoteMember(member, new HashSet<>(), roundTrip, quorum.time));
     }
     QuorumLockStore store = QuorumLockStore.builder(links, TTL).timer(quorum.time).build();
@@ -92,5 +102,48 @@ class SplitVoteTest {
 
     quorum.advanceTime(ofMillis(500 - delayMillis));
     assertThat(busy(quorum.acquire(store, "c".repeat(22)))).isPresent();
+  }
+
+  @Test
+  void attemptThatAwaitsFirstMemberBlocksNoContender() {
+    VirtualQuorum quorum = withDistantFirstMember();
+    QuorumLockStore store = connected(quorum);
+    quorum.member(1).memory().acquire(A, ALICE, "", TTL, false).block();
+    quorum.member(2).memory().acquire(A, ALICE, "", TTL, false).block();
+
+    Result<Grant> result = quorum.acquire(store, BOB);
+
+    assertThat(result.isPending()).isTrue();
+    assertThat(quorum.freeMembers()).containsExactly(3);
+    quorum.advanceTime(ofMillis(100));
+    assertThat(busy(result)).isPresent();
+  }
+
+  /** Otherwise the wait would end without a response, which looks like an outage. */
+  @Test
+  void shortWaitIsRefusedWithoutFirstMember() {
+    VirtualQuorum quorum = withDistantFirstMember();
+    QuorumLockStore store = connected(quorum);
+    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false));
+    quorum.run(store.extend(A, ALICE, TTL));
+    ReactiveLocker locker =
+        ReactiveLocker.builder(store).timer(quorum.time).publishOn(quorum.time).build();
+
+    Result<Lock> result =
+        quorum.runForOneSecond(locker.acquire("a", LockOptions.of(TTL).waitAtMost(ofMillis(50))));
+
+    assertThat(result.error).isInstanceOf(LockNotAcquiredException.class);
+  }
+
+  private static VirtualQuorum withDistantFirstMember() {
+    VirtualQuorum quorum = new VirtualQuorum();
+    quorum.member(1).is(slow(ofMillis(50), ofMillis(50), quorum.time));
+    return quorum;
+  }
+
+  private static QuorumLockStore connected(VirtualQuorum quorum) {
+    QuorumLockStore store = quorum.store();
+    quorum.runForOneSecond(store.acquire(B, ALICE, "", TTL, false));
+    return store;
   }
 }

@@ -9,7 +9,7 @@ import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.TimerWheel;
-import io.monolock.internal.HandOver;
+import io.monolock.internal.CallHint;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
@@ -218,7 +218,7 @@ final class KeyRelease extends Release implements KeyedSet.Element {
     @Override
     protected Mono<Boolean> call() {
       Mono<Boolean> release = lease.store().release(keys, lease.token(), keepFor);
-      return handsOver ? release.contextWrite(HandOver.mark()) : release;
+      return handsOver ? release.contextWrite(CallHint.HANDOVER::addTo) : release;
     }
 
     @Override

@@ -8,6 +8,7 @@ import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
+import io.monolock.internal.CallHint;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -86,7 +87,7 @@ final class Attempt extends LeaseCommand<Grant> {
         lease,
         parked ? Kind.PARKED : Kind.ACQUIRE,
         place.waiter().keys(),
-        place.waiter().acquisition().context());
+        contextOf(place.waiter()));
     WaitQueues queues = place.queue().queues();
     this.engine = queues.engine();
     this.queue = place.queue();
@@ -103,6 +104,11 @@ final class Attempt extends LeaseCommand<Grant> {
     this.sequence = queues.nextSequence();
     this.ownLeasesMark = queues.leases().ownLeases().mark();
     this.requestedAt = engine.now();
+  }
+
+  private static Context contextOf(Waiter waiter) {
+    Context context = waiter.acquisition().context();
+    return waiter.call().isSingleAttempt() ? context : CallHint.WAITER.addTo(context);
   }
 
   Waiter waiter() {
