@@ -46,6 +46,7 @@ final class BusyResult extends Invariant {
         || attempts.stream().anyMatch(attempt -> attempt.isAnsweredSince(unanswered.sentAt))
         || !isQueueAlive(unanswered, call)
         || attempts.stream().anyMatch(attempt -> isOfAnotherHolder(attempt, decidedAfter))
+        || attempts.stream().anyMatch(attempt -> isPartOfPendingLock(attempt, decidedAfter))
         || hasLocalHolder(call, decidedAfter)) {
       return;
     }
@@ -60,9 +61,9 @@ final class BusyResult extends Invariant {
   /** A queue forgets its responses with its last waiter. */
   private boolean isQueueAlive(Attempt unanswered, Call call) {
     return unanswered.call == call
-        || unanswered.call.endedAt > call.requestedAt + signalDelay
+        || (unanswered.call.endedAt > call.requestedAt + signalDelay
             && !unanswered.call.hasLock()
-            && !checker.spansSlots(unanswered.call);
+            && !checker.spansSlots(unanswered.call));
   }
 
   private boolean isOfAnotherHolder(Attempt refusal, long time) {
@@ -80,6 +81,10 @@ final class BusyResult extends Invariant {
                                     handle ->
                                         handle.instance() == refusal.call.instance
                                             && isFreedBy(handle, time))));
+  }
+
+  private boolean isPartOfPendingLock(Attempt attempt, long time) {
+    return attempt.isGranted() && checker.spansSlots(attempt.call) && attempt.call.endedAt >= time;
   }
 
   private boolean hasLocalHolder(Call call, long time) {

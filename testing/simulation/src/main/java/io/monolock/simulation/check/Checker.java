@@ -240,11 +240,11 @@ public final class Checker implements StoreListener {
   }
 
   /**
-   * Returns whether a lock was valid at its release and is still stored, on servers that have not
-   * denied that since. A delayed command can store it again after such a denial.
+   * Returns whether a lock was valid at its release, and has been stored ever since its delivery.
    */
   boolean isStillHeld(Handle handle) {
     return handle.wasValidAtRelease
+        && handle.history.freshlyGrantedAt <= handle.deliveredAt
         && isTrueOnMajority(
             handle.keys,
             (server, key) ->
