@@ -156,7 +156,7 @@ public interface Lock {
    * result before another process {@linkplain ReactiveLocker#attach attaches}.
    *
    * <p>The result is {@code true} only if the store has confirmed that it keeps all keys. It is
-   * {@code false} if the lock was lost or already released, for example by closing the locker, or
+   * {@code false} if the lock was lost or released by another call, such as closing the locker, or
    * if the time passed before the request could be sent. It is also {@code false} if an enclosing
    * scope or transaction holds any of the keys; the handle's own keys are still kept. A repeated
    * call reports the first outcome, unless it asks for a longer time.

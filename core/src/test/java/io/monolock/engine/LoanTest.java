@@ -150,9 +150,22 @@ class LoanTest extends InVirtualTime {
   }
 
   @Test
-  void keysThatTheLenderWillReleaseAreNotReportedAsKept() {
-    Lock loan = borrow(acquire(LONG), LONG);
+  void loanDoesNotKeepTheKeysOfItsLender() {
+    Lock lender = acquire(LONG);
+    Lock loan = borrow(lender, LONG);
 
     assertThat(run(loan.releaseAndKeepFor(ofHours(1))).value()).isFalse();
+    assertThat(run(lender.release()).value()).isTrue();
+    assertThat(heldKeys()).isEmpty();
+  }
+
+  @Test
+  void loanKeepsTheKeysThatItHasInherited() {
+    Lock lender = acquire(LONG);
+    Lock loan = borrow(lender, LONG);
+    run(lender.release());
+
+    assertThat(run(loan.releaseAndKeepFor(ofHours(1))).value()).isTrue();
+    assertThat(heldKeys()).containsExactly("a1");
   }
 }

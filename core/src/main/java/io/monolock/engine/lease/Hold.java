@@ -417,13 +417,15 @@ public final class Hold implements KeyedSet.Element {
   }
 
   /**
-   * Raises the minimum hold time, unless the keys may already belong to another caller.
+   * Raises the minimum hold time, unless the keys may already belong to another caller. The keys of
+   * a loan belong to its lender until that has ended.
    *
    * @return whether the release covers this time, because of this call or an earlier one
    */
   public boolean holdAtLeastFor(Duration time) {
     expireIfDue();
-    if (!hasEnded()) {
+    if (!hasEnded()
+        && !(isLoan() && lease.registry().lenderOf(lease.token(), keys()).isPresent())) {
       lease.holdAtLeastUntil(keys(), Nanos.after(engine.now(), time));
       keptFor = Math.max(keptFor, Nanos.of(time));
     }
