@@ -69,6 +69,15 @@ class HandOverTest {
   }
 
   @Test
+  void releaseOfEarlierLockWithTheSameTokenIsNotRepeated() {
+    Lock earlier = acquireAfter(replyLost(), OPTIONS);
+    LockOptions sameToken = OPTIONS.token(earlier.token());
+    env.get(earlier.release());
+
+    assertKeepsItsLease(handOver(env.get(env.locker.acquire("a", sameToken)), OPTIONS));
+  }
+
+  @Test
   void holdAtLeastHandsOverToo() {
     Lock lock = acquireAfter(replyLost(), OPTIONS.holdAtLeast(ofSeconds(20)));
     String token = lock.token();

@@ -311,7 +311,8 @@ public final class Lease {
     if (commands.hasBlockedRelease(keys)) {
       return false;
     }
-    // A caller-supplied token can have other locks, and its releases wait for attempts in flight.
+    // A grant that is older than a handover must not be cleaned up. With a caller-supplied token,
+    // an attempt that is still in flight is newer, because the release would have waited for it.
     boolean mayBeHandedOver =
         handedOver && (generatedToken || !commands.hasAcquisitionInFlight(keys));
     if (!tokenExposed || (fresh && !mayBeHandedOver)) {
@@ -558,6 +559,7 @@ public final class Lease {
   void onReleaseFinished(KeyRelease release) {
     if (tokenExposed && release.hasResult(Release.Result::wasKept)) {
       handedOver = true;
+      registry.cancelRepeats(token);
       acquiredKeys.remove(release.keys());
     }
     removeRelease(release);
@@ -565,14 +567,10 @@ public final class Lease {
     // An exposed token may be in use elsewhere by the time holdAtLeast ends.
     boolean mayBeExtended =
         !tokenExposed && release.keptKeys() && (mayBeReacquired || extensionInDoubt);
-    if (mayBeExtended || (generatedToken && mayBeReacquired)) {
+    if (mayBeExtended || (generatedToken && mayBeReacquired && !handedOver)) {
       RepeatedRelease.schedule(this, release.keys(), mayBeExtended);
     }
     release.endedLocks().forEach(keys -> listener.onKeysFreed(keys, this));
-  }
-
-  boolean isHandedOver() {
-    return handedOver;
   }
 
   boolean hasCommandWaitingForRelease(LockKeys keys) {

@@ -41,6 +41,9 @@ public final class LeaseRegistry {
   /** The leases whose token is known to application code. */
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
+  /** How many {@link RepeatedRelease}s are scheduled for each token. They outlast their lease. */
+  private final Map<String, Integer> scheduledRepeats = new HashMap<>();
+
   private final PendingReleases pendingReleases = new PendingReleases();
   private final OwnLeases ownLeases = new OwnLeases();
   private final OwnershipChecks ownershipChecks;
@@ -133,6 +136,21 @@ public final class LeaseRegistry {
 
   boolean hasNewerLease(Lease lease) {
     return byToken.getOrDefault(TokenKey.of(lease), lease) != lease;
+  }
+
+  void onRepeatScheduled(String token) {
+    scheduledRepeats.merge(token, 1, Integer::sum);
+  }
+
+  /** Returns false if the repetition has been cancelled. */
+  boolean takeRepeat(String token) {
+    boolean isScheduled = scheduledRepeats.containsKey(token);
+    scheduledRepeats.computeIfPresent(token, (same, count) -> count == 1 ? null : count - 1);
+    return isScheduled;
+  }
+
+  void cancelRepeats(String token) {
+    scheduledRepeats.remove(token);
   }
 
   void add(Lease lease) {
