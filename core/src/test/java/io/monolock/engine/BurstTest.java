@@ -72,6 +72,19 @@ class BurstTest {
   }
 
   @Test
+  void callerParkedDuringOutageDoesNotMakeItsKeyBusy() {
+    env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+    burst("key", 4 * WINDOW);
+    env.advanceTime(Duration.ofSeconds(3));
+    env.run(env.locker.acquire("a", OPTIONS));
+
+    SignalProbe<Lock> single = env.run(env.locker.tryAcquire("a", OPTIONS));
+    env.advanceTime(Duration.ofSeconds(5));
+
+    assertThat(single.error).isInstanceOf(LockStoreException.class);
+  }
+
+  @Test
   void unresponsiveNodeDoesNotBlockOtherKeys() {
     for (String prefix : List.of("a", "b")) {
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());

@@ -198,7 +198,9 @@ final class WaitQueue implements OverlappingQueue {
 
   @Override
   public boolean isStoreFailing() {
-    return lastResponse().failure() != null;
+    return lastResponse.isNone()
+        ? throttle().isDeferred(this) && throttle().isStoreUnreachable()
+        : lastResponse().failure() != null;
   }
 
   /** Returns when a waiter was last served, or moved up in the store's queue. */
