@@ -16,6 +16,7 @@ import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.primary.Servers;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.InvalidationListener;
 import io.monolock.redis.support.RedisUrl;
 import io.monolock.redis.support.SharedTimer;
@@ -440,7 +441,13 @@ public final class RedisLockStore implements LockStore {
    * @return a {@code Mono} that completes when the connections are open
    */
   public Mono<Void> warmUp() {
-    return topology.warmUp(requiresReplicas).onErrorStop();
+    return topology
+        .warmUp(requiresReplicas)
+        // Without a pause, a retry would spin on the thread that closes the store.
+        .onErrorResume(
+            e -> e instanceof StoreFailure failure && ErrorMapping.isShutdown(failure),
+            e -> SharedTimer.delay(Duration.ofMillis(100)).then(Mono.error(e)))
+        .onErrorStop();
   }
 
   @Override

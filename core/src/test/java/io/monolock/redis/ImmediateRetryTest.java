@@ -11,6 +11,7 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.store.StoreFailure;
 import io.monolock.test.RedisServer;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Named;
@@ -88,6 +89,19 @@ class ImmediateRetryTest {
     get(cluster.warmUp().repeat(CALLS - 1).then());
 
     assertThat(network.connectsTo(node.port())).isGreaterThanOrEqualTo(CALLS);
+  }
+
+  @Test
+  void retryOfWarmUpDoesNotRunOnTheClosingThread() {
+    node.stop();
+    Thread closing = Thread.currentThread();
+    var retries = cluster.warmUp().retry(100).materialize().map(any -> Thread.currentThread());
+    CompletableFuture<Thread> gaveUpOn = retries.toFuture();
+
+    get(cluster.close());
+
+    assertThat(gaveUpOn.getNow(null)).isNotSameAs(closing);
+    gaveUpOn.cancel(false);
   }
 
   @Test
