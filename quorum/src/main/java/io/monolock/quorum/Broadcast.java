@@ -101,11 +101,20 @@ final class Broadcast<A> {
   /** Returns the call to the first member that is up, unless that member has answered. */
   synchronized @Nullable MemberCall<A> pendingFirst() {
     return pending.stream()
-        .filter(member -> member.answersWithin(Long.MAX_VALUE))
+        .filter(Member::isUp)
         .findFirst()
         .filter(member -> answers.headMap(member).isEmpty())
         .map(member -> calls.get(member.number - 1))
         .orElse(null);
+  }
+
+  /** Completes when the calls that are not sent yet have an outcome, if their members are up. */
+  Mono<Void> queuedCalls() {
+    return Mono.when(
+        calls.stream()
+            .filter(call -> call.member.isUp() && !call.isSent())
+            .map(MemberCall::outcome)
+            .toList());
   }
 
   /** Returns the number of pending members that are up and usually answer within this time. */

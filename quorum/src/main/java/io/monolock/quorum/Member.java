@@ -65,12 +65,18 @@ final class Member {
     return Duration.ofNanos(Math.max(0, votesFrom - settings.now()));
   }
 
-  /** Returns whether the member answered its last call, and is not known to have lost data. */
-  boolean mayVote() {
-    return downSince == null && votesIn().isZero();
+  /** Returns whether the member answered its last call. */
+  boolean isUp() {
+    return downSince == null;
   }
 
-  void onDeclaredNew() {
+  /** Returns whether the member is up, and is not known to have lost data. */
+  boolean mayVote() {
+    return isUp() && votesIn().isZero();
+  }
+
+  /** Lets the member's refusals count again. Each grant still proves its own vote. */
+  void forgetDataLoss() {
     votesFrom = settings.now();
   }
 
@@ -121,14 +127,14 @@ final class Member {
     }
   }
 
-  /** Returns whether the member answered its last call, and usually does within this time. */
+  /** Returns whether the member is up, and usually answers within this time. */
   boolean answersWithin(long patience) {
-    return downSince == null && roundTrip <= patience;
+    return isUp() && roundTrip <= patience;
   }
 
   /** Returns the recent round-trip time in nanoseconds, or the maximum value after a failure. */
   long roundTrip() {
-    return downSince == null ? roundTrip : Long.MAX_VALUE;
+    return isUp() ? roundTrip : Long.MAX_VALUE;
   }
 
   /**

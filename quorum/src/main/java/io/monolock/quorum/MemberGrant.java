@@ -52,6 +52,15 @@ record MemberGrant(Grant grant, Duration votesIn) {
             .isPresent();
   }
 
+  /** Returns whether a later response is a refusal by the same lease, which has aged meanwhile. */
+  boolean isRepeatedBy(Grant later, Duration pause) {
+    return grant instanceof Grant.Busy before
+        && later instanceof Grant.Busy after
+        && NEVER_LAST.compare(
+                after.remaining(), before.remaining().map(ttl -> ttl.minus(pause.dividedBy(2))))
+            <= 0;
+  }
+
   /**
    * Returns a refusal that lasts until enough members are free for a majority.
    *

@@ -56,6 +56,12 @@ import reactor.util.context.ContextView;
  * nobody would repeat the vote. It therefore rolls back the other members, so that it blocks no
  * contender there, and then awaits that answer. A waiter does not, because it attempts again anyway
  * and needs the refusal within its time limit.
+ *
+ * <h2>Too few voters</h2>
+ *
+ * <p>Only a grant shows whether a member may vote, so a store does not notice another process's
+ * {@code declareNew} while the key is held. If a majority refuses, the attempt therefore asks once
+ * more after a member timeout. A lease that has lasted so long is a lock, not a contender's grant.
  */
 final class QuorumAcquire {
 
@@ -75,6 +81,7 @@ final class QuorumAcquire {
   private final boolean fenced;
   private final long startedAt;
   private final List<Broadcast<MemberGrant>> broadcasts = new ArrayList<>();
+  private volatile Map<Member, MemberGrant> answersToConfirm = Map.of();
   private volatile boolean hasWonArbitration;
   private volatile long votingSince; // when the latest broadcast began
 
@@ -134,12 +141,24 @@ final class QuorumAcquire {
             at ->
                 at.store
                     .acquire(keys, lease.token, metadata, ttl, fenced)
-                    .map(member::toMemberGrant),
+                    .map(grant -> toMemberGrant(member, grant)),
             context);
+  }
+
+  private MemberGrant toMemberGrant(Member member, Grant grant) {
+    MemberGrant earlier = answersToConfirm.get(member);
+    if (earlier != null && earlier.isRepeatedBy(grant, quorum.settings.memberTimeout())) {
+      member.forgetDataLoss();
+    }
+    return member.toMemberGrant(grant);
   }
 
   private Mono<Grant> askAll() {
     return vote(this::ask);
+  }
+
+  private Mono<Grant> askAllAfter(Duration pause) {
+    return Mono.delay(pause, quorum.settings.timer()).then(Mono.defer(this::askAll));
   }
 
   private Mono<Grant> vote(BiFunction<Member, ContextView, MemberCall<MemberGrant>> request) {
@@ -280,10 +299,14 @@ final class QuorumAcquire {
     // Read first, because its answer may arrive just after the next check.
     MemberCall<MemberGrant> tieBreaker = broadcasts.get(0).pendingFirst();
     if (mayAskAgain(broadcast)) {
-      Duration pause = Duration.ofMillis(1L << (broadcasts.size() - 1));
-      return Mono.delay(pause, quorum.settings.timer()).then(Mono.defer(this::askAll));
+      return askAllAfter(Duration.ofMillis(1L << (broadcasts.size() - 1)));
     }
     if (!isBusy(broadcast)) {
+      if (answersToConfirm.isEmpty()
+          && broadcast.count(grant -> !grant.isGranted()) >= quorum.majority()) {
+        answersToConfirm = broadcast.answers();
+        return rollBack().then(askAllAfter(quorum.settings.memberTimeout()));
+      }
       // Idle connections tend to die together. The locker's retry must not queue behind them.
       broadcast.calls.stream()
           .filter(MemberCall::isInDoubt)
@@ -302,13 +325,18 @@ final class QuorumAcquire {
             || broadcasts.get(0).answers().values().iterator().next().isGranted());
   }
 
-  /** Unless the busy key was taken just now, a split vote is unlikely and not worth a timeout. */
+  /**
+   * Unless the busy key was taken just now, a split vote is unlikely, and the member gets only its
+   * usual time if that is known. Its winner votes once more even if the repetitions are used up.
+   */
   private Mono<Grant> awaitTieBreaker(
       MemberCall<MemberGrant> call, Broadcast<MemberGrant> broadcast) {
     Duration timeout = quorum.settings.memberTimeout();
     long roundTrip = Math.min(call.member.roundTrip(), timeout.toNanos());
     Duration limit =
-        isTakenJustNow(broadcast) ? timeout : quorum.promptResponse().plusNanos(2 * roundTrip);
+        call.isConnecting() || isTakenJustNow(broadcast)
+            ? timeout
+            : quorum.promptResponse().plusNanos(2 * roundTrip);
     Predicate<Member> isTieBreaker = call.member::equals;
     return rollBack(isTieBreaker.negate())
         .and(call.outcome().or(quorum.settings.delay(limit)))

@@ -170,7 +170,7 @@ abstract class QuorumCalls implements LockStore {
                       member
                           .store
                           .declareNew()
-                          .doOnSuccess(done -> member.onDeclaredNew())
+                          .doOnSuccess(done -> member.forgetDataLoss())
                           .thenReturn(true))
               .ask(one -> one.pending() > 0 ? null : Flux.fromIterable(one.failures()).next())
               .flatMap(Mono::<Void>error);

@@ -82,10 +82,11 @@ final class QuorumLease {
     return Mono.deferContextual(
         context -> {
           takeBack(keys);
-          return releaseWithParts(keys, keepFor)
+          boolean handsOver = CallHint.HANDOVER.isIn(context);
+          return releaseWithParts(keys, keepFor, handsOver)
               .doOnNext(
                   released -> {
-                    if (released && CallHint.HANDOVER.isIn(context)) {
+                    if (released && handsOver) {
                       handedOver.removeIf(this::isDoneWith);
                       handedOver.add(keys);
                     }
@@ -107,7 +108,7 @@ final class QuorumLease {
     handedOver.removeIf(keys::overlaps);
   }
 
-  private Mono<Boolean> releaseWithParts(LockKeys keys, Duration keepFor) {
+  private Mono<Boolean> releaseWithParts(LockKeys keys, Duration keepFor, boolean handsOver) {
     List<LockKeys> parts = parts(keys);
     held.keySet().removeIf(keys::overlaps);
     delayed.forEach(
@@ -119,12 +120,16 @@ final class QuorumLease {
     if (!keepFor.isZero()) {
       holds(keys, keepFor);
     }
-    return new Broadcast<>(quorum, (member, context) -> at(member).release(keys, keepFor, context))
+    Broadcast<Boolean> broadcast =
+        new Broadcast<>(quorum, (member, context) -> at(member).release(keys, keepFor, context));
+    return broadcast
         .isTrue()
+        // No release is sent after a handover, so a slow member would keep the keys for their TTL.
+        .delayUntil(released -> released && handsOver ? broadcast.queuedCalls() : Mono.empty())
         .delayUntil(
             released ->
                 Flux.fromIterable(released ? parts : List.<LockKeys>of())
-                    .flatMap(part -> releaseWithParts(part, keepFor))
+                    .flatMap(part -> releaseWithParts(part, keepFor, handsOver))
                     .onErrorComplete());
   }
 

@@ -40,8 +40,8 @@ import reactor.core.scheduler.Schedulers;
  * has passed since its first grant after the loss. This includes new members, so <b>a new quorum
  * grants no lock during that time unless you call {@link #declareNew}</b>.
  *
- * <p>While too few members may vote, acquisitions fail even if the key is held. A store learns from
- * each member's last grant when that member may vote.
+ * <p>While too few members may vote, acquisitions fail. A key is reported as busy then only if a
+ * majority still has the same lease on it after {@code memberTimeout}.
  *
  * <p>On Redis, a flush or any change of the replication ID counts as data loss: a restart, a
  * failover, the first replica or {@code redis-cli --rdb} backup, and the expiry of {@code
@@ -82,11 +82,18 @@ import reactor.core.scheduler.Schedulers;
  *
  * <h2>Latency and listing</h2>
  *
- * <p>An unavailable minority delays only a store's first lock and calls that its vote would decide,
- * by up to {@code memberTimeout}. The first member that is up breaks a split vote, and its winner
- * repeats the vote a few times. Simultaneous calls for a free key therefore very likely have a
- * winner, but not certainly. The refusal of a single attempt waits for that member: up to {@code
- * memberTimeout} if the key was taken or extended just now, and otherwise for a few round trips.
+ * <p>The first member that is up breaks a split vote, and its winner repeats the vote a few times.
+ * Simultaneous calls for a free key therefore very likely have a winner, but not certainly.
+ *
+ * <p>A slow or unavailable minority delays only these calls, by up to {@code memberTimeout}:
+ *
+ * <ul>
+ *   <li>a store's first lock, and a call that the minority's vote would decide;
+ *   <li>the refusal of a single attempt, which waits for the first member that is up. The limit is
+ *       a few round trips unless the key was taken or extended just now;
+ *   <li>a {@linkplain io.monolock.Lock#releaseAndKeepFor handover}, if a member that is up has not
+ *       answered the acquisition or an extension yet.
+ * </ul>
  *
  * <p>{@code list} shows no queue lengths. While a member is down, it can show a stale key of a
  * minority.

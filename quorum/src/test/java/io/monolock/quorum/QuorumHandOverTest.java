@@ -36,7 +36,11 @@ class QuorumHandOverTest {
 
   private String handOver(Lock lock, Duration time) {
     String token = lock.token();
-    assertThat(quorum.run(lock.releaseAndKeepFor(time)).value()).isTrue();
+    var kept = quorum.run(lock.releaseAndKeepFor(time));
+    if (kept.isPending()) {
+      quorum.advanceTime(ofMillis(500)); // the member timeout
+    }
+    assertThat(kept.value()).isTrue();
     lagging.recover();
     return token;
   }
@@ -58,9 +62,22 @@ class QuorumHandOverTest {
 
   @Test
   void releaseBehindSlowGrantIsNotSent() {
-    lagging.is(slow(Duration.ZERO, ofMillis(1_200), quorum.time));
+    lagging.is(slow(Duration.ZERO, ofMillis(1_700), quorum.time));
 
     assertReceiverKeepsAllMembers(acquire());
+  }
+
+  @Test
+  void slowMemberKeepsTheKeyNoLongerThanTheOthers() {
+    ReactiveLocker locker = locker();
+    quorum.runForOneSecond(locker.acquire("first", LockOptions.of(TTL)));
+    lagging.is(slow(Duration.ZERO, ofMillis(20), quorum.time));
+    Lock lock = quorum.run(locker.acquire("a", LockOptions.of(TTL))).value();
+    assertThat(lock.token()).isNotEmpty();
+
+    assertThat(quorum.runForOneSecond(lock.releaseAndKeepFor(ofMillis(500))).value()).isTrue();
+
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test

@@ -41,13 +41,15 @@ class SplitVoteTest {
    */
   @ParameterizedTest
   @CsvSource({
-    "3, 0, 10, false",
-    "3, 0, 10, true",
-    "3, 0, 150, false",
-    "5, 0, 10, false",
-    "5, 1, 10, false"
+    "3, 0, 10, false, false",
+    "3, 0, 10, true, false",
+    "3, 0, 40, true, true",
+    "3, 0, 150, false, false",
+    "5, 0, 10, false, false",
+    "5, 1, 10, false, false"
   })
-  void oneProcessWinsBesideDistantFirstMember(int size, int down, int millis, boolean ttlsDiffer) {
+  void oneProcessWinsBesideDistantFirstMember(
+      int size, int down, int millis, boolean ttlsDiffer, boolean isFirstCall) {
     for (int seed = 0; seed < 200; seed++) {
       Random random = new Random(seed);
       VirtualQuorum quorum = new VirtualQuorum(size);
@@ -56,6 +58,9 @@ class SplitVoteTest {
           Stream.generate(() -> process(quorum, quorum.members.get(down), ofMillis(millis), random))
               .limit(PROCESSES)
               .toList();
+      if (!isFirstCall) {
+        stores.forEach(store -> connect(quorum, store));
+      }
 
       List<Result<Grant>> results = new ArrayList<>();
       for (int i = 0; i < PROCESSES; i++) {
@@ -80,9 +85,7 @@ class SplitVoteTest {
       Duration roundTrip = extra.plusNanos(random.nextInt(2_000_000));
       links.add(new RemoteMember(member, new HashSet<>(), roundTrip, quorum.time));
     }
-    QuorumLockStore store = QuorumLockStore.builder(links, TTL).timer(quorum.time).build();
-    quorum.runForOneSecond(store.acquire(B, ALICE, "", TTL, false)); // Measures the round trips.
-    return store;
+    return QuorumLockStore.builder(links, TTL).timer(quorum.time).build();
   }
 
   @ParameterizedTest
@@ -107,7 +110,7 @@ class SplitVoteTest {
   @Test
   void attemptThatAwaitsFirstMemberBlocksNoContender() {
     VirtualQuorum quorum = withDistantFirstMember();
-    QuorumLockStore store = connected(quorum);
+    QuorumLockStore store = connect(quorum, quorum.store());
     quorum.member(1).memory().acquire(A, ALICE, "", TTL, false).block();
     quorum.member(2).memory().acquire(A, ALICE, "", TTL, false).block();
 
@@ -123,7 +126,7 @@ class SplitVoteTest {
   @Test
   void shortWaitIsRefusedWithoutFirstMember() {
     VirtualQuorum quorum = withDistantFirstMember();
-    QuorumLockStore store = connected(quorum);
+    QuorumLockStore store = connect(quorum, quorum.store());
     quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false));
     quorum.run(store.extend(A, ALICE, TTL));
     ReactiveLocker locker =
@@ -141,8 +144,8 @@ class SplitVoteTest {
     return quorum;
   }
 
-  private static QuorumLockStore connected(VirtualQuorum quorum) {
-    QuorumLockStore store = quorum.store();
+  /** Lets the store measure the round trips. */
+  private static QuorumLockStore connect(VirtualQuorum quorum, QuorumLockStore store) {
     quorum.runForOneSecond(store.acquire(B, ALICE, "", TTL, false));
     return store;
   }

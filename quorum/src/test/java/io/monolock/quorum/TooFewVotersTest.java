@@ -8,16 +8,20 @@ import static io.monolock.quorum.VirtualQuorum.B;
 import static io.monolock.quorum.VirtualQuorum.BOB;
 import static io.monolock.quorum.VirtualQuorum.TTL;
 import static io.monolock.quorum.VirtualQuorum.busy;
+import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreProblem.Reason;
+import java.time.Duration;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Flux;
 
 /** While too few members may vote, no lock can be granted, so a refusal does not mean "busy". */
 class TooFewVotersTest {
@@ -42,13 +46,34 @@ class TooFewVotersTest {
     return quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false));
   }
 
+  /** Each contender's grants last for 100 ms, until its rollback. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void refusalsAreAStoreError(int refusals) {
     restart(2, 3);
-    contenderHasFirst(refusals);
+    quorum.run(
+        Flux.interval(Duration.ZERO, ofMillis(100), quorum.time)
+            .flatMapIterable(tick -> quorum.members.subList(0, refusals))
+            .concatMap(
+                member ->
+                    member
+                        .memory()
+                        .release(A, BOB, Duration.ZERO)
+                        .then(member.memory().acquire(A, BOB, "", TTL, false)))
+            .then());
 
     assertThat(attempt().failure()).hasMessageContaining("1 of 3 members may vote");
+  }
+
+  @Test
+  void lockIsBusyAfterAnotherProcessHasDeclaredTheMembersNew() {
+    restart(1, 2, 3);
+    QuorumLockStore other = quorum.store();
+    quorum.run(other.declareNew());
+    assertThat(isGranted(quorum.acquire(other, BOB))).isTrue();
+
+    assertThat(busy(attempt())).isPresent();
+    assertThat(busy(quorum.acquire(store, ALICE))).as("without another pause").isPresent();
   }
 
   @Test
@@ -74,8 +99,8 @@ class TooFewVotersTest {
   @ValueSource(booleans = {false, true})
   void keyIsBusyOnceTheMembersMayVote(boolean declaresNew) {
     restart(2, 3);
-    contenderHasFirst(3);
     assertThat(attempt().failure().reason()).isEqualTo(Reason.SERVER_STATE);
+    contenderHasFirst(3);
 
     if (declaresNew) {
       quorum.run(store.declareNew());
@@ -83,6 +108,6 @@ class TooFewVotersTest {
       quorum.advanceTime(TTL);
     }
 
-    assertThat(busy(attempt())).isPresent();
+    assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
   }
 }

@@ -181,7 +181,7 @@ final class NoLeaks extends Invariant {
         || history.denied
         || history.wasNotFreed(server)
         || isReleasedAgain(server, history)
-        || isLeftToReceiver(server, history)
+        || isLeftToReceiver(server, process, history)
         || hasOutlastedRepeats(server, process, history)
         || !checker.isHealthy(server, process, checker.world.now())
         || wasLost(key, history)
@@ -208,8 +208,9 @@ final class NoLeaks extends Invariant {
   /**
    * After a handover, nothing undoes a delayed command or makes up for a member's missed release.
    */
-  private boolean isLeftToReceiver(Server server, TokenHistory history) {
+  private boolean isLeftToReceiver(Server server, SimulatedProcess process, TokenHistory history) {
     return checker.keptForReceiver(history) > 0
+        && !checker.isHealthy(server, process, history.firstSentAt)
         && history.freedAt.getOrDefault(server, -1L) <= history.writtenAt.getOrDefault(server, -1L);
   }
 
