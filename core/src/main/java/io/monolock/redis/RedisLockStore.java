@@ -436,7 +436,7 @@ public final class RedisLockStore implements LockStore {
    *
    * <p>Fails with {@link StoreFailure} if a connection cannot be opened within the timeout of the
    * {@link RedisURI}; later calls connect again. Cancellation does not stop the attempt. Signals on
-   * a Lettuce I/O thread.
+   * a Lettuce I/O thread or the store's timer. A closed store fails after 100 ms.
    *
    * @return a {@code Mono} that completes when the connections are open
    */

@@ -78,6 +78,19 @@ class HandOverTest {
   }
 
   @Test
+  void releaseOfOtherKeysIsStillRepeated() {
+    Lock earlier = acquireAfter(replyLost(), OPTIONS);
+    LockOptions sameToken = OPTIONS.token(earlier.token());
+    env.get(earlier.release());
+    handOver(env.get(env.locker.acquire("b", sameToken)), OPTIONS);
+
+    env.get(env.otherLocker().acquire("a", sameToken)); // stands for the delayed acquisition
+    env.advanceTime(ofSeconds(2));
+
+    assertThat(env.isFree("a")).isTrue();
+  }
+
+  @Test
   void holdAtLeastHandsOverToo() {
     Lock lock = acquireAfter(replyLost(), OPTIONS.holdAtLeast(ofSeconds(20)));
     String token = lock.token();

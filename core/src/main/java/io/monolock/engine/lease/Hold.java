@@ -417,15 +417,14 @@ public final class Hold implements KeyedSet.Element {
   }
 
   /**
-   * Raises the minimum hold time, unless the keys may already belong to another caller. The keys of
-   * a loan belong to its lender until that has ended.
+   * Raises the minimum hold time, unless the keys may already belong to another caller. A loan does
+   * not keep the keys that it still shares with its lender or another loan.
    *
    * @return whether the release covers this time, because of this call or an earlier one
    */
   public boolean holdAtLeastFor(Duration time) {
     expireIfDue();
-    if (!hasEnded()
-        && !(isLoan() && lease.registry().lenderOf(lease.token(), keys()).isPresent())) {
+    if (!hasEnded() && !(isLoan() && lease.heirsOf(this).stream().anyMatch(heir -> heir != this))) {
       lease.holdAtLeastUntil(keys(), Nanos.after(engine.now(), time));
       keptFor = Math.max(keptFor, Nanos.of(time));
     }

@@ -312,7 +312,8 @@ public final class Lease {
       return false;
     }
     // A grant that is older than a handover must not be cleaned up. With a caller-supplied token,
-    // an attempt that is still in flight is newer, because the release would have waited for it.
+    // an attempt that is still in flight is newer than the handover, because the release would have
+    // waited for it.
     boolean mayBeHandedOver =
         handedOver && (generatedToken || !commands.hasAcquisitionInFlight(keys));
     if (!tokenExposed || (fresh && !mayBeHandedOver)) {
@@ -559,7 +560,7 @@ public final class Lease {
   void onReleaseFinished(KeyRelease release) {
     if (tokenExposed && release.hasResult(Release.Result::wasKept)) {
       handedOver = true;
-      registry.cancelRepeats(token);
+      registry.cancelRepeats(token, release.keys());
       acquiredKeys.remove(release.keys());
     }
     removeRelease(release);

@@ -19,6 +19,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,8 +42,8 @@ public final class LeaseRegistry {
   /** The leases whose token is known to application code. */
   private final Map<TokenKey, Lease> byToken = new HashMap<>();
 
-  /** How many {@link RepeatedRelease}s are scheduled for each token. They outlast their lease. */
-  private final Map<String, Integer> scheduledRepeats = new HashMap<>();
+  /** The keys of each token's scheduled {@link RepeatedRelease}s, which outlast their lease. */
+  private final Map<String, List<LockKeys>> scheduledRepeats = new HashMap<>();
 
   private final PendingReleases pendingReleases = new PendingReleases();
   private final OwnLeases ownLeases = new OwnLeases();
@@ -138,19 +139,24 @@ public final class LeaseRegistry {
     return byToken.getOrDefault(TokenKey.of(lease), lease) != lease;
   }
 
-  void onRepeatScheduled(String token) {
-    scheduledRepeats.merge(token, 1, Integer::sum);
+  void onRepeatScheduled(String token, LockKeys keys) {
+    scheduledRepeats.computeIfAbsent(token, first -> new ArrayList<>()).add(keys);
   }
 
   /** Returns false if the repetition has been cancelled. */
-  boolean takeRepeat(String token) {
-    boolean isScheduled = scheduledRepeats.containsKey(token);
-    scheduledRepeats.computeIfPresent(token, (same, count) -> count == 1 ? null : count - 1);
-    return isScheduled;
+  boolean takeRepeat(String token, LockKeys keys) {
+    return removeRepeats(token, scheduled -> scheduled.remove(keys));
   }
 
-  void cancelRepeats(String token) {
-    scheduledRepeats.remove(token);
+  void cancelRepeats(String token, LockKeys keys) {
+    boolean unused = removeRepeats(token, scheduled -> scheduled.removeIf(keys::overlaps));
+  }
+
+  private boolean removeRepeats(String token, Predicate<List<LockKeys>> removal) {
+    List<LockKeys> scheduled = scheduledRepeats.get(token);
+    boolean removed = scheduled != null && removal.test(scheduled);
+    scheduledRepeats.remove(token, List.of());
+    return removed;
   }
 
   void add(Lease lease) {

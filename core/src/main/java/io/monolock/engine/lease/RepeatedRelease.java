@@ -18,8 +18,8 @@ import reactor.core.publisher.Mono;
  * <p>The release is repeated after one second, after half the TTL, and when {@code holdAtLeast}
  * ends. Only generated tokens are treated this way: another process may have legitimately acquired
  * the keys with a caller-supplied token in the meantime. For the same reason, a failed repetition
- * is retried only if application code has not read the token, and a handover cancels all
- * repetitions for its token.
+ * is retried only if application code has not read the token, and a handover cancels the
+ * repetitions for its keys.
  */
 final class RepeatedRelease extends StoreCommand<Boolean> {
 
@@ -43,13 +43,13 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   private static void sendAfter(Duration delay, Lease lease, LockKeys keys) {
     EngineContext engine = lease.engine();
-    lease.registry().onRepeatScheduled(lease.token());
+    lease.registry().onRepeatScheduled(lease.token(), keys);
     engine
         .timers()
         .after(
             delay,
             () -> {
-              if (lease.registry().takeRepeat(lease.token()) && !lease.isTokenInUse()) {
+              if (lease.registry().takeRepeat(lease.token(), keys) && !lease.isTokenInUse()) {
                 RepeatedRelease command = new RepeatedRelease(engine, lease, keys);
                 command.send();
                 command.startTimeout();
