@@ -65,7 +65,7 @@ final class Member {
     return Duration.ofNanos(Math.max(0, votesFrom - settings.now()));
   }
 
-  /** Returns whether the member answered its last call. */
+  /** Returns false if the member's last call failed. */
   boolean isUp() {
     return downSince == null;
   }

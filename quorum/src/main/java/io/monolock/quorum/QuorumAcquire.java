@@ -61,7 +61,8 @@ import reactor.util.context.ContextView;
  *
  * <p>Only a grant shows whether a member may vote, so a store does not notice another process's
  * {@code declareNew} while the key is held. If a majority refuses, the attempt therefore asks once
- * more after a member timeout. A lease that has lasted so long is a lock, not a contender's grant.
+ * more after a member timeout. A lease that has lasted so long is a lock, because a contender keeps
+ * its grants only until all members have answered. That proves nothing while a member is failing.
  */
 final class QuorumAcquire {
 
@@ -303,6 +304,7 @@ final class QuorumAcquire {
     }
     if (!isBusy(broadcast)) {
       if (answersToConfirm.isEmpty()
+          && broadcast.failures().isEmpty()
           && broadcast.count(grant -> !grant.isGranted()) >= quorum.majority()) {
         answersToConfirm = broadcast.answers();
         return rollBack().then(askAllAfter(quorum.settings.memberTimeout()));
@@ -326,8 +328,9 @@ final class QuorumAcquire {
   }
 
   /**
-   * Unless the busy key was taken just now, a split vote is unlikely, and the member gets only its
-   * usual time if that is known. Its winner votes once more even if the repetitions are used up.
+   * Unless the busy key was taken just now, a split vote is unlikely, so a member with a known
+   * round trip gets only its usual time. If the member grants the keys, the attempt votes once more
+   * even if its repetitions are used up.
    */
   private Mono<Grant> awaitTieBreaker(
       MemberCall<MemberGrant> call, Broadcast<MemberGrant> broadcast) {

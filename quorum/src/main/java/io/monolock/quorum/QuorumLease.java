@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import io.monolock.internal.CallHint;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -124,13 +125,23 @@ final class QuorumLease {
         new Broadcast<>(quorum, (member, context) -> at(member).release(keys, keepFor, context));
     return broadcast
         .isTrue()
-        // No release is sent after a handover, so a slow member would keep the keys for their TTL.
-        .delayUntil(released -> released && handsOver ? broadcast.queuedCalls() : Mono.empty())
+        .delayUntil(
+            released -> released && handsOver ? awaitSlow(broadcast, keepFor) : Mono.empty())
         .delayUntil(
             released ->
                 Flux.fromIterable(released ? parts : List.<LockKeys>of())
                     .flatMap(part -> releaseWithParts(part, keepFor, handsOver))
                     .onErrorComplete());
+  }
+
+  /**
+   * No release is sent after a handover, so a slow member would keep the keys for their TTL. Most
+   * of the time that the keys are kept must be left for the receiver.
+   */
+  private Mono<Void> awaitSlow(Broadcast<Boolean> release, Duration keepFor) {
+    Duration limit =
+        Collections.min(List.of(quorum.settings.memberTimeout(), keepFor.dividedBy(4)));
+    return release.queuedCalls().or(quorum.settings.delay(limit));
   }
 
   /** Runs an action after a delay, unless the keys are released first or have such an action. */

@@ -40,8 +40,8 @@ import reactor.core.scheduler.Schedulers;
  * has passed since its first grant after the loss. This includes new members, so <b>a new quorum
  * grants no lock during that time unless you call {@link #declareNew}</b>.
  *
- * <p>While too few members may vote, acquisitions fail. A key is reported as busy then only if a
- * majority still has the same lease on it after {@code memberTimeout}.
+ * <p>While too few members may vote, acquisitions fail. A key is reported as busy then only if all
+ * members answer, and a majority still has the same lease on it after {@code memberTimeout}.
  *
  * <p>On Redis, a flush or any change of the replication ID counts as data loss: a restart, a
  * failover, the first replica or {@code redis-cli --rdb} backup, and the expiry of {@code
@@ -90,7 +90,7 @@ import reactor.core.scheduler.Schedulers;
  * <ul>
  *   <li>a store's first lock, and a call that the minority's vote would decide;
  *   <li>the refusal of a single attempt, which waits for the first member that is up. The limit is
- *       a few round trips unless the key was taken or extended just now;
+ *       a few round trips unless the key was taken or extended just now, or the connection is new;
  *   <li>a {@linkplain io.monolock.Lock#releaseAndKeepFor handover}, if a member that is up has not
  *       answered the acquisition or an extension yet.
  * </ul>

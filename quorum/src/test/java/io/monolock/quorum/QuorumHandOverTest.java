@@ -3,6 +3,7 @@ package io.monolock.quorum;
 
 import static io.monolock.quorum.TestMember.down;
 import static io.monolock.quorum.TestMember.replyLost;
+import static io.monolock.quorum.TestMember.silent;
 import static io.monolock.quorum.TestMember.slow;
 import static io.monolock.quorum.VirtualQuorum.TTL;
 import static java.time.Duration.ofHours;
@@ -78,6 +79,18 @@ class QuorumHandOverTest {
     assertThat(quorum.runForOneSecond(lock.releaseAndKeepFor(ofMillis(500))).value()).isTrue();
 
     assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void hungMemberLeavesMostOfTheTimeToTheReceiver() {
+    lagging.is(silent());
+    Lock lock = acquire();
+    assertThat(lock.token()).isNotEmpty();
+
+    var kept = quorum.run(lock.releaseAndKeepFor(ofMillis(400)));
+    quorum.advanceTime(ofMillis(100));
+
+    assertThat(kept.value()).isTrue();
   }
 
   @Test

@@ -2,6 +2,7 @@
 package io.monolock.quorum;
 
 import static io.monolock.quorum.TestMember.down;
+import static io.monolock.quorum.TestMember.silent;
 import static io.monolock.quorum.VirtualQuorum.A;
 import static io.monolock.quorum.VirtualQuorum.ALICE;
 import static io.monolock.quorum.VirtualQuorum.B;
@@ -83,6 +84,19 @@ class TooFewVotersTest {
     contenderHasFirst(1);
 
     assertThat(attempt().failure().isTransient()).isTrue();
+  }
+
+  /** The contender keeps its grants while it waits for the hung member. */
+  @Test
+  void lastingRefusalsBesideHungMemberAreAStoreError() {
+    restart(2);
+    quorum.member(3).is(silent());
+    contenderHasFirst(2);
+
+    Result<Grant> result = attempt();
+    quorum.advanceTime(TTL);
+
+    assertThat(result.failure().isTransient()).isTrue();
   }
 
   @Test
