@@ -85,10 +85,6 @@ final class Attempt {
         && busy.remaining().map(ttl -> endedAt + ttl.toNanos() / 100 * 101 >= time).orElse(true);
   }
 
-  boolean isGranted() {
-    return response instanceof Grant.Granted;
-  }
-
   boolean wasBehindWaiters() {
     return response instanceof Grant.Busy busy && busy.ahead() > 0;
   }

@@ -24,7 +24,9 @@ final class BodyResult extends Invariant {
     } else if (body.completed && !mayBeLost) {
       expect(call, call.completed, "a result of the body is replaced");
       expect(call, !call.completed || call.values.equals(body.values), "another result");
-    } else if (body.completed && !checker.history(body.handle.token).releaseRequested) {
+    } else if (body.completed
+        && !body.handle.released
+        && !checker.history(body.handle.token).releaseRequested) {
       expect(call, call.error instanceof LockLostException, "a result after the deadline");
     } else if (body.cancelled) {
       expect(

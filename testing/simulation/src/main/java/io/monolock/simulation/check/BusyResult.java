@@ -27,6 +27,7 @@ final class BusyResult extends Invariant {
     if (isBusy
         && !call.hasLock()
         && !checker.spansSlots(call)
+        && !call.instance.process().wasSuspended() // Its clock has not counted that time.
         && !checker.isFullyHealthy(call.instance, 0)) {
       // By then, the other waiters that had left the queue have been signalled.
       checker.world.inBackground(2 * signalDelay, () -> check(call));
@@ -46,7 +47,7 @@ final class BusyResult extends Invariant {
         || attempts.stream().anyMatch(attempt -> attempt.isAnsweredSince(unanswered.sentAt))
         || !isQueueAlive(unanswered, call)
         || attempts.stream().anyMatch(attempt -> isOfAnotherHolder(attempt, decidedAfter))
-        || attempts.stream().anyMatch(attempt -> isPartOfPendingLock(attempt, decidedAfter))
+        || mayBePartOfPendingLock(call, decidedAfter)
         || hasLocalHolder(call, decidedAfter)) {
       return;
     }
@@ -83,8 +84,16 @@ final class BusyResult extends Invariant {
                                             && isFreedBy(handle, time))));
   }
 
-  private boolean isPartOfPendingLock(Attempt attempt, long time) {
-    return attempt.isGranted() && checker.spansSlots(attempt.call) && attempt.call.endedAt >= time;
+  /** A call across slots holds some keys before it has a lock, perhaps through a local handoff. */
+  private boolean mayBePartOfPendingLock(Call call, long time) {
+    return checker.calls.stream()
+        .filter(other -> other.instance == call.instance && other.keys.overlaps(call.keys))
+        .anyMatch(
+            other ->
+                (other.wantsLock() || other.isSingleAttempt())
+                    && checker.spansSlots(other)
+                    && other.requestedAt <= time
+                    && other.endedAt >= time);
   }
 
   private boolean hasLocalHolder(Call call, long time) {
