@@ -50,13 +50,7 @@ internal class LockScope(
   private val keys = lock.keys()
   private val aborted = Job()
   private val scope = ManualScope.open(locker, lock, caller) { aborted.complete() }
-
-  @Volatile
-  private var body: Job? = null
-  val unjoined =
-    UnjoinedWork.open(scope.context(), keys, {
-      body?.isCancelled == true
-    }, { false })
+  val unjoined = UnjoinedWork.open(scope.context(), lock) { false }
 
   /** Exposes the lock to coroutines and to the publishers that they await. */
   val context: CoroutineContext =
@@ -71,7 +65,6 @@ internal class LockScope(
       runCatching {
         val value =
           withContext(added) {
-            body = coroutineContext.job
             cancelOnAbort(coroutineContext.job)
             ensureHeld()
             block()

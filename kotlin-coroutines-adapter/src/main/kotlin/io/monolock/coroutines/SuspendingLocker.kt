@@ -179,29 +179,19 @@ public class SuspendingLocker internal constructor(
    *
    * ### Cleanup that locks the same key
    *
-   * The cleanup of a cancelled function reenters that function's lock, ahead of any waiting caller.
-   * The key is free once both have ended. Cleanups exclude each other, but not the function's
-   * children that are still stopping. A single attempt waits up to 100 ms for another cleanup. A
-   * coroutine in another scope counts as cleanup if you passed it the function's context.
+   * **The cleanup of a cancelled function gets the key once the body that acquired it has ended.
+   * It borrows the lock if that suffices; otherwise the lock is released for it.** A block ends with
+   * its children, so it must not wait for such cleanup. A `@Locked` call also ends when cancelled.
    *
-   * The lock is released early instead, and the cleanup waits for its turn, if the cleanup:
+   * A borrower goes ahead of waiting callers and excludes other cleanups, but not cancelled code
+   * that is still stopping. A single attempt waits up to 500 ms for its turn, and a permit then
+   * takes another. The lock does not suffice for further keys, another locker, another mode (except
+   * reading under an exclusive lock), a fencing token, an owner token or `holdAtLeast`.
    *
-   * - needs further keys, another mode (other than reading under an exclusive lock), a fencing
-   *   token, its own owner token or `holdAtLeast`;
-   * - uses another locker;
-   * - asks while the enclosing function is neither cancelled nor finished, as after an inner
-   *   timeout.
-   *
-   * Await lock calls in cleanup, as with `awaitSingle()`, so that they have the function's context.
-   * Without it, two kinds of call on the function's thread count as cleanup: a `@Locked` method
-   * that returns a future, and a call after which the thread blocks, as in `block()` or
-   * `runBlocking`, even for something else. This includes the calls of an unconfined coroutine that
-   * the cleanup resumes. They reenter only if the enclosing block ends within 500 ms, and cause an
-   * early release otherwise. That time is added to their wait, even for a single attempt.
-   *
-   * Any other call waits for the function, so cleanup that awaits it fails after `waitAtMost`.
-   * Examples are `toFuture().await()`, a task on another executor, and `block()` on a `Mono` that
-   * locks only after an asynchronous step.
+   * A call counts as cleanup if it has the function's context, as with `awaitSingle()` or
+   * `launch(Job())`. It also counts on the function's thread, if it is a `@Locked` method that
+   * returns a future, or if the thread then blocks, even for something else. Cleanup that awaits
+   * any other call, such as `toFuture().await()`, fails after `waitAtMost`.
    *
    * @return the block's value
    * @throws io.monolock.LockLostException if the lock was lost before the block ended

@@ -25,12 +25,7 @@ public interface LockLender {
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
    */
-  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {
-
-    public Request withoutLoan() {
-      return new Request(keys, options, refusal, (token, onEnd) -> Optional.empty());
-    }
-  }
+  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {}
 
   /** Acquires the keys of a request as a loan. */
   @FunctionalInterface

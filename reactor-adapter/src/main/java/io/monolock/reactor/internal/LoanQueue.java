@@ -3,21 +3,23 @@ package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
 import io.monolock.LockMode;
-import io.monolock.internal.adapter.LockLender.Request;
+import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import reactor.core.publisher.Mono;
 
 /**
- * Makes the loans of one lock exclude each other, since the store sees them all as one holder.
- * Thread-safe; callbacks run outside the monitor.
+ * Makes the body and the loans of one lock exclude each other, since the store sees them all as one
+ * holder. Thread-safe; callbacks run outside the monitor.
  */
-final class LoanQueue {
+final class LoanQueue implements LockLender {
+
+  /** Even a single attempt waits, because the body or a loan may just have been cancelled. */
+  private static final Duration MIN_WAIT = Duration.ofMillis(500);
 
   /** Lasts from the request until the handle has ended. */
   private record Entry(Request request, CompletableFuture<Lock> end) {
@@ -31,50 +33,60 @@ final class LoanQueue {
   }
 
   private final List<Entry> entries = new ArrayList<>();
+  private final CompletableFuture<Boolean> bodyEnd = new CompletableFuture<>();
+  private final Lock lender;
   private final Runnable onLoanEnded;
 
-  LoanQueue(Runnable onLoanEnded) {
+  LoanQueue(Lock lender, Runnable onLoanEnded) {
+    this.lender = lender;
     this.onLoanEnded = onLoanEnded;
+  }
+
+  void onBodyEnded(boolean keepsLock) {
+    bodyEnd.complete(keepsLock);
   }
 
   synchronized boolean hasKeyOf(Request request) {
     return entries.stream().anyMatch(entry -> entry.hasKeyOf(request));
   }
 
-  /**
-   * Returns a loan, which must be subscribed once. Returns nothing if the lender does not cover the
-   * request, or if a permit would have to wait for another loan.
-   */
-  Optional<Mono<Lock>> borrow(Lock lender, Request request) {
+  /** Returns the acquisition if the lender does not cover the request. Subscribe once. */
+  @Override
+  public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
     Entry entry = new Entry(request, new CompletableFuture<>());
     return request
         .borrower()
         .borrowFrom(lender.token(), () -> end(entry))
-        .flatMap(loan -> enqueue(entry, loan))
-        .map(loan -> endUnlessGranted(entry, loan));
+        .map(loan -> endUnlessGranted(entry, enqueue(entry, loan, acquisition)))
+        .orElse(acquisition);
   }
 
-  /** Delays a loan until the earlier ones that exclude it have ended. */
-  private synchronized Optional<Mono<Lock>> enqueue(Entry entry, Mono<Lock> loan) {
+  /**
+   * Delays a loan behind the body and earlier loans. A permit waits briefly, then takes another.
+   */
+  private synchronized Mono<Lock> enqueue(Entry entry, Mono<Lock> loan, Mono<Lock> acquisition) {
     Request request = entry.request();
-    List<Mono<Lock>> earlier =
-        entries.stream()
-            .filter(other -> other.excludes(request))
-            .map(other -> Mono.fromFuture(other.end(), true))
-            .toList();
-    if (!earlier.isEmpty() && LockMode.of(request.options()) == LockMode.PERMIT) {
-      return Optional.empty();
+    List<Mono<?>> earlier = new ArrayList<>();
+    if (!bodyEnd.isDone() && lender.mode() != LockMode.SHARED) {
+      // keepAlive fails if the body releases the lock itself.
+      earlier.add(Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete()));
     }
+    entries.stream()
+        .filter(other -> other.excludes(request))
+        .forEach(other -> earlier.add(Mono.fromFuture(other.end(), true)));
     entries.add(entry);
     if (earlier.isEmpty()) {
-      return Optional.of(loan);
+      return loan;
     }
-    // Even a single attempt waits briefly, because an earlier loan may just have been cancelled.
-    Duration maxWait =
-        Collections.max(List.of(request.options().waitAtMost(), UnjoinedWork.RESULT_DELAY));
+    Duration maxWait = Collections.max(List.of(request.options().waitAtMost(), MIN_WAIT));
+    Mono<Lock> ifKept =
+        Mono.defer(() -> bodyEnd.getNow(true) ? loan : acquisition.doOnNext(lock -> end(entry)));
+    Mono<Mono<Lock>> turn = Mono.when(earlier).thenReturn(ifKept);
     Mono<Mono<Lock>> next =
-        Mono.when(earlier).thenReturn(loan).timeout(maxWait, Mono.just(request.refusal()));
-    return Optional.of(Mono.fromDirect(next.flatMapMany(chosen -> chosen)));
+        lender.mode() == LockMode.PERMIT
+            ? turn.timeout(MIN_WAIT, Mono.just(acquisition.doFirst(() -> end(entry))))
+            : turn.timeout(maxWait, Mono.just(request.refusal()));
+    return Mono.fromDirect(next.flatMapMany(chosen -> chosen));
   }
 
   private Mono<Lock> endUnlessGranted(Entry entry, Mono<Lock> loan) {

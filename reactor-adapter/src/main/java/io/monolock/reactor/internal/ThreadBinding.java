@@ -4,11 +4,9 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
@@ -20,10 +18,10 @@ import reactor.util.context.ContextView;
  * cleanup that have no Reactor context.
  *
  * <p>The thread alone does not identify them, because it may be running an unrelated caller that
- * the cleanup has resumed. The thread must also park next, as it does in {@code block()}, {@code
- * runBlocking} and {@code Future.get}. An awaited {@code toFuture()} is no such evidence, because
- * the unrelated caller may await one too. Only the calls that use {@link #context} are assumed to
- * wait. Nothing is lent while the scope's body is still running.
+ * the cleanup has resumed. The thread must also park next, as in {@code block()}, {@code
+ * runBlocking} and {@code Future.get}. Nothing at subscription can replace that check: a future
+ * that is blocked on, awaited or ignored looks the same then, and any guess breaks a working
+ * program. Only the calls that use {@link #context} are assumed to wait.
  *
  * <p>The {@code flowOn} of kotlinx.coroutines 1.11 restores a thread only when it ends, not when it
  * suspends. It must therefore run inside a binding that is closed in time, which it then reuses.
@@ -37,12 +35,6 @@ public final class ThreadBinding implements LockLender {
 
   /** Bounds the memory of a thread on which bindings are opened but never closed. */
   private static final int MAX_DEPTH = 64;
-
-  private enum Caller {
-    RUNNING,
-    WAITING,
-    MOVED_ON
-  }
 
   private final UnjoinedWork work;
   private final Thread thread = Thread.currentThread();
@@ -87,11 +79,15 @@ public final class ThreadBinding implements LockLender {
    */
   public static ContextView context() {
     ThreadBinding bound = current();
-    if (bound != null && bound.work.anyScope(UnjoinedWork::mayRunCleanup)) {
-      LockLender lender = (request, own) -> bound.lendIfWaiting(() -> Caller.WAITING, request, own);
-      return Context.of(LockLender.class, lender);
+    if (bound == null) {
+      return Context.empty();
     }
-    return Context.empty();
+    LockLender lender =
+        (request, own) ->
+            bound.mayBeCleanup(request)
+                ? bound.work.lendOr(request, own)
+                : Objects.requireNonNullElse(current(), bound).lendOr(request, own);
+    return Context.of(LockLender.class, lender);
   }
 
   /** Continues a request beyond the outermost scope of its context, as in {@code runBlocking}. */
@@ -106,55 +102,36 @@ public final class ThreadBinding implements LockLender {
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
-    return closed ? acquisition : lendIfWaiting(this::caller, request, acquisition);
-  }
-
-  private Mono<Lock> lendIfWaiting(
-      Supplier<Caller> check, Request request, Mono<Lock> acquisition) {
-    if (!anyHolder(request, UnjoinedWork::mayRunCleanup)) {
+    if (closed) {
+      return acquisition;
+    }
+    if (!mayBeCleanup(request)) {
       return outer == null ? acquisition : outer.lendOr(request, acquisition);
     }
     return Mono.fromDirect(
-        watch(check, request)
-            .flatMapMany(
-                caller -> caller == Caller.WAITING ? lend(request, acquisition) : acquisition));
+        parksNext().flatMapMany(parks -> parks ? work.lendOr(request, acquisition) : acquisition));
   }
 
-  private Mono<Lock> lend(Request request, Mono<Lock> acquisition) {
-    boolean mayBorrow = anyHolder(request, UnjoinedWork::hasBodyEnded);
-    return work.lendOr(mayBorrow ? request : request.withoutLoan(), acquisition);
+  private boolean mayBeCleanup(Request request) {
+    return work.anyScope(scope -> scope.mayBeCleanup(request));
   }
 
-  private boolean anyHolder(Request request, Predicate<UnjoinedWork> condition) {
-    return work.anyScope(scope -> scope.hasKeyOf(request) && condition.test(scope));
-  }
-
-  /** Returns what the caller does next. A cancelled body also gets some time to end. */
-  private Mono<Caller> watch(Supplier<Caller> check, Request request) {
+  /** Emits whether the thread parks before it sleeps or leaves the coroutine. */
+  private Mono<Boolean> parksNext() {
     Scheduler otherPool =
         Schedulers.isInNonBlockingThread() ? Schedulers.boundedElastic() : Schedulers.parallel();
-    return Flux.interval(CHECK_INTERVAL, otherPool)
-        .take(MAX_CHECKS)
-        .map(tick -> check.get())
-        .scan((before, now) -> before == Caller.WAITING && !closed ? before : now)
-        .takeUntil(
-            caller ->
-                caller == Caller.MOVED_ON
-                    || (caller == Caller.WAITING
-                        && !anyHolder(request, UnjoinedWork::isBodyEnding)))
-        .last()
-        .onErrorReturn(Caller.MOVED_ON); // The scheduler has been shut down.
-  }
-
-  private Caller caller() {
-    Thread.State state = thread.getState();
-    boolean isParked = LockSupport.getBlocker(thread) != null;
-    if (closed) {
-      return Caller.MOVED_ON;
-    }
-    if (isParked) {
-      return Caller.WAITING;
-    }
-    return state == Thread.State.TIMED_WAITING ? Caller.MOVED_ON : Caller.RUNNING;
+    return Mono.delay(CHECK_INTERVAL, otherPool)
+        .repeat(MAX_CHECKS - 1) // After a pause of the JVM, an interval would use them up at once.
+        .<Boolean>handle(
+            (tick, answer) -> {
+              boolean sleeps = thread.getState() == Thread.State.TIMED_WAITING;
+              boolean isParked = LockSupport.getBlocker(thread) != null;
+              if (isParked || sleeps || closed) {
+                answer.next(isParked && !closed);
+              }
+            })
+        .onErrorComplete() // The scheduler has been shut down.
+        .next()
+        .defaultIfEmpty(false);
   }
 }

@@ -4,32 +4,25 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
-import io.monolock.reactor.CurrentLock;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
- * Decides when the lock of a scope may be released, if its body starts tasks that it cancels
- * without joining them. Thread-safe; callbacks run outside the monitor.
- *
- * <p>A task is <em>abandoned</em> once its caller has stopped waiting for it. The lock outlasts the
- * abandoned tasks. Any other task that outlives the body was detached on purpose. A scope is itself
- * a task of the scope around it.
- *
- * <p>The cleanup of an abandoned task may ask for the scope's keys, and must not wait for itself.
- * It borrows the lock if that offers all that it asks for. Otherwise the lock is released for it.
+ * Decides when the lock of one scope may be released, and passes the requests of cleanup to the
+ * scope that has acquired their keys. Thread-safe; callbacks run outside the monitor.
  */
 public final class UnjoinedWork implements LockLender {
 
@@ -37,41 +30,41 @@ public final class UnjoinedWork implements LockLender {
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
   private final Context scope;
-  private final Collection<String> heldKeys;
-  private final BooleanSupplier isBodyCancelled;
+  private final Set<String> ownKeys; // without those that it has reentered
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
-  private final LoanQueue loans = new LoanQueue(() -> update(() -> {}));
+  private final LoanQueue loans;
   private volatile boolean bodyEnded;
   private volatile boolean finished;
+  private volatile boolean released;
 
   // Guarded by this.
   private final Map<Object, BooleanSupplier> tasks = new HashMap<>();
   private final List<Request> waitersForOwnKeys = new ArrayList<>();
-  private boolean released;
 
-  private UnjoinedWork(
-      ContextView scope, Collection<String> heldKeys, BooleanSupplier isBodyCancelled) {
+  private UnjoinedWork(ContextView scope, Lock lock) {
     this.scope = Context.of(scope);
-    this.heldKeys = heldKeys;
-    this.isBodyCancelled = isBodyCancelled;
+    this.loans = new LoanQueue(lock, () -> update(() -> {}));
     this.enclosing =
         scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
+    this.ownKeys = lock instanceof ReenteredLock ? withoutOuterKeys(lock.keys()) : lock.keys();
+  }
+
+  private Set<String> withoutOuterKeys(Set<String> keys) {
+    UnjoinedWork outer = enclosing();
+    return keys.stream()
+        .filter(key -> outer == null || !outer.anyScope(owner -> owner.ownKeys.contains(key)))
+        .collect(Collectors.toSet());
   }
 
   /**
    * Starts to watch a body, whose end must be reported to {@link #onBodyEnded}.
    *
    * @param scope the body's context, which has its lock
-   * @param isBodyCancelled must turn true before the cancellation reaches a task
    * @param hasCallerLeft whether the caller has cancelled the scope and does not wait for the body
    */
-  public static UnjoinedWork open(
-      ContextView scope,
-      Collection<String> keys,
-      BooleanSupplier isBodyCancelled,
-      BooleanSupplier hasCallerLeft) {
-    UnjoinedWork work = new UnjoinedWork(scope, keys, isBodyCancelled);
+  public static UnjoinedWork open(ContextView scope, Lock lock, BooleanSupplier hasCallerLeft) {
+    UnjoinedWork work = new UnjoinedWork(scope, lock);
     UnjoinedWork outer = work.enclosing();
     if (outer != null) {
       outer.add(work, () -> work.bodyEnded || hasCallerLeft.getAsBoolean());
@@ -111,15 +104,15 @@ public final class UnjoinedWork implements LockLender {
   /** Returns a future that completes when the lock may be released. Idempotent. */
   public CompletableFuture<?> onBodyEnded() {
     update(() -> bodyEnded = true);
+    loans.onBodyEnded(!released);
     return releasable;
   }
 
   private synchronized boolean hasAbandonedTask() {
-    return tasks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
+    return !finished && tasks.values().stream().anyMatch(BooleanSupplier::getAsBoolean);
   }
 
   private void update(Runnable change) {
-    boolean mayRelease;
     synchronized (this) {
       change.run();
       if (!bodyEnded || finished) {
@@ -128,13 +121,12 @@ public final class UnjoinedWork implements LockLender {
       finished = !hasAbandonedTask();
       // A release does not help a waiter while a loan has one of its keys.
       released = released || finished || !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
-      mayRelease = released;
     }
     UnjoinedWork outer = enclosing();
     if (finished && outer != null) {
       outer.remove(this);
     }
-    if (mayRelease) {
+    if (released) {
       releasable.complete(null);
     }
   }
@@ -143,51 +135,42 @@ public final class UnjoinedWork implements LockLender {
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
+    return route(request, acquisition, false);
+  }
+
+  private Mono<Lock> route(Request request, Mono<Lock> acquisition, boolean isInnerCleanup) {
+    boolean isCleanup = isInnerCleanup || mayBeCleanup(request);
     UnjoinedWork outer = enclosing();
     Mono<Lock> outside =
         Mono.defer(
             () ->
                 outer == null
                     ? ThreadBinding.lendFromOutside(this, request, acquisition)
-                    : outer.lendOr(request, acquisition));
-    if (!hasKeyOf(request) || !mayRunCleanup()) {
+                    : outer.route(request, acquisition, isCleanup));
+    if (!isCleanup || released || !hasKeyOf(request)) {
       return outside;
     }
     Mono<Lock> ownGrant = asWaiter(request, outside);
     LockOptions options = request.options();
-    if (!isStopping()
-        || options.fenced()
-        || options.token().isPresent()
-        || !options.holdAtLeast().isZero()) {
+    if (options.fenced() || options.token().isPresent() || !options.holdAtLeast().isZero()) {
       return ownGrant;
     }
-    return CurrentLock.of(scope).flatMap(lock -> loans.borrow(lock, request)).orElse(ownGrant);
+    return loans.lendOr(request, ownGrant);
   }
 
-  boolean hasKeyOf(Request request) {
-    return !Collections.disjoint(request.keys(), heldKeys);
+  /** Compares the keys first, because the scope may have many tasks. */
+  boolean mayBeCleanup(Request request) {
+    return anyScope(owner -> owner.hasKeyOf(request)) && hasAbandonedTask();
   }
 
-  boolean hasBodyEnded() {
-    return bodyEnded;
-  }
-
-  boolean isBodyEnding() {
-    return !bodyEnded && isBodyCancelled.getAsBoolean();
-  }
-
-  boolean mayRunCleanup() {
-    return !finished && (isStopping() || hasAbandonedTask());
+  private boolean hasKeyOf(Request request) {
+    return !Collections.disjoint(ownKeys, request.keys());
   }
 
   /** Tests this scope and the unfinished ones around it. */
   boolean anyScope(Predicate<UnjoinedWork> condition) {
     UnjoinedWork outer = enclosing();
     return condition.test(this) || (outer != null && outer.anyScope(condition));
-  }
-
-  private synchronized boolean isStopping() {
-    return !released && !tasks.isEmpty() && (bodyEnded || isBodyCancelled.getAsBoolean());
   }
 
   private Mono<Lock> asWaiter(Request request, Mono<Lock> acquisition) {

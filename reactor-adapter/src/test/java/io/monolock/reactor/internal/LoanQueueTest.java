@@ -29,8 +29,8 @@ class LoanQueueTest {
   @Test
   void singleAttemptFollowsLoanThatEndsPromptly() {
     Lock lock = locker.acquire("order", OPTIONS).block(LIMIT);
-    LoanQueue loans = new LoanQueue(() -> {});
-    LockLender lender = (request, own) -> loans.borrow(lock, request).orElseThrow();
+    LoanQueue lender = new LoanQueue(lock, () -> {});
+    lender.onBodyEnded(true);
     Mono<Lock> attempt =
         locker.tryAcquire("order", OPTIONS).contextWrite(Context.of(LockLender.class, lender));
     Lock earlier = attempt.block(LIMIT);

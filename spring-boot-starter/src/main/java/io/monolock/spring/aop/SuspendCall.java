@@ -62,7 +62,8 @@ final class SuspendCall {
   private void start(CoreSubscriber<? super Object> subscriber) {
     ContextView scope = subscriber.currentContext();
     AtomicBoolean cancelled = new AtomicBoolean();
-    UnjoinedWork work = UnjoinedWork.open(scope, call.keys(), cancelled::get, () -> callerLeft);
+    UnjoinedWork work =
+        UnjoinedWork.open(scope, CurrentLock.of(scope).orElseThrow(), () -> callerLeft);
     addToContinuation(new CoroutineTracker(work, cancelled::get));
     // An unconfined coroutine checks for a cancellation before it is reported, within subscribe.
     Object subscribing = new Object();

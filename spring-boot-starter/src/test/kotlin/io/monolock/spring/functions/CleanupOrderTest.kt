@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.functions
+
+import io.monolock.LockNotAcquiredException
+import io.monolock.coroutines.suspending
+import io.monolock.reactor.ReentrantLocker
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.withContext
+import org.assertj.core.api.Assertions.assertThat
+import org.junit.jupiter.api.AfterAll
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.TestInstance
+import org.junit.jupiter.params.ParameterizedTest
+import org.junit.jupiter.params.provider.ValueSource
+import kotlin.time.Duration.Companion.milliseconds
+
+/** Cleanup gets a key once the body that acquired it has ended. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class CleanupOrderTest {
+  private val shop = Shop()
+  private val orders = shop.orders
+  private val locker = shop.locker
+  private val reentrant = ReentrantLocker.wrap(locker.reactive).suspending()
+
+  @AfterAll
+  fun stop() = shop.close()
+
+  private fun cleanup(body: Body) = SlowToStop(body).apply { mayEnd.complete() }
+
+  private suspend fun CoroutineScope.cancelAfter(
+    vararg events: Job,
+    call: Body,
+  ) = launch { call() }.also { caller ->
+    events.forEach { it.join() }
+    caller.cancel()
+  }
+
+  /** An early grant has time to show itself; a slow machine cannot fail this check. */
+  private suspend fun assertWaitsFor(
+    running: SlowToStop,
+    served: Job,
+  ) {
+    running.cleanedUp.join()
+    delay(200)
+    assertThat(served.isCompleted).describedAs("served early").isFalse()
+    running.mayEnd.complete()
+    served.join()
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = [false, true])
+  fun cleanupWaitsForChildOfCancelledBlock(reenters: Boolean) =
+    shop.test { key ->
+      val child = SlowToStop()
+      val undo = cleanup { orders.locked(key) {} }
+      val call: Body = { orders.proxied(undo::run) }
+      cancelAfter(child.started, undo.started) {
+        locker.withLock(key) {
+          launch { child.run() }
+          if (reenters) reentrant.withLock(key) { call() } else call()
+        }
+      }
+
+      assertWaitsFor(child, undo.cleanedUp)
+    }
+
+  @Test
+  fun coroutineWithItsOwnJobWaitsForCancelledBlock() =
+    shop.test { key ->
+      val inner = SlowToStop()
+      val served = Job()
+      cancelAfter(inner.started) {
+        locker.withLock(key) {
+          CoroutineScope(coroutineContext + Job()).launch {
+            inner.cleanedUp.join()
+            locker.withLock(key) { served.complete() }
+          }
+          locker.withLock("$key-2") { inner.run() }
+        }
+      }
+
+      assertWaitsFor(inner, served)
+    }
+
+  @Test
+  fun cleanupInReenteredScopeWaitsForAnotherCleanup() =
+    shop.test { key ->
+      val first = SlowToStop()
+      val second =
+        cleanup {
+          first.started.join()
+          orders.locked(key) {}
+        }
+      val outer = cleanup { orders.locked(key) { cancelAfterStart(first) } }
+      cancelAfter(second.started, outer.started) {
+        orders.locked(key) {
+          coroutineScope {
+            launch { reentrant.withLock(key) { orders.proxied(second::run) } }
+            outer.run()
+          }
+        }
+      }
+
+      assertWaitsFor(first, second.cleanedUp)
+    }
+
+  private suspend fun cancelAfterStart(work: SlowToStop) =
+    coroutineScope { cancelAfter(work.started, call = work::run).join() }
+
+  @ParameterizedTest
+  @ValueSource(booleans = [false, true])
+  fun cleanupUnderNestedScopeGetsOuterKey(reenters: Boolean) =
+    shop.test { key ->
+      val undo = cleanup { orders.locked(key) {} }
+      val body: Body = {
+        coroutineScope {
+          cancelAfter(undo.started) { orders.proxied(undo::run) }.join()
+        }
+        delay(200) // The cleanup asks while both scopes are running.
+      }
+
+      orders.locked(key) {
+        if (reenters) reentrant.withLock(key) { body() } else orders.locked("$key-2", body)
+      }
+
+      undo.cleanedUp.join()
+    }
+
+  @Test
+  fun blockThatWaitsForItsOwnKeyTimesOut() =
+    shop.test { key ->
+      val child = SlowToStop()
+      var error: Throwable? = null
+      val briefly = locker.options { waitAtMost = 100.milliseconds }
+      val block =
+        cleanup {
+          error =
+            runCatching { locker.withLock(key, briefly) {} }.exceptionOrNull()
+        }
+      cancelAfter(child.started, block.started) {
+        locker.withLock(key) {
+          launch { orders.proxied(child::run) }
+          block.run()
+        }
+      }.join()
+      child.mayEnd.complete()
+
+      assertThat(error).isInstanceOf(LockNotAcquiredException::class.java)
+    }
+
+  /** The two remedies in the upgrade guide. */
+  @Test
+  fun callReentersInsideBlockOrFollowsIt() =
+    shop.test { key ->
+      val calls = mutableListOf<String>()
+      val child = cleanup { delay(50) }
+      val block = cleanup { reentrant.withLock(key) { calls += "inside" } }
+      cancelAfter(child.started, block.started) {
+        try {
+          locker.withLock(key) {
+            launch { orders.proxied(child::run) }
+            block.run()
+          }
+        } finally {
+          withContext(NonCancellable) { orders.locked(key) { calls += "after" } }
+        }
+      }.join()
+
+      assertThat(calls).containsExactly("inside", "after")
+    }
+}
