@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openjdk.jmh.results.RunResult;
 import org.openjdk.jmh.runner.RunnerException;
-import org.openjdk.jmh.runner.options.Options;
+import org.openjdk.jmh.runner.options.ChainedOptionsBuilder;
 import org.openjdk.jmh.runner.options.OptionsBuilder;
 import org.openjdk.jmh.runner.options.TimeValue;
 import org.openjdk.jmh.runner.options.VerboseMode;
@@ -18,23 +18,36 @@ import org.openjdk.jmh.runner.options.VerboseMode;
 @Tag("full")
 class JmhRunTest {
 
+  private static Collection<RunResult> runOnce(ChainedOptionsBuilder benchmarks)
+      throws RunnerException {
+    return JmhRun.run(
+        benchmarks
+            .forks(0)
+            .warmupIterations(0)
+            .measurementIterations(1)
+            .measurementTime(TimeValue.milliseconds(100))
+            .verbosity(VerboseMode.SILENT)
+            .build());
+  }
+
+  @Test
+  void coroutineWorkloadsRunWithAndWithoutLock() throws RunnerException {
+    assertThat(runOnce(new OptionsBuilder().include(CoroutineBenchmark.class.getSimpleName())))
+        .hasSize(4)
+        .allSatisfy(result -> assertThat(result.getPrimaryResult().getScore()).isPositive());
+  }
+
   @Test
   void reportIncludesServerAndClientResourceUsage() throws RunnerException {
-    Options options =
+    ChainedOptionsBuilder benchmarks =
         new OptionsBuilder()
             .include(FreeKeyBenchmark.class.getSimpleName())
             .include(HotKeyBenchmark.class.getSimpleName())
             .param("contender", "ACQUIRE", "REDISSON")
             .param("inFlight", "64")
             .param("keys", "1")
-            .param("waiters", "64")
-            .forks(0)
-            .warmupIterations(0)
-            .measurementIterations(1)
-            .measurementTime(TimeValue.milliseconds(100))
-            .verbosity(VerboseMode.SILENT)
-            .build();
-    Collection<RunResult> results = JmhRun.run(options);
+            .param("waiters", "64");
+    Collection<RunResult> results = runOnce(benchmarks);
     assertThat(results).hasSize(4);
     assertThat(results)
         .allSatisfy(
