@@ -99,10 +99,24 @@ class Interpreter(
   private fun check(error: Throwable) {
     val isExpected =
       when (error) {
-        is CancellationException, is PlannedFailure -> true
-        is LockLostException -> oracle.hasDeleted()
-        is LockerClosedException -> program.closeAfter != null
-        else -> false
+        is CancellationException, is PlannedFailure -> {
+          true
+        }
+
+        is LockLostException -> {
+          oracle
+            .keysThatMayEnd(
+              error.reason(),
+            ).any { it.name in error.keys() }
+        }
+
+        is LockerClosedException -> {
+          program.closeAfter != null
+        }
+
+        else -> {
+          false
+        }
       }
     if (!isExpected) {
       oracle.report(error.toString())
@@ -217,7 +231,8 @@ class Interpreter(
       oracle.onRequest(rival, canBorrow = true)
       rivalLocker.withLock(holder.key.name) { lock ->
         lock.token() // Prevents a local handoff, which could pass a deleted key to the next rival.
-        oracle.onGrant(rival) { true }
+        oracle.onGrant(rival) { false }
+        work(Work(millis = 1, blocks = false), Frame(protecting = listOf(rival)))
       }
     }
   }

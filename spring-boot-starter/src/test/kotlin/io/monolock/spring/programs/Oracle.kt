@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.programs
 
+import io.monolock.LockLostException
+import io.monolock.LockLostException.Reason.RELEASED
+
 /**
  * One request for a lock, and its possession once it is granted.
  *
@@ -42,8 +45,12 @@ class Oracle {
   @Synchronized
   fun keys(): Set<Key> = holders.map { it.key }.toSet()
 
+  /** A scope that has reentered a lock is told if that lock is released for cleanup. */
   @Synchronized
-  fun hasDeleted() = holders.any { it.mayBeLost }
+  fun keysThatMayEnd(reason: LockLostException.Reason): List<Key> =
+    holders
+      .filter { it.mayBeLost || (it.mayBeReleasedForCleanup && reason == RELEASED) }
+      .map { it.key }
 
   /** Counts the cleanups that have received the key of a scope around them. */
   @Synchronized
@@ -63,9 +70,9 @@ class Oracle {
     holder.mayBeLost = holder.key in deletions
     holders += holder
     val lenders = holder.around.filter { it.key == holder.key }
-    if (!canBorrow || (!holder.reads && lenders.any { it.reads })) {
-      lenders.forEach { it.mayBeReleasedForCleanup = true }
-    }
+    lenders
+      .takeLastWhile { !canBorrow || (it.reads && !holder.reads) }
+      .forEach { it.mayBeReleasedForCleanup = true }
   }
 
   @Synchronized
