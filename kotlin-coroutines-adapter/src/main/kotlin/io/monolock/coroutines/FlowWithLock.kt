@@ -64,7 +64,7 @@ public fun <T> Flow<T>.withLock(
   val acquisition = locker.acquire(keys, options) // throws for bad input, before any collection
   return flow {
     val lock = acquisition.refreshedUntilResumed { awaitGranted(options) }
-    val scope = LockScope(locker, lock, reactorContext())
+    val scope = LockScope(locker, lock, options, reactorContext())
     // nothing is added to the context here, as elements have to be emitted in the collector's
     scope.run(EmptyCoroutineContext) {
       scope.unjoined.onBoundThread {

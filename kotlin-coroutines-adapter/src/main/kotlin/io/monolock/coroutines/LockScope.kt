@@ -30,7 +30,7 @@ internal suspend fun <T> ReactiveLocker.runAndRelease(
   options: LockOptions,
   block: suspend CoroutineScope.(Lock) -> T,
 ): T {
-  val scope = LockScope(this, lock, reactorContext())
+  val scope = LockScope(this, lock, options, reactorContext())
   val added = if (options.finishOnCancel()) scope.context + NonCancellable else scope.context
   return scope.run(added) { block(lock) }
 }
@@ -45,12 +45,16 @@ internal suspend fun <T> ReactiveLocker.runAndRelease(
 internal class LockScope(
   locker: ReactiveLocker,
   private val lock: Lock,
+  options: LockOptions,
   caller: ContextView,
 ) {
   private val keys = lock.keys()
   private val aborted = Job()
   private val scope = ManualScope.open(locker, lock, caller) { aborted.complete() }
-  val unjoined = UnjoinedWork.open(scope.context(), lock) { false }
+
+  @Volatile private var body: Job? = null
+  val unjoined =
+    UnjoinedWork(caller, scope.context(), lock, options, { body?.isCancelled == true }, { false })
 
   /** Exposes the lock to coroutines and to the publishers that they await. */
   val context: CoroutineContext =
@@ -65,6 +69,7 @@ internal class LockScope(
       runCatching {
         val value =
           withContext(added) {
+            body = coroutineContext.job
             cancelOnAbort(coroutineContext.job)
             ensureHeld()
             block()

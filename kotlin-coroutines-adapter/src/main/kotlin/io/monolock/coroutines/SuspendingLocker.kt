@@ -184,14 +184,17 @@ public class SuspendingLocker internal constructor(
    * its children, so it must not wait for such cleanup. A `@Locked` call also ends when cancelled.
    *
    * A borrower goes ahead of waiting callers and excludes other cleanups, but not cancelled code
-   * that is still stopping. A single attempt waits up to 500 ms for its turn, and a permit then
-   * takes another. The lock does not suffice for further keys, another locker, another mode (except
-   * reading under an exclusive lock), a fencing token, an owner token or `holdAtLeast`.
+   * that is still stopping. Readers do not wait for each other. Even a single attempt waits up to
+   * 500 ms for a cancelled body or another cleanup. A call for a permit waits only for a cancelled
+   * body, that long, and then takes another. The lock does not suffice for further keys, another
+   * locker, another mode (except reading under an exclusive lock), a fencing token, an owner token
+   * or `holdAtLeast`.
    *
-   * A call counts as cleanup if it has the function's context, as with `awaitSingle()` or
-   * `launch(Job())`. It also counts on the function's thread, if it is a `@Locked` method that
-   * returns a future, or if the thread then blocks, even for something else. Cleanup that awaits
-   * any other call, such as `toFuture().await()`, fails after `waitAtMost`.
+   * While a function is stopping, any call with the scope's context counts as cleanup, as with
+   * `awaitSingle()` or `launch(Job())`. So does a call on a thread of the scope, if it is a
+   * `@Locked` method that returns a future, or if the thread then blocks, even for something else.
+   * Finding that out can add 500 ms, and needs a dispatcher other than `Unconfined`. Cleanup that
+   * awaits any other call, such as `toFuture().await()`, fails after `waitAtMost`.
    *
    * @return the block's value
    * @throws io.monolock.LockLostException if the lock was lost before the block ended

@@ -3,13 +3,16 @@ package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
 import io.monolock.LockMode;
+import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import reactor.core.publisher.Mono;
 
 /**
@@ -18,27 +21,27 @@ import reactor.core.publisher.Mono;
  */
 final class LoanQueue implements LockLender {
 
-  /** Even a single attempt waits, because the body or a loan may just have been cancelled. */
-  private static final Duration MIN_WAIT = Duration.ofMillis(500);
+  /** How long even a single attempt waits for a cancelled body, or a loan that may be cancelled. */
+  private static final Duration GRACE = Duration.ofMillis(500);
 
   /** Lasts from the request until the handle has ended. */
   private record Entry(Request request, CompletableFuture<Lock> end) {
     boolean hasKeyOf(Request other) {
       return !Collections.disjoint(request.keys(), other.keys());
     }
-
-    boolean excludes(Request other) {
-      return hasKeyOf(other) && !(request.options().shared() && other.options().shared());
-    }
   }
 
   private final List<Entry> entries = new ArrayList<>();
   private final CompletableFuture<Boolean> bodyEnd = new CompletableFuture<>();
   private final Lock lender;
+  private final LockMode mode; // as requested: a loan for reading may have an exclusive token
+  private final BooleanSupplier isBodyCancelled;
   private final Runnable onLoanEnded;
 
-  LoanQueue(Lock lender, Runnable onLoanEnded) {
+  LoanQueue(Lock lender, LockMode mode, BooleanSupplier isBodyCancelled, Runnable onLoanEnded) {
     this.lender = lender;
+    this.mode = mode;
+    this.isBodyCancelled = isBodyCancelled;
     this.onLoanEnded = onLoanEnded;
   }
 
@@ -50,9 +53,19 @@ final class LoanQueue implements LockLender {
     return entries.stream().anyMatch(entry -> entry.hasKeyOf(request));
   }
 
+  synchronized boolean hasAll(Set<String> keys) {
+    return entries.stream().anyMatch(entry -> entry.request().keys().containsAll(keys));
+  }
+
   /** Returns the acquisition if the lender does not cover the request. Subscribe once. */
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
+    LockOptions wanted = request.options();
+    boolean needsOwnGrant =
+        wanted.fenced() || wanted.token().isPresent() || !wanted.holdAtLeast().isZero();
+    if (needsOwnGrant || (mode == LockMode.SHARED && !wanted.shared())) {
+      return acquisition;
+    }
     Entry entry = new Entry(request, new CompletableFuture<>());
     return request
         .borrower()
@@ -61,32 +74,32 @@ final class LoanQueue implements LockLender {
         .orElse(acquisition);
   }
 
-  /**
-   * Delays a loan behind the body and earlier loans. A permit waits briefly, then takes another.
-   */
+  /** Delays a loan behind the body and earlier loans. A permit takes another one instead. */
   private synchronized Mono<Lock> enqueue(Entry entry, Mono<Lock> loan, Mono<Lock> acquisition) {
     Request request = entry.request();
     List<Mono<?>> earlier = new ArrayList<>();
-    if (!bodyEnd.isDone() && lender.mode() != LockMode.SHARED) {
+    entries.stream()
+        .filter(other -> other.hasKeyOf(request))
+        .filter(other -> !(other.request().options().shared() && request.options().shared()))
+        .forEach(other -> earlier.add(Mono.fromFuture(other.end(), true)));
+    boolean isBodyActive = !bodyEnd.isDone() && !isBodyCancelled.getAsBoolean();
+    boolean isPermit = mode == LockMode.PERMIT;
+    if (isPermit && (isBodyActive || !earlier.isEmpty())) {
+      return acquisition;
+    }
+    if (!bodyEnd.isDone() && mode != LockMode.SHARED) {
       // keepAlive fails if the body releases the lock itself.
       earlier.add(Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete()));
     }
-    entries.stream()
-        .filter(other -> other.excludes(request))
-        .forEach(other -> earlier.add(Mono.fromFuture(other.end(), true)));
     entries.add(entry);
-    if (earlier.isEmpty()) {
-      return loan;
-    }
-    Duration maxWait = Collections.max(List.of(request.options().waitAtMost(), MIN_WAIT));
-    Mono<Lock> ifKept =
-        Mono.defer(() -> bodyEnd.getNow(true) ? loan : acquisition.doOnNext(lock -> end(entry)));
-    Mono<Mono<Lock>> turn = Mono.when(earlier).thenReturn(ifKept);
+    Duration wait = isPermit ? Duration.ZERO : request.options().waitAtMost();
+    Duration maxWait = isBodyActive ? wait : Collections.max(List.of(wait, GRACE));
+    Mono<Lock> ownGrant = acquisition.doFirst(() -> end(entry));
     Mono<Mono<Lock>> next =
-        lender.mode() == LockMode.PERMIT
-            ? turn.timeout(MIN_WAIT, Mono.just(acquisition.doFirst(() -> end(entry))))
-            : turn.timeout(maxWait, Mono.just(request.refusal()));
-    return Mono.fromDirect(next.flatMapMany(chosen -> chosen));
+        Mono.when(earlier)
+            .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
+            .timeout(maxWait, Mono.just(isPermit ? ownGrant : request.refusal()));
+    return earlier.isEmpty() ? loan : Mono.fromDirect(next.flatMapMany(chosen -> chosen));
   }
 
   private Mono<Lock> endUnlessGranted(Entry entry, Mono<Lock> loan) {

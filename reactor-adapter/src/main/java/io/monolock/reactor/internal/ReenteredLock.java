@@ -2,6 +2,11 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
+import reactor.util.context.ContextView;
 
-/** Marks a handle that reenters some keys of enclosing scopes, instead of acquiring them. */
-public interface ReenteredLock extends Lock {}
+/** A handle that reenters some keys of enclosing scopes, instead of acquiring them. */
+public interface ReenteredLock extends Lock {
+
+  /** Returns whether a scope of the caller has acquired the key. A transaction is no scope. */
+  boolean reenters(String key, ContextView caller);
+}

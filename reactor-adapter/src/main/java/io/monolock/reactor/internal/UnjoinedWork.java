@@ -2,19 +2,20 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
+import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
@@ -42,34 +43,29 @@ public final class UnjoinedWork implements LockLender {
   private final Map<Object, BooleanSupplier> tasks = new HashMap<>();
   private final List<Request> waitersForOwnKeys = new ArrayList<>();
 
-  private UnjoinedWork(ContextView scope, Lock lock) {
-    this.scope = Context.of(scope);
-    this.loans = new LoanQueue(lock, () -> update(() -> {}));
-    this.enclosing =
-        scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
-    this.ownKeys = lock instanceof ReenteredLock ? withoutOuterKeys(lock.keys()) : lock.keys();
-  }
-
-  private Set<String> withoutOuterKeys(Set<String> keys) {
-    UnjoinedWork outer = enclosing();
-    return keys.stream()
-        .filter(key -> outer == null || !outer.anyScope(owner -> owner.ownKeys.contains(key)))
-        .collect(Collectors.toSet());
-  }
-
   /**
    * Starts to watch a body, whose end must be reported to {@link #onBodyEnded}.
    *
    * @param scope the body's context, which has its lock
    * @param hasCallerLeft whether the caller has cancelled the scope and does not wait for the body
    */
-  public static UnjoinedWork open(ContextView scope, Lock lock, BooleanSupplier hasCallerLeft) {
-    UnjoinedWork work = new UnjoinedWork(scope, lock);
-    UnjoinedWork outer = work.enclosing();
-    if (outer != null) {
-      outer.add(work, () -> work.bodyEnded || hasCallerLeft.getAsBoolean());
+  public UnjoinedWork(
+      ContextView caller,
+      ContextView scope,
+      Lock lock,
+      LockOptions options,
+      BooleanSupplier isBodyCancelled,
+      BooleanSupplier hasCallerLeft) {
+    this.scope = Context.of(scope);
+    this.ownKeys = new HashSet<>(lock.keys());
+    ownKeys.removeIf(key -> lock instanceof ReenteredLock inner && inner.reenters(key, caller));
+    this.loans = new LoanQueue(lock, LockMode.of(options), isBodyCancelled, () -> update(() -> {}));
+    this.enclosing =
+        scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
+    UnjoinedWork parent = enclosing();
+    if (parent != null) {
+      parent.add(this, () -> bodyEnded || hasCallerLeft.getAsBoolean());
     }
-    return work;
   }
 
   /** Returns the scope's context, with the entry through which nested calls find this object. */
@@ -115,12 +111,13 @@ public final class UnjoinedWork implements LockLender {
   private void update(Runnable change) {
     synchronized (this) {
       change.run();
-      if (!bodyEnded || finished) {
+      if (!bodyEnded || (finished && released)) {
         return;
       }
       finished = !hasAbandonedTask();
-      // A release does not help a waiter while a loan has one of its keys.
-      released = released || finished || !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
+      // A release frees no key that a loan has, and if this lock is itself a loan, lets others in.
+      boolean helpsWaiter = !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
+      released = released || helpsWaiter || (finished && !loans.hasAll(ownKeys));
     }
     UnjoinedWork outer = enclosing();
     if (finished && outer != null) {
@@ -150,12 +147,7 @@ public final class UnjoinedWork implements LockLender {
     if (!isCleanup || released || !hasKeyOf(request)) {
       return outside;
     }
-    Mono<Lock> ownGrant = asWaiter(request, outside);
-    LockOptions options = request.options();
-    if (options.fenced() || options.token().isPresent() || !options.holdAtLeast().isZero()) {
-      return ownGrant;
-    }
-    return loans.lendOr(request, ownGrant);
+    return loans.lendOr(request, asWaiter(request, outside));
   }
 
   /** Compares the keys first, because the scope may have many tasks. */

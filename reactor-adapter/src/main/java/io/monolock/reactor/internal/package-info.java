@@ -3,10 +3,9 @@
  * Keeps a lock until the coroutines that were cancelled under it have ended. Internal API.
  *
  * <p>Spring cancels a proxied suspend function but does not join it. {@code CoroutineTracker}
- * reports such a function as a task to the {@code UnjoinedWork} of the innermost scope. A task is
- * <em>abandoned</em> once its caller has stopped waiting, and the lock outlasts all abandoned
- * tasks. Any other task that outlives the body was detached on purpose. A scope is a task of its
- * parent.
+ * reports it as a task to the innermost scope's {@code UnjoinedWork}, and a scope is a task of its
+ * parent. A task is <em>abandoned</em> once its caller has stopped waiting, and the lock outlasts
+ * all abandoned tasks. Any other task that outlives the body was detached on purpose.
  *
  * <p>The cleanup of an abandoned task may ask for the scope's key, and would wait for itself.
  * <b>Cleanup gets the key once the body that acquired it has ended. It borrows the lock if that

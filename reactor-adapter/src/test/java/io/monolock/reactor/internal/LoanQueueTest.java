@@ -2,6 +2,7 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
+import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.LockLender;
@@ -29,7 +30,7 @@ class LoanQueueTest {
   @Test
   void singleAttemptFollowsLoanThatEndsPromptly() {
     Lock lock = locker.acquire("order", OPTIONS).block(LIMIT);
-    LoanQueue lender = new LoanQueue(lock, () -> {});
+    LoanQueue lender = new LoanQueue(lock, LockMode.EXCLUSIVE, () -> true, () -> {});
     lender.onBodyEnded(true);
     Mono<Lock> attempt =
         locker.tryAcquire("order", OPTIONS).contextWrite(Context.of(LockLender.class, lender));
@@ -41,5 +42,29 @@ class LoanQueueTest {
         .expectNextMatches(Lock::isValid)
         .expectComplete()
         .verify(LIMIT);
+  }
+
+  @Test
+  void activeBodyIsRefusedItsOwnKeyAtOnce() {
+    StepVerifier.withVirtualTime(() -> attemptInActiveBody(OPTIONS)).expectComplete().verify(LIMIT);
+  }
+
+  @Test
+  void activeBodyGetsAnotherPermitAtOnce() {
+    StepVerifier.withVirtualTime(() -> attemptInActiveBody(OPTIONS.permits(2)))
+        .expectNextMatches(Lock::isValid)
+        .expectComplete()
+        .verify(LIMIT);
+  }
+
+  private Mono<Lock> attemptInActiveBody(LockOptions options) {
+    return locker
+        .acquire("order", options)
+        .map(lock -> new LoanQueue(lock, lock.mode(), () -> false, () -> {}))
+        .flatMap(
+            lender ->
+                locker
+                    .tryAcquire("order", options)
+                    .contextWrite(Context.of(LockLender.class, lender)));
   }
 }

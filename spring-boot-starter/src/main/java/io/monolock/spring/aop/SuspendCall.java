@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.Lock;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.internal.CoroutineTracker;
 import io.monolock.reactor.internal.UnjoinedWork;
@@ -46,24 +47,26 @@ final class SuspendCall {
   }
 
   Mono<Object> run(UnaryOperator<Mono<Object>> underLock) {
-    Mono<Object> body =
-        new Mono<>() {
-          @Override
-          public void subscribe(CoreSubscriber<? super Object> subscriber) {
-            start(subscriber);
-          }
-        };
-    return underLock
-        .apply(body)
+    return Mono.deferContextual(caller -> underLock.apply(body(caller)))
         .or(earlyResult.asMono().dematerialize())
         .doOnCancel(() -> callerLeft = !call.options().finishOnCancel());
   }
 
-  private void start(CoreSubscriber<? super Object> subscriber) {
+  private Mono<Object> body(ContextView caller) {
+    return new Mono<>() {
+      @Override
+      public void subscribe(CoreSubscriber<? super Object> subscriber) {
+        start(caller, subscriber);
+      }
+    };
+  }
+
+  private void start(ContextView caller, CoreSubscriber<? super Object> subscriber) {
     ContextView scope = subscriber.currentContext();
     AtomicBoolean cancelled = new AtomicBoolean();
+    Lock lock = CurrentLock.of(scope).orElseThrow();
     UnjoinedWork work =
-        UnjoinedWork.open(scope, CurrentLock.of(scope).orElseThrow(), () -> callerLeft);
+        new UnjoinedWork(caller, scope, lock, call.options(), cancelled::get, () -> callerLeft);
     addToContinuation(new CoroutineTracker(work, cancelled::get));
     // An unconfined coroutine checks for a cancellation before it is reported, within subscribe.
     Object subscribing = new Object();
@@ -78,7 +81,7 @@ final class SuspendCall {
           .doFinally(
               signal -> {
                 if (signal == SignalType.CANCEL) {
-                  holdUntil(work.onBodyEnded(), scope);
+                  holdUntil(work.onBodyEnded(), lock, scope);
                 }
               })
           .contextWrite(outer -> work.context())
@@ -101,14 +104,11 @@ final class SuspendCall {
     return Mono.fromFuture(releasable, true).thenReturn(result).or(overtake);
   }
 
-  private void holdUntil(CompletableFuture<?> releasable, ContextView scope) {
+  private void holdUntil(CompletableFuture<?> releasable, Lock lock, ContextView scope) {
     if (releasable.isDone()) {
       return;
     }
-    CurrentLock.of(scope)
-        .orElseThrow()
-        .releaseAfter(Mono.fromFuture(releasable, true))
-        .subscribe(null, loggedByLocker -> {});
+    lock.releaseAfter(Mono.fromFuture(releasable, true)).subscribe(null, loggedByLocker -> {});
     if (transactions != null) {
       transactions.onWorkStopping(scope, releasable);
     }

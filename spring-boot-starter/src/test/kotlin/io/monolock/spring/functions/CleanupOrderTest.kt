@@ -5,11 +5,14 @@ import io.monolock.LockNotAcquiredException
 import io.monolock.coroutines.suspending
 import io.monolock.reactor.ReentrantLocker
 import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.reactor.awaitSingleOrNull
+import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.withContext
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterAll
@@ -129,6 +132,67 @@ class CleanupOrderTest {
       }
 
       undo.cleanedUp.join()
+    }
+
+  /** Cancels a proxied function whose cleanup runs the body, and does not wait for it. */
+  private suspend fun abandon(body: Body) =
+    cleanup(body).also { work ->
+      coroutineScope { cancelAfter(work.started) { orders.proxied(work::run) } }
+    }
+
+  @Test
+  fun writerInsideLoanForReadingWaitsForOtherReader() =
+    shop.test { key ->
+      val reading = locker.options { shared = true }
+      val reader = SlowToStop()
+      val written = Job()
+      locker.withLock(key) {
+        abandon { locker.withLock(key, reading) { cancelAfterStart(reader) } }
+        abandon {
+          reader.started.join()
+          locker.withLock(key, reading) { abandon { locker.withLock(key) { written.complete() } } }
+        }
+      }
+
+      assertWaitsFor(reader, written)
+    }
+
+  @Test
+  fun loanThatOutlivesAnotherLoanStillExcludesCleanup() =
+    shop.test { key ->
+      val detached = SlowToStop()
+      val served = Job()
+      locker.withLock(key) {
+        abandon {
+          locker.withLock(key) {
+            abandon { detached.started.join() }
+            CoroutineScope(coroutineContext + Job()).launch(start = CoroutineStart.UNDISPATCHED) {
+              locker.withLock(key) { cancelAfterStart(detached) }
+            }
+          }
+        }
+        abandon {
+          detached.started.join()
+          locker.withLock(key) { served.complete() }
+        }
+      }
+
+      assertWaitsFor(detached, served)
+    }
+
+  @Test
+  fun cleanupInReenteredScopeWaitsForReactorBody() =
+    shop.test { key ->
+      val rest = SlowToStop()
+      val served = Job()
+      val body =
+        mono {
+          reentrant.withLock(key) { abandon { locker.withLock(key) { served.complete() } } }
+          cancelAfterStart(rest)
+        }
+      launch { reentrant.reactive.withLock(key, locker.options {}, body).awaitSingleOrNull() }
+
+      assertWaitsFor(rest, served)
     }
 
   @Test
