@@ -185,10 +185,10 @@ public class SuspendingLocker internal constructor(
    *
    * A borrower goes ahead of waiting callers and excludes other cleanups, but not cancelled code
    * that is still stopping. Readers do not wait for each other. Even a single attempt waits up to
-   * 500 ms for a cancelled body or another cleanup. A call for a permit waits only for a cancelled
-   * body, that long, and then takes another. The lock does not suffice for further keys, another
-   * locker, another mode (except reading under an exclusive lock), a fencing token, an owner token
-   * or `holdAtLeast`.
+   * 500 ms for a cancelled body or another cleanup, and 100 ms for any other body. A call for a
+   * permit waits only for a cancelled body, up to 500 ms, and then takes another. The lock does not
+   * suffice for further keys, another locker, another mode (except reading under an exclusive lock),
+   * a fencing token, an owner token or `holdAtLeast`.
    *
    * While a function is stopping, any call with the scope's context counts as cleanup, as with
    * `awaitSingle()` or `launch(Job())`. So does a call on a thread of the scope, if it is a

@@ -26,8 +26,8 @@ final class LoanQueue implements LockLender {
 
   /** Lasts from the request until the handle has ended. */
   private record Entry(Request request, CompletableFuture<Lock> end) {
-    boolean hasKeyOf(Request other) {
-      return !Collections.disjoint(request.keys(), other.keys());
+    boolean hasAny(Set<String> keys) {
+      return !Collections.disjoint(request.keys(), keys);
     }
   }
 
@@ -49,12 +49,8 @@ final class LoanQueue implements LockLender {
     bodyEnd.complete(keepsLock);
   }
 
-  synchronized boolean hasKeyOf(Request request) {
-    return entries.stream().anyMatch(entry -> entry.hasKeyOf(request));
-  }
-
-  synchronized boolean hasAll(Set<String> keys) {
-    return entries.stream().anyMatch(entry -> entry.request().keys().containsAll(keys));
+  synchronized boolean hasAny(Set<String> keys) {
+    return entries.stream().anyMatch(entry -> entry.hasAny(keys));
   }
 
   /** Returns the acquisition if the lender does not cover the request. Subscribe once. */
@@ -79,7 +75,7 @@ final class LoanQueue implements LockLender {
     Request request = entry.request();
     List<Mono<?>> earlier = new ArrayList<>();
     entries.stream()
-        .filter(other -> other.hasKeyOf(request))
+        .filter(other -> other.hasAny(request.keys()))
         .filter(other -> !(other.request().options().shared() && request.options().shared()))
         .forEach(other -> earlier.add(Mono.fromFuture(other.end(), true)));
     boolean isBodyActive = !bodyEnd.isDone() && !isBodyCancelled.getAsBoolean();
@@ -93,7 +89,8 @@ final class LoanQueue implements LockLender {
     }
     entries.add(entry);
     Duration wait = isPermit ? Duration.ZERO : request.options().waitAtMost();
-    Duration maxWait = isBodyActive ? wait : Collections.max(List.of(wait, GRACE));
+    Duration maxWait =
+        Collections.max(List.of(wait, isBodyActive ? UnjoinedWork.RESULT_DELAY : GRACE));
     Mono<Lock> ownGrant = acquisition.doFirst(() -> end(entry));
     Mono<Mono<Lock>> next =
         Mono.when(earlier)

@@ -35,6 +35,7 @@ public final class UnjoinedWork implements LockLender {
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
   private final LoanQueue loans;
+  private final boolean isLoan;
   private volatile boolean bodyEnded;
   private volatile boolean finished;
   private volatile boolean released;
@@ -63,6 +64,7 @@ public final class UnjoinedWork implements LockLender {
     this.enclosing =
         scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
     UnjoinedWork parent = enclosing();
+    this.isLoan = parent != null && parent.anyScope(owner -> owner.loans.hasAny(ownKeys));
     if (parent != null) {
       parent.add(this, () -> bodyEnded || hasCallerLeft.getAsBoolean());
     }
@@ -115,9 +117,9 @@ public final class UnjoinedWork implements LockLender {
         return;
       }
       finished = !hasAbandonedTask();
-      // A release frees no key that a loan has, and if this lock is itself a loan, lets others in.
-      boolean helpsWaiter = !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
-      released = released || helpsWaiter || (finished && !loans.hasAll(ownKeys));
+      // A release frees no key that a loan has. That of a loan would admit the next cleanup.
+      boolean helpsWaiter = waitersForOwnKeys.stream().anyMatch(each -> !loans.hasAny(each.keys()));
+      released = released || helpsWaiter || (finished && !(isLoan && loans.hasAny(ownKeys)));
     }
     UnjoinedWork outer = enclosing();
     if (finished && outer != null) {
@@ -147,7 +149,8 @@ public final class UnjoinedWork implements LockLender {
     if (!isCleanup || released || !hasKeyOf(request)) {
       return outside;
     }
-    return loans.lendOr(request, asWaiter(request, outside));
+    Mono<Lock> ownGrant = asWaiter(request, outside);
+    return ownKeys.containsAll(request.keys()) ? loans.lendOr(request, ownGrant) : ownGrant;
   }
 
   /** Compares the keys first, because the scope may have many tasks. */

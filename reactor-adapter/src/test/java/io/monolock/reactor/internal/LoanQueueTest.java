@@ -45,26 +45,28 @@ class LoanQueueTest {
   }
 
   @Test
-  void activeBodyIsRefusedItsOwnKeyAtOnce() {
-    StepVerifier.withVirtualTime(() -> attemptInActiveBody(OPTIONS)).expectComplete().verify(LIMIT);
+  void singleAttemptWaitsOnlyBrieflyForActiveBody() {
+    Lock lock = locker.acquire("order", OPTIONS).block(LIMIT);
+
+    StepVerifier.withVirtualTime(() -> attemptInActiveBody(lock, OPTIONS))
+        .expectSubscription()
+        .expectNoEvent(Duration.ofMillis(100))
+        .expectComplete()
+        .verify(LIMIT);
   }
 
   @Test
   void activeBodyGetsAnotherPermitAtOnce() {
-    StepVerifier.withVirtualTime(() -> attemptInActiveBody(OPTIONS.permits(2)))
+    Lock lock = locker.acquire("order", OPTIONS.permits(2)).block(LIMIT);
+
+    StepVerifier.withVirtualTime(() -> attemptInActiveBody(lock, OPTIONS.permits(2)))
         .expectNextMatches(Lock::isValid)
         .expectComplete()
         .verify(LIMIT);
   }
 
-  private Mono<Lock> attemptInActiveBody(LockOptions options) {
-    return locker
-        .acquire("order", options)
-        .map(lock -> new LoanQueue(lock, lock.mode(), () -> false, () -> {}))
-        .flatMap(
-            lender ->
-                locker
-                    .tryAcquire("order", options)
-                    .contextWrite(Context.of(LockLender.class, lender)));
+  private Mono<Lock> attemptInActiveBody(Lock lock, LockOptions options) {
+    LoanQueue lender = new LoanQueue(lock, lock.mode(), () -> false, () -> {});
+    return locker.tryAcquire("order", options).contextWrite(Context.of(LockLender.class, lender));
   }
 }

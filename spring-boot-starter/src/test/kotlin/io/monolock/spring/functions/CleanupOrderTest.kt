@@ -158,13 +158,32 @@ class CleanupOrderTest {
     }
 
   @Test
-  fun loanThatOutlivesAnotherLoanStillExcludesCleanup() =
+  fun loanDoesNotLendKeyOfAnotherLoan() =
     shop.test { key ->
+      val both = listOf(key, "$key-2")
+      val other = SlowToStop()
+      val served = Job()
+      locker.withLock(both) {
+        abandon { locker.withLock("$key-2") { cancelAfterStart(other) } }
+        abandon {
+          other.started.join()
+          locker.withLock(key) { abandon { locker.withLock(both) { served.complete() } } }
+        }
+      }
+
+      assertWaitsFor(other, served)
+    }
+
+  @ParameterizedTest
+  @ValueSource(booleans = [false, true])
+  fun loanThatOutlivesAnotherLoanStillExcludesCleanup(hasSecondKey: Boolean) =
+    shop.test { key ->
+      val keys = if (hasSecondKey) listOf(key, "$key-2") else listOf(key)
       val detached = SlowToStop()
       val served = Job()
-      locker.withLock(key) {
+      locker.withLock(keys) {
         abandon {
-          locker.withLock(key) {
+          locker.withLock(keys) {
             abandon { detached.started.join() }
             CoroutineScope(coroutineContext + Job()).launch(start = CoroutineStart.UNDISPATCHED) {
               locker.withLock(key) { cancelAfterStart(detached) }
