@@ -25,7 +25,11 @@ public interface LockLender {
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
    */
-  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {}
+  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {
+    public boolean hasAny(Set<String> others) {
+      return keys.stream().anyMatch(others::contains);
+    }
+  }
 
   /** Acquires the keys of a request as a loan. */
   @FunctionalInterface

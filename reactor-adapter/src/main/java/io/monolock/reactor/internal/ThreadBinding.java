@@ -38,12 +38,9 @@ public final class ThreadBinding implements LockLender {
 
   private final UnjoinedWork work;
   private final Thread thread = Thread.currentThread();
-  private volatile boolean closed;
-
-  /** The binding further down this thread's stack, as around {@code runBlocking}. */
-  private final @Nullable ThreadBinding outer;
-
+  private final @Nullable ThreadBinding outer; // further down the stack, as around runBlocking
   private final int depth;
+  private volatile boolean closed;
 
   private ThreadBinding(UnjoinedWork work, @Nullable ThreadBinding outer) {
     this.work = work;

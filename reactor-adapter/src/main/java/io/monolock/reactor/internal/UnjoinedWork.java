@@ -7,7 +7,6 @@ import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -35,7 +34,6 @@ public final class UnjoinedWork implements LockLender {
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
   private final LoanQueue loans;
-  private final boolean isLoan;
   private volatile boolean bodyEnded;
   private volatile boolean finished;
   private volatile boolean released;
@@ -64,7 +62,6 @@ public final class UnjoinedWork implements LockLender {
     this.enclosing =
         scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
     UnjoinedWork parent = enclosing();
-    this.isLoan = parent != null && parent.anyScope(owner -> owner.loans.hasAny(ownKeys));
     if (parent != null) {
       parent.add(this, () -> bodyEnded || hasCallerLeft.getAsBoolean());
     }
@@ -86,8 +83,6 @@ public final class UnjoinedWork implements LockLender {
     enclosing = outer;
     return outer;
   }
-
-  // Tasks
 
   /** Records a running task. Returns false if it is already known. */
   public synchronized boolean add(Object task, BooleanSupplier isAbandoned) {
@@ -113,13 +108,12 @@ public final class UnjoinedWork implements LockLender {
   private void update(Runnable change) {
     synchronized (this) {
       change.run();
-      if (!bodyEnded || (finished && released)) {
+      if (!bodyEnded || finished) {
         return;
       }
       finished = !hasAbandonedTask();
-      // A release frees no key that a loan has. That of a loan would admit the next cleanup.
-      boolean helpsWaiter = waitersForOwnKeys.stream().anyMatch(each -> !loans.hasAny(each.keys()));
-      released = released || helpsWaiter || (finished && !(isLoan && loans.hasAny(ownKeys)));
+      // A release frees no key that a loan has.
+      released |= finished || !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
     }
     UnjoinedWork outer = enclosing();
     if (finished && outer != null) {
@@ -129,8 +123,6 @@ public final class UnjoinedWork implements LockLender {
       releasable.complete(null);
     }
   }
-
-  // Cleanup that needs the keys
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
@@ -146,7 +138,7 @@ public final class UnjoinedWork implements LockLender {
                 outer == null
                     ? ThreadBinding.lendFromOutside(this, request, acquisition)
                     : outer.route(request, acquisition, isCleanup));
-    if (!isCleanup || released || !hasKeyOf(request)) {
+    if (!isCleanup || released || !request.hasAny(ownKeys)) {
       return outside;
     }
     Mono<Lock> ownGrant = asWaiter(request, outside);
@@ -155,11 +147,7 @@ public final class UnjoinedWork implements LockLender {
 
   /** Compares the keys first, because the scope may have many tasks. */
   boolean mayBeCleanup(Request request) {
-    return anyScope(owner -> owner.hasKeyOf(request)) && hasAbandonedTask();
-  }
-
-  private boolean hasKeyOf(Request request) {
-    return !Collections.disjoint(ownKeys, request.keys());
+    return anyScope(owner -> request.hasAny(owner.ownKeys)) && hasAbandonedTask();
   }
 
   /** Tests this scope and the unfinished ones around it. */

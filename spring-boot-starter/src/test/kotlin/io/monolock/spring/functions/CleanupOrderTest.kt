@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.TestInstance
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.ValueSource
+import java.util.concurrent.CopyOnWriteArrayList
 import kotlin.time.Duration.Companion.milliseconds
 
 /** Cleanup gets a key once the body that acquired it has ended. */
@@ -197,6 +198,85 @@ class CleanupOrderTest {
       }
 
       assertWaitsFor(detached, served)
+    }
+
+  @Test
+  fun loanThatIsReleasedForFurtherKeysLeavesItsOwnLoanExclusive() =
+    shop.test { a ->
+      val (b, c) = listOf("$a-2", "$a-3")
+      val inner = SlowToStop()
+      val served = Job()
+      locker.withLock(listOf(a, b, c)) {
+        abandon {
+          locker.withLock(listOf(a, b)) {
+            abandon { locker.withLock(a) { cancelAfterStart(inner) } }
+            abandon {
+              inner.started.join()
+              locker.withLock(listOf(b, c)) {}
+            }
+          }
+        }
+        abandon {
+          inner.started.join()
+          locker.withLock(a) { served.complete() }
+        }
+      }
+
+      assertWaitsFor(inner, served)
+    }
+
+  @Test
+  fun loanFreesKeyThatItsOwnLoanDoesNotNeed() =
+    shop.test { a ->
+      val b = "$a-2"
+      val borrowed = Job()
+      val served = Job()
+      locker.withLock(listOf(a, b)) {
+        abandon {
+          locker.withLock(listOf(a, b)) {
+            abandon { borrowed.join() }
+            CoroutineScope(coroutineContext + Job()).launch(start = CoroutineStart.UNDISPATCHED) {
+              locker.withLock(a) {
+                borrowed.complete()
+                served.join()
+              }
+            }
+          }
+        }
+      }
+
+      borrowed.join()
+      locker.withLock(b) { served.complete() }
+    }
+
+  @Test
+  fun loanGetsSecondKeyWhileAnotherCleanupWaitsForBoth() =
+    shop.test { a ->
+      val b = "$a-2"
+      val (borrowed, asked) = List(2) { Job() }
+      val order = CopyOnWriteArrayList<String>()
+      val both =
+        locker.withLock(listOf(a, b)) {
+          abandon {
+            locker.withLock(a) {
+              borrowed.complete()
+              asked.join()
+              locker.withLock(b) { order += "nested" }
+            }
+          }
+          abandon {
+            borrowed.join()
+            coroutineScope {
+              launch(start = CoroutineStart.UNDISPATCHED) {
+                locker.withLock(listOf(a, b)) { order += "both" }
+              }
+              asked.complete()
+            }
+          }
+        }
+
+      both.cleanedUp.join()
+      assertThat(order).containsExactly("nested", "both")
     }
 
   @Test
