@@ -158,6 +158,7 @@ final class StoreLocker implements ReactiveLocker {
     Function<LockOptions, Mono<Lock>> acquire =
         with -> call(keys, parts, with, storeFor(with), emptyIfBusy);
     return new LockLender.Request(
+        engine.store(),
         keys.asSet(),
         emptyIfBusy ? options.waitAtMost(Duration.ZERO) : options,
         emptyIfBusy

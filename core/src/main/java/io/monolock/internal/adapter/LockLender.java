@@ -25,11 +25,8 @@ public interface LockLender {
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
    */
-  record Request(Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {
-    public boolean hasAny(Set<String> others) {
-      return keys.stream().anyMatch(others::contains);
-    }
-  }
+  record Request(
+      Object store, Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {}
 
   /** Acquires the keys of a request as a loan. */
   @FunctionalInterface

@@ -4,40 +4,43 @@ package io.monolock.reactor.internal;
 import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
-import io.monolock.internal.adapter.LockLender;
+import io.monolock.internal.adapter.LockLender.Request;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
+import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
 
 /** Makes a body and its loans exclude each other, since the store sees one holder. Thread-safe. */
-final class LoanQueue implements LockLender {
+final class LoanQueue {
 
   /** How long even a single attempt waits for a cancelled body, or a loan that may be cancelled. */
   private static final Duration GRACE = Duration.ofMillis(500);
 
-  /** By token, because a loan can lend too, and end first. Callbacks run outside this monitor. */
+  // By token, because a loan can lend too, and end first. Callbacks run outside this monitor.
   private static final Map<String, List<Entry>> ENTRIES = new HashMap<>();
-
-  private static final AtomicLong TURNS = new AtomicLong();
+  private static final AtomicLong CLOCK = new AtomicLong();
 
   /** Lasts from the request until the handle has ended. Its turn is 0 until it may start. */
-  private record Entry(LoanQueue queue, Request call, AtomicLong turn, CompletableFuture<?> start) {
+  private record Entry(
+      LoanQueue queue, Request call, long rank, AtomicLong turn, CompletableFuture<?> end) {
     boolean waitsFor(Entry other) {
-      boolean bothRead = call.options().shared() && other.call.options().shared();
-      return other.turn.get() > queue.ownTurn && call.hasAny(other.call.keys()) && !bothRead;
+      long turn = other.turn.get();
+      return (turn == 0 ? queue.equals(other.queue) && other.rank < rank : turn > queue.ownTurn)
+          && call.store().equals(other.call.store())
+          && !Collections.disjoint(call.keys(), other.call.keys())
+          && !(call.options().shared() && other.call.options().shared());
     }
   }
 
-  private final long ownTurn = TURNS.get(); // Older loans of its keys are this lock or its lenders.
+  private final long ownTurn = CLOCK.get(); // Older loans of its keys are this lock or its lenders.
   private final CompletableFuture<Boolean> bodyEnd = new CompletableFuture<>();
   private final Lock lender;
   private final LockMode mode; // as requested: a loan for reading may have an exclusive token
@@ -56,16 +59,15 @@ final class LoanQueue implements LockLender {
     bodyEnd.complete(keepsLock);
   }
 
-  boolean hasKeyOf(Request request) {
+  boolean hasKeyOf(Request call) {
     synchronized (ENTRIES) {
       return ENTRIES.getOrDefault(token, List.of()).stream()
-          .anyMatch(entry -> equals(entry.queue) && request.hasAny(entry.call.keys()));
+          .anyMatch(it -> equals(it.queue) && !Collections.disjoint(it.call.keys(), call.keys()));
     }
   }
 
-  /** Returns the acquisition if the lender does not cover the request. Subscribe once. */
-  @Override
-  public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
+  /** A request inside a loan overtakes the waiting ones, which may wait for it. Subscribe once. */
+  Mono<Lock> lendOr(Request request, Mono<Lock> acquisition, boolean isInsideLoan) {
     LockOptions wanted = request.options();
     boolean needsOwnGrant =
         wanted.fenced() || wanted.token().isPresent() || !wanted.holdAtLeast().isZero();
@@ -73,7 +75,8 @@ final class LoanQueue implements LockLender {
       return acquisition;
     }
     token = lender.token();
-    Entry entry = new Entry(this, request, new AtomicLong(), new CompletableFuture<>());
+    long rank = isInsideLoan ? -CLOCK.incrementAndGet() : CLOCK.incrementAndGet();
+    Entry entry = new Entry(this, request, rank, new AtomicLong(), new CompletableFuture<>());
     return request
         .borrower()
         .borrowFrom(token, () -> end(entry))
@@ -83,11 +86,14 @@ final class LoanQueue implements LockLender {
 
   /** Delays a loan behind the body and other loans. A permit takes another one instead. */
   private Mono<Lock> enqueue(Entry entry, Mono<Lock> loan, Mono<Lock> acquisition) {
-    update(entries -> entries.add(entry));
+    synchronized (ENTRIES) {
+      ENTRIES.computeIfAbsent(token, first -> new ArrayList<>()).add(entry);
+    }
+    Mono<Void> turn = takeTurn(entry);
     Mono<Lock> ownGrant = acquisition.doFirst(() -> end(entry));
     boolean isBodyActive = !bodyEnd.isDone() && !isBodyCancelled.getAsBoolean();
     boolean isPermit = mode == LockMode.PERMIT;
-    if (isPermit && (isBodyActive || !entry.start.isDone())) {
+    if (isPermit && (isBodyActive || entry.turn.get() == 0)) {
       return ownGrant;
     }
     Duration wait = isPermit ? Duration.ZERO : entry.call.options().waitAtMost();
@@ -96,36 +102,35 @@ final class LoanQueue implements LockLender {
     Mono<?> body = Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete());
     boolean skipsBody = bodyEnd.isDone() || mode == LockMode.SHARED;
     Mono<Mono<Lock>> next =
-        Mono.when(Mono.fromFuture(entry.start, true), skipsBody ? Mono.empty() : body)
+        Mono.when(turn, skipsBody ? Mono.empty() : body)
             .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
             .timeout(wait, Mono.just(isPermit ? ownGrant : entry.call.refusal()));
-    return skipsBody && entry.start.isDone() ? loan : Mono.fromDirect(next.flatMapMany(it -> it));
+    return skipsBody && entry.turn.get() > 0 ? loan : Mono.fromDirect(next.flatMapMany(it -> it));
   }
 
   private Mono<Lock> endUnlessGranted(Entry entry, Mono<Lock> loan) {
-    AtomicReference<Runnable> undo = new AtomicReference<>(() -> end(entry));
-    return loan.doOnNext(granted -> undo.set(() -> {})).doFinally(signal -> undo.get().run());
+    var undo = Disposables.swap();
+    undo.replace(() -> end(entry));
+    return loan.doOnNext(granted -> undo.replace(null)).doFinally(signal -> undo.dispose());
+  }
+
+  private Mono<Void> takeTurn(Entry entry) {
+    synchronized (ENTRIES) {
+      var ahead = ENTRIES.getOrDefault(token, List.of()).stream().filter(entry::waitsFor);
+      Entry last = ahead.max(Comparator.comparingLong(Entry::rank)).orElse(null);
+      if (last != null) {
+        return Mono.fromFuture(last.end, true).then(Mono.defer(() -> takeTurn(entry)));
+      }
+      entry.turn.set(CLOCK.incrementAndGet());
+      return Mono.empty();
+    }
   }
 
   private void end(Entry entry) {
-    update(entries -> entries.remove(entry));
-    onLoanEnded.run();
-  }
-
-  /** An entry that waits holds up no other, since it may wait for a loan that needs more keys. */
-  private void update(Consumer<List<Entry>> change) {
-    List<Entry> started = new ArrayList<>();
     synchronized (ENTRIES) {
-      List<Entry> entries = ENTRIES.computeIfAbsent(token, first -> new ArrayList<>());
-      change.accept(entries);
-      for (Entry entry : entries) {
-        if (entry.turn.get() == 0 && entries.stream().noneMatch(entry::waitsFor)) {
-          entry.turn.set(TURNS.incrementAndGet());
-          started.add(entry);
-        }
-      }
-      ENTRIES.remove(token, List.of());
+      ENTRIES.computeIfPresent(token, (t, all) -> all.remove(entry) && all.isEmpty() ? null : all);
     }
-    started.forEach(entry -> entry.start.complete(null));
+    onLoanEnded.run();
+    entry.end.complete(null);
   }
 }

@@ -7,6 +7,7 @@ import io.monolock.LockOptions;
 import io.monolock.internal.adapter.LockLender;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -29,11 +30,17 @@ public final class UnjoinedWork implements LockLender {
   /** How long the body's result waits for abandoned tasks. After that, only the release waits. */
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
+  /** A handle that reenters the keys of enclosing scopes. A transaction is no scope. */
+  public interface ReenteredLock extends Lock {
+    boolean reenters(String key, ContextView caller);
+  }
+
   private final Context scope;
   private final Set<String> ownKeys; // without those that it has reentered
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
   private final LoanQueue loans;
+  private final boolean isLoan;
   private volatile boolean bodyEnded;
   private volatile boolean finished;
   private volatile boolean released;
@@ -45,7 +52,6 @@ public final class UnjoinedWork implements LockLender {
   /**
    * Starts to watch a body, whose end must be reported to {@link #onBodyEnded}.
    *
-   * @param scope the body's context, which has its lock
    * @param hasCallerLeft whether the caller has cancelled the scope and does not wait for the body
    */
   public UnjoinedWork(
@@ -62,6 +68,7 @@ public final class UnjoinedWork implements LockLender {
     this.enclosing =
         scope.getOrDefault(LockLender.class, null) instanceof UnjoinedWork outer ? outer : null;
     UnjoinedWork parent = enclosing();
+    this.isLoan = parent != null && parent.owns(ownKeys);
     if (parent != null) {
       parent.add(this, () -> bodyEnded || hasCallerLeft.getAsBoolean());
     }
@@ -72,9 +79,7 @@ public final class UnjoinedWork implements LockLender {
     return scope.put(LockLender.class, this);
   }
 
-  /**
-   * Skips finished scopes, or a job that launches its own successor would build an endless chain.
-   */
+  /** Skips finished scopes, or a job that launches its successor would build an endless chain. */
   private @Nullable UnjoinedWork enclosing() {
     UnjoinedWork outer = enclosing;
     while (outer != null && outer.finished) {
@@ -89,7 +94,6 @@ public final class UnjoinedWork implements LockLender {
     return tasks.putIfAbsent(task, isAbandoned) == null;
   }
 
-  /** Records the end of a task. */
   public void remove(Object task) {
     update(() -> tasks.remove(task));
   }
@@ -126,28 +130,33 @@ public final class UnjoinedWork implements LockLender {
 
   @Override
   public Mono<Lock> lendOr(Request request, Mono<Lock> acquisition) {
-    return route(request, acquisition, false);
+    return route(request, acquisition, false, false);
   }
 
-  private Mono<Lock> route(Request request, Mono<Lock> acquisition, boolean isInnerCleanup) {
-    boolean isCleanup = isInnerCleanup || mayBeCleanup(request);
+  private Mono<Lock> route(
+      Request request, Mono<Lock> acquisition, boolean inCleanup, boolean inLoan) {
+    boolean isCleanup = inCleanup || mayBeCleanup(request);
     UnjoinedWork outer = enclosing();
     Mono<Lock> outside =
         Mono.defer(
             () ->
                 outer == null
                     ? ThreadBinding.lendFromOutside(this, request, acquisition)
-                    : outer.route(request, acquisition, isCleanup));
-    if (!isCleanup || released || !request.hasAny(ownKeys)) {
+                    : outer.route(request, acquisition, isCleanup, inLoan || isLoan));
+    if (!isCleanup || released || Collections.disjoint(ownKeys, request.keys())) {
       return outside;
     }
-    Mono<Lock> ownGrant = asWaiter(request, outside);
-    return ownKeys.containsAll(request.keys()) ? loans.lendOr(request, ownGrant) : ownGrant;
+    Mono<Lock> own = asWaiter(request, outside);
+    return ownKeys.containsAll(request.keys()) ? loans.lendOr(request, own, inLoan) : own;
   }
 
   /** Compares the keys first, because the scope may have many tasks. */
   boolean mayBeCleanup(Request request) {
-    return anyScope(owner -> request.hasAny(owner.ownKeys)) && hasAbandonedTask();
+    return owns(request.keys()) && hasAbandonedTask();
+  }
+
+  private boolean owns(Set<String> keys) {
+    return anyScope(owner -> !Collections.disjoint(owner.ownKeys, keys));
   }
 
   /** Tests this scope and the unfinished ones around it. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor.internal;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
@@ -30,10 +32,8 @@ class LoanQueueTest {
   @Test
   void singleAttemptFollowsLoanThatEndsPromptly() {
     Lock lock = locker.acquire("order", OPTIONS).block(LIMIT);
-    LoanQueue lender = new LoanQueue(lock, LockMode.EXCLUSIVE, () -> true, () -> {});
-    lender.onBodyEnded(true);
-    Mono<Lock> attempt =
-        locker.tryAcquire("order", OPTIONS).contextWrite(Context.of(LockLender.class, lender));
+    LoanQueue lender = afterBody(lock);
+    Mono<Lock> attempt = locker.tryAcquire("order", OPTIONS).contextWrite(contextOf(lender));
     Lock earlier = attempt.block(LIMIT);
 
     StepVerifier.withVirtualTime(() -> attempt)
@@ -42,6 +42,39 @@ class LoanQueueTest {
         .expectNextMatches(Lock::isValid)
         .expectComplete()
         .verify(LIMIT);
+  }
+
+  @Test
+  void readerDoesNotOvertakeWaitingWriter() {
+    Context cleanup = contextOf(afterBody(locker.acquire("order", OPTIONS).block(LIMIT)));
+    LockOptions waiting = OPTIONS.waitAtMost(LIMIT);
+    Mono<Lock> read = locker.acquire("order", waiting.shared(true)).contextWrite(cleanup);
+    Lock first = read.block(LIMIT);
+    var writer = locker.acquire("order", waiting).contextWrite(cleanup).toFuture();
+    var second = read.toFuture();
+
+    first.release().block(LIMIT);
+    Lock written = Mono.fromFuture(writer).block(LIMIT);
+
+    assertThat(second).isNotDone();
+    written.release().block(LIMIT);
+    assertThat(Mono.fromFuture(second).block(LIMIT).isValid()).isTrue();
+  }
+
+  @Test
+  void loanDoesNotWaitForSameTokenInAnotherStore() {
+    ReactiveLocker other =
+        ReactiveLocker.builder(InMemoryLockStore.create()).commandTimeout(LIMIT).build();
+    LockOptions owned = OPTIONS.token("worker-1-0123456789abc");
+    Context first = contextOf(afterBody(locker.acquire("order", owned).block(LIMIT)));
+    Context second = contextOf(afterBody(other.acquire("order", owned).block(LIMIT)));
+    locker.acquire("order", OPTIONS).contextWrite(first).block(LIMIT);
+
+    try {
+      assertThat(other.tryAcquire("order", OPTIONS).contextWrite(second).block(LIMIT)).isNotNull();
+    } finally {
+      other.close().block(LIMIT);
+    }
   }
 
   @Test
@@ -67,6 +100,17 @@ class LoanQueueTest {
 
   private Mono<Lock> attemptInActiveBody(Lock lock, LockOptions options) {
     LoanQueue lender = new LoanQueue(lock, lock.mode(), () -> false, () -> {});
-    return locker.tryAcquire("order", options).contextWrite(Context.of(LockLender.class, lender));
+    return locker.tryAcquire("order", options).contextWrite(contextOf(lender));
+  }
+
+  private static LoanQueue afterBody(Lock lock) {
+    LoanQueue lender = new LoanQueue(lock, LockMode.EXCLUSIVE, () -> true, () -> {});
+    lender.onBodyEnded(true);
+    return lender;
+  }
+
+  private static Context contextOf(LoanQueue queue) {
+    LockLender lender = (request, acquisition) -> queue.lendOr(request, acquisition, false);
+    return Context.of(LockLender.class, lender);
   }
 }
