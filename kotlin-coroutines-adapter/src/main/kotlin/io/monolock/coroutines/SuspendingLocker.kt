@@ -166,7 +166,8 @@ public class SuspendingLocker internal constructor(
    * that matters.
    *
    * A closing locker cancels the block; with [LockOptions.finishOnCancel], only after its
-   * `closeTimeout`. The lock of a block that outlasts that timeout is left to expire.
+   * `closeTimeout`. The lock of a block that outlasts that timeout is left to expire. So are the
+   * remaining keys of a lost lock, because the locker does not wait for its block.
    *
    * ### Calls to other beans
    *

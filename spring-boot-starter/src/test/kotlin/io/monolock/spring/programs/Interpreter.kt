@@ -71,11 +71,18 @@ class Interpreter(
       }
     }
     awaitOrReport("the program hangs") { running.get() == 0 }
-    for (key in oracle.keys().flatMap { listOf(it.name, it.name + SECOND_KEY) }) {
+    for (key in keysToRelease()) {
       awaitOrReport(
         "$key is left",
       ) { otherLocker.reactive.inspect(key).awaitSingleOrNull() == null }
     }
+  }
+
+  /** A closing locker does not wait for a lost lock, whose second key is then left to expire. */
+  private fun keysToRelease(): List<String> {
+    val lost = oracle.keysThatMayEnd(LockLostException.Reason.TAKEN)
+    val withSecondKey = oracle.keys().filterNot { program.closeAfter != null && it in lost }
+    return oracle.keys().map { it.name } + withSecondKey.map { it.name + SECOND_KEY }
   }
 
   private suspend fun awaitOrReport(
