@@ -8,7 +8,6 @@ import io.monolock.internal.adapter.LockLender.Request;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Makes a body and its loans exclude each other, since the store sees one holder. Thread-safe. */
 final class LoanQueue {
@@ -30,10 +30,18 @@ final class LoanQueue {
 
   /** Lasts from the request until the handle has ended. Its turn is 0 until it may start. */
   private record Entry(
-      LoanQueue queue, Request call, long rank, AtomicLong turn, CompletableFuture<?> end) {
-    boolean waitsFor(Entry other) {
-      long turn = other.turn.get();
-      return (turn == 0 ? queue.equals(other.queue) && other.rank < rank : turn > queue.ownTurn)
+      LoanQueue queue,
+      Request call,
+      long rank,
+      boolean inLoan,
+      AtomicLong turn,
+      CompletableFuture<?> end) {
+    boolean isQueuedBehind(Entry other) {
+      return other.turn.get() == 0 && queue.equals(other.queue) && other.rank < rank;
+    }
+
+    boolean waitsFor(Entry other, boolean overtakes) {
+      return (other.turn.get() > queue.ownTurn || (!overtakes && isQueuedBehind(other)))
           && call.store().equals(other.call.store())
           && !Collections.disjoint(call.keys(), other.call.keys())
           && !(call.options().shared() && other.call.options().shared());
@@ -66,8 +74,8 @@ final class LoanQueue {
     }
   }
 
-  /** A request inside a loan overtakes the waiting ones, which may wait for it. Subscribe once. */
-  Mono<Lock> lendOr(Request request, Mono<Lock> acquisition, boolean isInsideLoan) {
+  /** Serves requests in order of arrival. Subscribe once. */
+  Mono<Lock> lendOr(Request request, Mono<Lock> acquisition, boolean inLoan) {
     LockOptions wanted = request.options();
     boolean needsOwnGrant =
         wanted.fenced() || wanted.token().isPresent() || !wanted.holdAtLeast().isZero();
@@ -75,8 +83,8 @@ final class LoanQueue {
       return acquisition;
     }
     token = lender.token();
-    long rank = isInsideLoan ? -CLOCK.incrementAndGet() : CLOCK.incrementAndGet();
-    Entry entry = new Entry(this, request, rank, new AtomicLong(), new CompletableFuture<>());
+    long rank = CLOCK.incrementAndGet();
+    var entry = new Entry(this, request, rank, inLoan, new AtomicLong(), new CompletableFuture<>());
     return request
         .borrower()
         .borrowFrom(token, () -> end(entry))
@@ -89,7 +97,10 @@ final class LoanQueue {
     synchronized (ENTRIES) {
       ENTRIES.computeIfAbsent(token, first -> new ArrayList<>()).add(entry);
     }
-    Mono<Void> turn = takeTurn(entry);
+    Mono<Void> turn =
+        takeTurn(entry)
+            .expand(ahead -> endOf(ahead).then(Mono.defer(() -> takeTurn(entry))))
+            .then();
     Mono<Lock> ownGrant = acquisition.doFirst(() -> end(entry));
     boolean isBodyActive = !bodyEnd.isDone() && !isBodyCancelled.getAsBoolean();
     boolean isPermit = mode == LockMode.PERMIT;
@@ -114,16 +125,24 @@ final class LoanQueue {
     return loan.doOnNext(granted -> undo.replace(null)).doFinally(signal -> undo.dispose());
   }
 
-  private Mono<Void> takeTurn(Entry entry) {
+  /** Takes the turn at once, or else returns the last entry that is in the way. */
+  private Mono<Entry> takeTurn(Entry entry) {
     synchronized (ENTRIES) {
-      var ahead = ENTRIES.getOrDefault(token, List.of()).stream().filter(entry::waitsFor);
-      Entry last = ahead.max(Comparator.comparingLong(Entry::rank)).orElse(null);
-      if (last != null) {
-        return Mono.fromFuture(last.end, true).then(Mono.defer(() -> takeTurn(entry)));
-      }
-      entry.turn.set(CLOCK.incrementAndGet());
-      return Mono.empty();
+      List<Entry> all = ENTRIES.getOrDefault(token, List.of());
+      // A queued request for several keys may be waiting for the loan around this request.
+      // So may a writer, but it would starve if readers overtook it.
+      boolean overtakes =
+          entry.inLoan
+              && all.stream().anyMatch(it -> entry.isQueuedBehind(it) && it.call.keys().size() > 1);
+      var last = all.stream().filter(it -> entry.waitsFor(it, overtakes)).reduce((a, b) -> b);
+      entry.turn.set(last.isEmpty() ? CLOCK.incrementAndGet() : 0);
+      return Mono.justOrEmpty(last);
     }
+  }
+
+  /** Changes threads, or the entries of a long queue would all end on one stack. */
+  private static Mono<?> endOf(Entry entry) {
+    return Mono.fromFuture(entry.end, true).publishOn(Schedulers.parallel());
   }
 
   private void end(Entry entry) {

@@ -12,6 +12,7 @@ import io.monolock.memory.InMemoryLockStore;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.StepVerifier;
 import reactor.util.context.Context;
@@ -59,6 +60,45 @@ class LoanQueueTest {
     assertThat(second).isNotDone();
     written.release().block(LIMIT);
     assertThat(Mono.fromFuture(second).block(LIMIT).isValid()).isTrue();
+  }
+
+  @Test
+  void requestsInsideLoanAreServedInOrder() {
+    LoanQueue lender = afterBody(locker.acquire("order", OPTIONS).block(LIMIT));
+    Mono<Lock> loan = locker.acquire("order", OPTIONS.waitAtMost(LIMIT));
+    Lock first = loan.contextWrite(contextOf(lender)).block(LIMIT);
+    var served =
+        Flux.range(0, 5)
+            .flatMap(
+                number ->
+                    loan.contextWrite(contextOf(lender, number > 0))
+                        .flatMapMany(
+                            lock ->
+                                Flux.just(number).concatWith(lock.release().then(Mono.empty()))))
+            .collectList()
+            .toFuture();
+
+    first.release().block(LIMIT);
+
+    assertThat(Mono.fromFuture(served).block(LIMIT)).containsExactly(0, 1, 2, 3, 4);
+  }
+
+  @Test
+  void longQueueIsServedAfterLockIsReleased() {
+    int requests = 2_000;
+    Lock lock = locker.acquire("order", OPTIONS).block(LIMIT);
+    LoanQueue lender = new LoanQueue(lock, LockMode.EXCLUSIVE, () -> true, () -> {});
+    Mono<Boolean> cleanup =
+        locker
+            .acquire("order", OPTIONS.waitAtMost(OPTIONS.ttl()))
+            .contextWrite(contextOf(lender))
+            .flatMap(Lock::release);
+    var served = Flux.range(0, requests).flatMap(it -> cleanup, requests).count().toFuture();
+
+    lender.onBodyEnded(false);
+    lock.release().block(LIMIT);
+
+    assertThat(Mono.fromFuture(served).block(LIMIT)).isEqualTo(requests);
   }
 
   @Test
@@ -110,7 +150,11 @@ class LoanQueueTest {
   }
 
   private static Context contextOf(LoanQueue queue) {
-    LockLender lender = (request, acquisition) -> queue.lendOr(request, acquisition, false);
+    return contextOf(queue, false);
+  }
+
+  private static Context contextOf(LoanQueue queue, boolean isInsideLoan) {
+    LockLender lender = (request, acquisition) -> queue.lendOr(request, acquisition, isInsideLoan);
     return Context.of(LockLender.class, lender);
   }
 }
