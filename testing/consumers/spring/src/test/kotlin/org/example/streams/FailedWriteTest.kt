@@ -215,6 +215,18 @@ class FailedWriteTest {
         setShutdownQuietPeriod(Duration.ZERO)
       }
 
+    /**
+     * With coroutines 1.11.0, any flow that changes threads can close the request's observation
+     * scope on the wrong thread. That fails an assertion in Micrometer, with or without a lock.
+     */
+    @Bean
+    fun flowWithoutObservation() =
+      WebFilter { exchange, chain ->
+        val isFlow = exchange.request.path.value() == "/flow"
+        val rest = chain.filter(exchange)
+        if (isFlow) rest.contextWrite { it.delete("micrometer.observation") } else rest
+      }
+
     @Bean
     fun functional(bodies: Bodies): RouterFunction<ServerResponse> =
       RouterFunctions
