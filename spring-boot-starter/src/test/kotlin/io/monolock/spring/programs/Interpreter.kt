@@ -2,6 +2,7 @@
 package io.monolock.spring.programs
 
 import io.monolock.LockLostException
+import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
 import io.monolock.coroutines.HeldLock
 import io.monolock.coroutines.SuspendingLocker
@@ -321,7 +322,12 @@ class Interpreter(
   private suspend fun lose(step: Lose) =
     withContext(NonCancellable) {
       oracle.beforeDeletion(step.key)
-      locker.reactive.forceRelease(step.key.name).awaitSingleOrNull()
+      locker.reactive
+        .forceRelease(step.key.name)
+        // A close does not wait for this call, and may end the connection before the reply.
+        .onErrorMap({ it is LockStoreException && program.closeAfter != null }) {
+          LockerClosedException(setOf(step.key.name))
+        }.awaitSingleOrNull()
       oracle.afterDeletion(step.key)
       if (step.isNoticed) {
         val lock = HeldLock.current()
