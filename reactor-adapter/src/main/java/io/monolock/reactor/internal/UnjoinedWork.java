@@ -30,11 +30,6 @@ public final class UnjoinedWork implements LockLender {
   /** How long the body's result waits for abandoned tasks. After that, only the release waits. */
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
-  /** A handle that reenters the keys of enclosing scopes. A transaction is no scope. */
-  public interface ReenteredLock extends Lock {
-    boolean reenters(String key, ContextView caller);
-  }
-
   private final Context scope;
   private final Set<String> ownKeys; // without those that it has reentered
   private volatile @Nullable UnjoinedWork enclosing;

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor.internal;
+
+import io.monolock.Lock;
+import reactor.util.context.ContextView;
+
+/** A handle that reenters some keys of enclosing scopes, instead of acquiring them. */
+public interface ReenteredLock extends Lock {
+
+  /** Returns whether a scope of the caller has acquired the key. A transaction is no scope. */
+  boolean reenters(String key, ContextView caller);
+}
