@@ -11,10 +11,13 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import reactor.core.Disposables;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
@@ -30,19 +33,9 @@ final class LoanQueue {
 
   /** Lasts from the request until the handle has ended. Its turn is 0 until it may start. */
   private record Entry(
-      LoanQueue queue,
-      Request call,
-      long rank,
-      boolean inLoan,
-      AtomicLong turn,
-      CompletableFuture<?> end) {
-    boolean isQueuedBehind(Entry other) {
-      return other.turn.get() == 0 && queue.equals(other.queue) && other.rank < rank;
-    }
-
-    boolean waitsFor(Entry other, boolean overtakes) {
-      return (other.turn.get() > queue.ownTurn || (!overtakes && isQueuedBehind(other)))
-          && call.store().equals(other.call.store())
+      LoanQueue queue, Request call, boolean inLoan, AtomicLong turn, CompletableFuture<?> end) {
+    boolean conflictsWith(Entry other) {
+      return call.store().equals(other.call.store())
           && !Collections.disjoint(call.keys(), other.call.keys())
           && !(call.options().shared() && other.call.options().shared());
     }
@@ -83,8 +76,7 @@ final class LoanQueue {
       return acquisition;
     }
     token = lender.token();
-    long rank = CLOCK.incrementAndGet();
-    var entry = new Entry(this, request, rank, inLoan, new AtomicLong(), new CompletableFuture<>());
+    var entry = new Entry(this, request, inLoan, new AtomicLong(), new CompletableFuture<>());
     return request
         .borrower()
         .borrowFrom(token, () -> end(entry))
@@ -97,26 +89,29 @@ final class LoanQueue {
     synchronized (ENTRIES) {
       ENTRIES.computeIfAbsent(token, first -> new ArrayList<>()).add(entry);
     }
-    Mono<Void> turn =
-        takeTurn(entry)
-            .expand(ahead -> endOf(ahead).then(Mono.defer(() -> takeTurn(entry))))
-            .then();
+    Optional<Entry> ahead = takeTurn(entry);
     Mono<Lock> ownGrant = acquisition.doFirst(() -> end(entry));
     boolean isBodyActive = !bodyEnd.isDone() && !isBodyCancelled.getAsBoolean();
     boolean isPermit = mode == LockMode.PERMIT;
-    if (isPermit && (isBodyActive || entry.turn.get() == 0)) {
+    boolean skipsBody = bodyEnd.isDone() || mode == LockMode.SHARED;
+    if (isPermit && (isBodyActive || ahead.isPresent())) {
       return ownGrant;
+    }
+    if (skipsBody && ahead.isEmpty()) {
+      return loan;
     }
     Duration wait = isPermit ? Duration.ZERO : entry.call.options().waitAtMost();
     wait = Collections.max(List.of(wait, isBodyActive ? UnjoinedWork.RESULT_DELAY : GRACE));
+    Flux<?> turn =
+        Mono.justOrEmpty(ahead)
+            .expand(it -> endOf(it).then(Mono.fromSupplier(() -> takeTurn(entry).orElse(null))));
     // keepAlive fails if the body releases the lock itself.
     Mono<?> body = Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete());
-    boolean skipsBody = bodyEnd.isDone() || mode == LockMode.SHARED;
     Mono<Mono<Lock>> next =
         Mono.when(turn, skipsBody ? Mono.empty() : body)
             .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
             .timeout(wait, Mono.just(isPermit ? ownGrant : entry.call.refusal()));
-    return skipsBody && entry.turn.get() > 0 ? loan : Mono.fromDirect(next.flatMapMany(it -> it));
+    return Mono.fromDirect(next.flatMapMany(it -> it));
   }
 
   private Mono<Lock> endUnlessGranted(Entry entry, Mono<Lock> loan) {
@@ -126,17 +121,22 @@ final class LoanQueue {
   }
 
   /** Takes the turn at once, or else returns the last entry that is in the way. */
-  private Mono<Entry> takeTurn(Entry entry) {
+  private Optional<Entry> takeTurn(Entry entry) {
     synchronized (ENTRIES) {
       List<Entry> all = ENTRIES.getOrDefault(token, List.of());
+      List<Entry> queued =
+          all.stream()
+              .takeWhile(it -> !it.equals(entry))
+              .filter(it -> equals(it.queue) && it.turn.get() == 0)
+              .toList();
       // A queued request for several keys may be waiting for the loan around this request.
       // So may a writer, but it would starve if readers overtook it.
-      boolean overtakes =
-          entry.inLoan
-              && all.stream().anyMatch(it -> entry.isQueuedBehind(it) && it.call.keys().size() > 1);
-      var last = all.stream().filter(it -> entry.waitsFor(it, overtakes)).reduce((a, b) -> b);
+      boolean overtakes = entry.inLoan && queued.stream().anyMatch(it -> it.call.keys().size() > 1);
+      Stream<Entry> running = all.stream().filter(it -> it.turn.get() > ownTurn);
+      Stream<Entry> ahead = overtakes ? running : Stream.concat(running, queued.stream());
+      Optional<Entry> last = ahead.filter(entry::conflictsWith).reduce((a, b) -> b);
       entry.turn.set(last.isEmpty() ? CLOCK.incrementAndGet() : 0);
-      return Mono.justOrEmpty(last);
+      return last;
     }
   }
 
