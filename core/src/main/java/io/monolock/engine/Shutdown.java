@@ -38,6 +38,7 @@ final class Shutdown {
   private final Duration closeTimeout;
   private final @Nullable Disposable ownedTimer;
   private final Sinks.Empty<Void> announced = Sinks.empty();
+  private final Sinks.Empty<Void> started = Sinks.empty();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> closingStore = Sinks.empty();
   private final Sinks.Empty<Void> finished = Sinks.empty();
@@ -73,6 +74,11 @@ final class Shutdown {
     return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
   }
 
+  /** Completes once the locker refuses new calls. */
+  Mono<Void> started() {
+    return started.asMono();
+  }
+
   /** Completes just before the locker closes its store. */
   Mono<Void> closingStore() {
     return closingStore.asMono();
@@ -91,6 +97,7 @@ final class Shutdown {
     }
     long startedAt = engine.now();
     queues.failPendingCalls();
+    started.tryEmitEmpty();
     leases.closeAll(false);
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
     Duration left = closeTimeout.minusNanos(engine.now() - startedAt);

@@ -165,6 +165,7 @@ final class StoreLocker implements ReactiveLocker {
             ? Mono.empty()
             : Mono.error(
                 () -> new LockNotAcquiredException(keys.asSet(), 0, options.waitAtMost(), null)),
+        shutdown.started(),
         (token, onEnd) ->
             engine
                 .lock()

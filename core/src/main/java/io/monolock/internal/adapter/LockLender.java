@@ -24,9 +24,15 @@ public interface LockLender {
    *
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
+   * @param closing completes when the locker starts to close, after which the acquisition fails
    */
   record Request(
-      Object store, Set<String> keys, LockOptions options, Mono<Lock> refusal, Borrower borrower) {}
+      Object store,
+      Set<String> keys,
+      LockOptions options,
+      Mono<Lock> refusal,
+      Mono<Void> closing,
+      Borrower borrower) {}
 
   /** Acquires the keys of a request as a loan. */
   @FunctionalInterface

@@ -110,6 +110,7 @@ final class LoanQueue {
     Mono<Mono<Lock>> next =
         Mono.when(turn, skipsBody ? Mono.empty() : body)
             .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
+            .or(entry.call.closing().thenReturn(ownGrant))
             .timeout(wait, Mono.just(isPermit ? ownGrant : entry.call.refusal()));
     return Mono.fromDirect(next.flatMapMany(it -> it));
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
+import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.LockLender;
 import io.monolock.memory.InMemoryLockStore;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 import reactor.test.StepVerifier;
 import reactor.util.context.Context;
 
@@ -23,7 +25,10 @@ class LoanQueueTest {
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofMinutes(5));
 
   private final ReactiveLocker locker =
-      ReactiveLocker.builder(InMemoryLockStore.create()).commandTimeout(LIMIT).build();
+      ReactiveLocker.builder(InMemoryLockStore.create())
+          .commandTimeout(LIMIT)
+          .closeTimeout(OPTIONS.ttl())
+          .build();
 
   @AfterEach
   void close() {
@@ -99,6 +104,24 @@ class LoanQueueTest {
     lock.release().block(LIMIT);
 
     assertThat(Mono.fromFuture(served).block(LIMIT)).isEqualTo(requests);
+  }
+
+  @Test
+  void closeFailsQueuedRequestWhileLoanFinishes() {
+    Context cleanup = contextOf(afterBody(locker.acquire("order", OPTIONS).block(LIMIT)));
+    Sinks.Empty<Void> work = Sinks.empty();
+    Lock loan =
+        locker.acquire("order", OPTIONS.finishOnCancel(true)).contextWrite(cleanup).block(LIMIT);
+    var finishing = loan.releaseAfter(work.asMono()).toFuture();
+
+    StepVerifier.create(
+            locker.acquire("order", OPTIONS.waitAtMost(OPTIONS.ttl())).contextWrite(cleanup))
+        .then(() -> locker.close().subscribe())
+        .expectError(LockerClosedException.class)
+        .verify(LIMIT);
+
+    assertThat(finishing).isNotDone();
+    work.tryEmitEmpty();
   }
 
   @Test

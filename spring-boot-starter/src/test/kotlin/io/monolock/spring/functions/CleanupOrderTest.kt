@@ -2,6 +2,7 @@
 package io.monolock.spring.functions
 
 import io.monolock.LockNotAcquiredException
+import io.monolock.LockerClosedException
 import io.monolock.coroutines.suspending
 import io.monolock.reactor.ReentrantLocker
 import kotlinx.coroutines.CoroutineScope
@@ -292,6 +293,30 @@ class CleanupOrderTest {
       launch { reentrant.reactive.withLock(key, locker.options {}, body).awaitSingleOrNull() }
 
       assertWaitsFor(rest, served)
+    }
+
+  /** The outer body waits for the aborted call, which ends only after the cleanup. */
+  @Test
+  fun closeFailsCleanupThatWaitsForFinishingBody() =
+    Shop().use { closing ->
+      closing.test { key ->
+        val service = closing.orders
+        var error: Throwable? = null
+        val undo = cleanup { error = runCatching { service.locked(key) {} }.exceptionOrNull() }
+        val reactive = closing.locker.reactive
+        launch {
+          undo.started.join()
+          reactive.close().awaitSingleOrNull()
+        }
+
+        // Fails if the close reaches its timeout and aborts this body too.
+        service.finishing(key) {
+          runCatching { service.locked("$key-2") { service.proxied(undo::run) } }
+        }
+
+        undo.cleanedUp.join()
+        assertThat(error).isInstanceOf(LockerClosedException::class.java)
+      }
     }
 
   @Test
