@@ -61,6 +61,8 @@ class Interpreter(
   private val running = AtomicInteger()
   private val grants = AtomicInteger()
 
+  @Volatile private var isClosing = false
+
   private val Key.name get() = "$keyPrefix$this"
 
   suspend fun run() {
@@ -68,6 +70,7 @@ class Interpreter(
     program.closeAfter?.let {
       start {
         delay(it)
+        isClosing = true
         locker.reactive.close().awaitSingleOrNull()
       }
     }
@@ -119,7 +122,7 @@ class Interpreter(
         }
 
         is LockerClosedException -> {
-          program.closeAfter != null
+          isClosing
         }
 
         else -> {
@@ -325,7 +328,7 @@ class Interpreter(
       locker.reactive
         .forceRelease(step.key.name)
         // A close does not wait for this call, and may end the connection before the reply.
-        .onErrorMap({ it is LockStoreException && program.closeAfter != null }) {
+        .onErrorMap({ it is LockStoreException && isClosing }) {
           LockerClosedException(setOf(step.key.name))
         }.awaitSingleOrNull()
       oracle.afterDeletion(step.key)
