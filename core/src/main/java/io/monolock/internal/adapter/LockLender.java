@@ -24,7 +24,7 @@ public interface LockLender {
    *
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
-   * @param closing completes when the locker starts to close, after which the acquisition fails
+   * @param closing completes when the locker starts to close, after which even a loan fails
    */
   record Request(
       Object store,

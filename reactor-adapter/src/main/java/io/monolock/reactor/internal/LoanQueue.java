@@ -109,8 +109,8 @@ final class LoanQueue {
     Mono<?> body = Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete());
     Mono<Mono<Lock>> next =
         Mono.when(turn, skipsBody ? Mono.empty() : body)
+            .or(entry.call.closing())
             .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
-            .or(entry.call.closing().thenReturn(ownGrant))
             .timeout(wait, Mono.just(isPermit ? ownGrant : entry.call.refusal()));
     return Mono.fromDirect(next.flatMapMany(it -> it));
   }

@@ -108,7 +108,11 @@ class LoanQueueTest {
 
   @Test
   void closeFailsQueuedRequestWhileLoanFinishes() {
-    Context cleanup = contextOf(afterBody(locker.acquire("order", OPTIONS).block(LIMIT)));
+    LoanQueue queue = afterBody(locker.acquire("order", OPTIONS).block(LIMIT));
+    // The scope would release its lock for a request that asks for its own grant.
+    Mono<Lock> ownGrant = Mono.error(() -> new IllegalStateException("asked for its own grant"));
+    LockLender lender = (request, acquisition) -> queue.lendOr(request, ownGrant, false);
+    Context cleanup = Context.of(LockLender.class, lender);
     Sinks.Empty<Void> work = Sinks.empty();
     Lock loan =
         locker.acquire("order", OPTIONS.finishOnCancel(true)).contextWrite(cleanup).block(LIMIT);
