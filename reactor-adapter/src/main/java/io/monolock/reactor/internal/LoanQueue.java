@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -35,7 +36,7 @@ final class LoanQueue {
   private record Entry(
       LoanQueue queue, Request call, boolean inLoan, AtomicLong turn, CompletableFuture<?> end) {
     boolean conflictsWith(Entry other) {
-      return call.store().equals(other.call.store())
+      return Objects.equals(call.store(), other.call.store())
           && !Collections.disjoint(call.keys(), other.call.keys())
           && !(call.options().shared() && other.call.options().shared());
     }
