@@ -6,6 +6,7 @@ import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.EngineLock;
 import io.monolock.engine.runtime.Failures;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -74,9 +75,12 @@ final class Shutdown {
     return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
   }
 
-  /** Completes once the locker refuses new calls. */
-  Mono<Void> started() {
-    return started.asMono();
+  /** Fails with the pending calls, for a call that waits outside the engine. */
+  Mono<Void> failOnStart(LockKeys keys) {
+    return started
+        .asMono()
+        .publishOn(engine.callbacks().schedulerForSubscriber())
+        .then(Mono.error(() -> Failures.closed(keys)));
   }
 
   /** Completes just before the locker closes its store. */

@@ -24,14 +24,14 @@ public interface LockLender {
    *
    * @param options with a zero wait for a single attempt
    * @param refusal the result if the wait ends without the lock
-   * @param closing completes when the locker starts to close, after which even a loan fails
+   * @param failOnClose fails like a waiting call when the locker closes
    */
   record Request(
       Object store,
       Set<String> keys,
       LockOptions options,
       Mono<Lock> refusal,
-      Mono<Void> closing,
+      Mono<Void> failOnClose,
       Borrower borrower) {}
 
   /** Acquires the keys of a request as a loan. */

@@ -110,7 +110,7 @@ final class LoanQueue {
     Mono<?> body = Mono.fromFuture(bodyEnd, true).or(lender.<Boolean>keepAlive().onErrorComplete());
     Mono<Mono<Lock>> next =
         Mono.when(turn, skipsBody ? Mono.empty() : body)
-            .or(entry.call.closing())
+            .or(entry.call.failOnClose())
             .thenReturn(Mono.defer(() -> bodyEnd.getNow(true) ? loan : ownGrant))
             .timeout(wait, Mono.just(isPermit ? ownGrant : entry.call.refusal()));
     return Mono.fromDirect(next.flatMapMany(it -> it));

@@ -10,7 +10,12 @@ import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.LockLender;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.LockStore;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Flux;
@@ -24,11 +29,23 @@ class LoanQueueTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofMinutes(5));
 
+  private final List<String> storeCalls = new CopyOnWriteArrayList<>();
   private final ReactiveLocker locker =
-      ReactiveLocker.builder(InMemoryLockStore.create())
+      ReactiveLocker.builder(recording(InMemoryLockStore.create()))
           .commandTimeout(LIMIT)
           .closeTimeout(OPTIONS.ttl())
           .build();
+
+  /** Forwards {@code equals} too, so the result is not equal to itself. */
+  private LockStore recording(LockStore store) {
+    InvocationHandler handler =
+        (proxy, method, arguments) -> {
+          storeCalls.add(method.getName());
+          return method.invoke(store, arguments);
+        };
+    Class<?>[] types = {LockStore.class};
+    return (LockStore) Proxy.newProxyInstance(getClass().getClassLoader(), types, handler);
+  }
 
   @AfterEach
   void close() {
@@ -117,6 +134,7 @@ class LoanQueueTest {
     Lock loan =
         locker.acquire("order", OPTIONS.finishOnCancel(true)).contextWrite(cleanup).block(LIMIT);
     var finishing = loan.releaseAfter(work.asMono()).toFuture();
+    storeCalls.clear();
 
     StepVerifier.create(
             locker.acquire("order", OPTIONS.waitAtMost(OPTIONS.ttl())).contextWrite(cleanup))
@@ -124,8 +142,10 @@ class LoanQueueTest {
         .expectError(LockerClosedException.class)
         .verify(LIMIT);
 
-    assertThat(finishing).isNotDone();
+    boolean wasAborted = finishing.isDone();
     work.tryEmitEmpty();
+    assertThat(wasAborted).isFalse();
+    assertThat(storeCalls).doesNotContain("extend", "extendAll");
   }
 
   @Test
