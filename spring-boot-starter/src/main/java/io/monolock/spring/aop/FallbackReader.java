@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import static org.springframework.core.BridgeMethodResolver.findBridgedMethod;
+
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.springframework.aop.support.AopUtils;
 import org.springframework.context.aot.AbstractAotProcessor;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.util.ReflectionUtils.MethodFilter;
@@ -84,9 +88,10 @@ final class FallbackReader {
 
   private Optional<SourceSignature> choose(Class<?> exception) {
     List<SourceSignature> fitting =
-        overloads.stream()
-            .filter(each -> each.lastParameter() == exception && fitsParameters(each))
-            .toList();
+        withoutShadows(
+            overloads.stream()
+                .filter(each -> each.lastParameter() == exception && fitsParameters(each))
+                .toList());
     List<SourceSignature> full =
         fitting.stream().filter(each -> each.extendsParametersOf(locked)).toList();
     if (full.isEmpty()) {
@@ -97,6 +102,38 @@ final class FallbackReader {
       throw invalid(full.get(0) + " is ambiguous, so it needs a name of its own");
     }
     return Stream.concat(full.stream(), fitting.stream()).findFirst();
+  }
+
+  /** Beside a private fallback of the declaring class, a subclass's new methods are unrelated. */
+  private List<SourceSignature> withoutShadows(List<SourceSignature> fitting) {
+    Class<?> declaring = findBridgedMethod(locked.method()).getDeclaringClass();
+    boolean hasPrivate =
+        fitting.stream()
+            .map(SourceSignature::method)
+            .anyMatch(each -> each.getDeclaringClass() == declaring && isPrivate(each));
+    if (!hasPrivate) {
+      return fitting;
+    }
+    // Each method that the declaring class can see, or its override.
+    List<Method> known =
+        methodsNamed(name, declaring)
+            .map(
+                each ->
+                    isPrivate(each)
+                        ? each
+                        : AopUtils.getMostSpecificMethod(each, locked.beanClass()))
+            .map(each -> KotlinBridge.follow(each, locked.beanClass()))
+            .toList();
+    Predicate<Method> isRelated =
+        each ->
+            each.getDeclaringClass().isAssignableFrom(declaring)
+                || known.contains(each)
+                || known.contains(findBridgedMethod(each));
+    return fitting.stream().filter(each -> isRelated.test(each.method())).toList();
+  }
+
+  private static boolean isPrivate(Method method) {
+    return Modifier.isPrivate(method.getModifiers());
   }
 
   /** A mistyped overload beside a valid one would otherwise go unnoticed until it is needed. */

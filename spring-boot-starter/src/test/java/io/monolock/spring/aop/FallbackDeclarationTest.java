@@ -95,6 +95,121 @@ class FallbackDeclarationTest {
         });
   }
 
+  static class Payments {
+    @Locked(key = "k", fallback = "later")
+    String pay(long id) {
+      return "paid";
+    }
+
+    @Locked(key = "k", fallback = "later")
+    String pay(int id) {
+      return "paid";
+    }
+
+    private String later(long id, LockNotAcquiredException e) {
+      return "payment queued";
+    }
+
+    private String later(LockNotAcquiredException e) {
+      return "queued";
+    }
+  }
+
+  static class Cards extends Payments {
+    @Locked(key = "k", fallback = "later")
+    String refund(long id) {
+      return "refunded";
+    }
+
+    private String later(long id, LockNotAcquiredException e) {
+      return "refund queued";
+    }
+
+    String later(int id, LockNotAcquiredException e) {
+      return "unrelated";
+    }
+  }
+
+  @Test
+  void privateFallbackOfDeclaringClassPrecedesThoseOfSubclass() {
+    whileBusy(
+        Cards.class,
+        new Cards(),
+        bean -> {
+          assertThat(bean.pay(7L)).isEqualTo("payment queued");
+          assertThat(bean.pay(7)).isEqualTo("queued");
+          assertThat(bean.refund(7)).isEqualTo("refund queued");
+        });
+  }
+
+  static class Repository<T> {
+    @Locked(key = "k", fallback = "later")
+    String save(T item) {
+      return "saved";
+    }
+
+    protected String later(T item, LockNotAcquiredException e) {
+      return "item queued";
+    }
+
+    private String later(LockNotAcquiredException e) {
+      return "queued";
+    }
+  }
+
+  static class NameRepository extends Repository<String> {
+    @Override
+    protected String later(String name, LockNotAcquiredException e) {
+      return "name queued";
+    }
+  }
+
+  @Test
+  void overriddenFallbackPrecedesShorterPrivateOne() {
+    whileBusy(
+        NameRepository.class,
+        new NameRepository(),
+        bean -> assertThat(bean.save("a")).isEqualTo("name queued"));
+  }
+
+  static class Hidden {
+    @Locked(key = "k", fallback = "later")
+    public String pay(long id) {
+      return "paid";
+    }
+
+    @Locked(key = "k", fallback = "later")
+    public String pay(String name) {
+      return "paid";
+    }
+
+    public String later(String name, LockNotAcquiredException e) {
+      return "name queued";
+    }
+
+    private String later(LockNotAcquiredException e) {
+      return "queued";
+    }
+  }
+
+  /** Gets a bridge for each public method of its superclass. */
+  public static class Visible extends Hidden {
+    private String later(long id, LockNotAcquiredException e) {
+      return "unrelated";
+    }
+  }
+
+  @Test
+  void visibilityBridgesDoNotChangeTheChoice() {
+    whileBusy(
+        Visible.class,
+        new Visible(),
+        bean -> {
+          assertThat(bean.pay(7L)).isEqualTo("queued");
+          assertThat(bean.pay("a")).isEqualTo("name queued");
+        });
+  }
+
   @Test
   void genericFallbackFitsMethodWithoutResult() {
     whileBusy(
