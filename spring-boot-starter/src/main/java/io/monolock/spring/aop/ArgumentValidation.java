@@ -3,36 +3,46 @@ package io.monolock.spring.aop;
 
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
-import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.Advised;
 import org.springframework.validation.beanvalidation.MethodValidationInterceptor;
 import reactor.core.Exceptions;
 
-/**
- * Lets method validation reject the arguments of a call that has no valid key. Validation runs
- * inside the lock, so the key error would otherwise hide the constraint violation.
- */
+/** Validates the arguments of a call whose method does not run. Validation is inside the lock. */
 final class ArgumentValidation {
+
+  /** Stops the interceptor once it has accepted the arguments, before it validates a result. */
+  private static final class Valid extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    Valid() {
+      super(null, null, false, false);
+    }
+  }
 
   private ArgumentValidation() {}
 
-  /**
-   * Returns the violation of the call's arguments, or else the key error. Never calls the method.
-   */
-  static RuntimeException violationOr(RuntimeException keyError, MethodInvocation invocation) {
-    MethodInvocation call =
-        invocation instanceof RedirectedInvocation view ? view.original() : invocation;
-    if (call instanceof ProxyMethodInvocation ofProxy
-        && ofProxy.getProxy() instanceof Advised proxy) {
+  /** Throws the violation of the call's arguments, if there is one. */
+  static void check(MethodValidationInterceptor validation, MethodInvocation call)
+      throws Throwable {
+    try {
+      validation.invoke(
+          new RedirectedInvocation(
+              call,
+              accepted -> {
+                throw new Valid();
+              }));
+    } catch (Valid expected) {
+      // There is no violation.
+    }
+  }
+
+  /** Returns the violation of the call's arguments, which a key error would otherwise hide. */
+  static RuntimeException violationOr(RuntimeException keyError, MethodInvocation call) {
+    if (InnerAdvice.proxyOf(call) instanceof Advised proxy) {
       for (Advisor advisor : proxy.getAdvisors()) {
         if (advisor.getAdvice() instanceof MethodValidationInterceptor validation) {
           try {
-            validation.invoke(
-                new RedirectedInvocation(
-                    call,
-                    valid -> {
-                      throw keyError;
-                    }));
+            check(validation, call);
           } catch (Throwable e) {
             return Exceptions.propagate(e);
           }

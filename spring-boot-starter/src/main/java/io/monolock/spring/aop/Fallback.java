@@ -18,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
+import reactor.core.publisher.Mono;
 
 /** A method that runs in place of one locked method, for one type of acquisition failure. */
 final class Fallback {
@@ -43,6 +44,14 @@ final class Fallback {
             .toList();
   }
 
+  Method method() {
+    return signature.method();
+  }
+
+  boolean handlesOutage() {
+    return handled == LockStoreException.class;
+  }
+
   boolean suspends() {
     return signature.suspends();
   }
@@ -63,6 +72,9 @@ final class Fallback {
             withoutProxies(call.getThis()),
             signature.method(),
             arguments(call.getArguments(), error));
+    if (locked.result() == ResultType.SUSPENDED && !suspends()) {
+      return Mono.justOrEmpty(result);
+    }
     return locked.result() == ResultType.BLOCKING ? boxedFor(call.getMethod(), result) : result;
   }
 
@@ -106,5 +118,10 @@ final class Fallback {
     } else {
       LOG.debug(format, locked, error.getMessage());
     }
+  }
+
+  @Override
+  public String toString() {
+    return signature.toString();
   }
 }

@@ -44,7 +44,8 @@ final class LockedCall {
     this.method = original.method;
     this.invocation =
         RedirectedInvocation.endingIn(
-            rest -> fallback.invoke(method, rest, error), original.invocation);
+            rest -> FallbackGuards.run(rest, admitted -> fallback.invoke(method, admitted, error)),
+            original.invocation);
     this.fallback = fallback;
     this.locker = original.locker;
     this.keys = original.keys;
