@@ -5,9 +5,12 @@ import io.monolock.spring.transaction.Transactions;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 
 /**
@@ -22,6 +25,7 @@ final class DeclarationChecks {
   private final LockedMethods methods;
   private final @Nullable Transactions transactions;
   private final UnsafeDeclarations unsafe;
+  private final FallbackWarnings fallbacks;
   private final Set<LockedMethod> checked = ConcurrentHashMap.newKeySet();
   private final Set<Class<?>> visitedClasses = ConcurrentHashMap.newKeySet();
   private volatile boolean started;
@@ -35,6 +39,7 @@ final class DeclarationChecks {
     this.methods = methods;
     this.transactions = transactions;
     this.unsafe = unsafe;
+    this.fallbacks = new FallbackWarnings(beans);
   }
 
   void atStartup() {
@@ -43,14 +48,22 @@ final class DeclarationChecks {
           visitedClasses.add(method.beanClass());
           check(method);
         });
+    for (String name : beans.getSingletonNames()) {
+      if (beans.getSingleton(name) instanceof Advised proxy && proxy.getTargetSource().isStatic()) {
+        methods
+            .alreadyRead(AopProxyUtils.ultimateTargetClass(proxy))
+            .forEach(method -> fallbacks.warnAboutAspects(method, proxy));
+      }
+    }
     started = true;
   }
 
-  void beforeCall(LockedMethod called) {
+  void beforeCall(LockedMethod called, MethodInvocation call) {
     if (!started) {
       return;
     }
     tryCheck(called);
+    fallbacks.beforeCall(called, call);
     if (!visitedClasses.contains(called.beanClass()) && mayCreateBeans()) {
       visitedClasses.add(called.beanClass());
       methods.forEach(
@@ -92,5 +105,6 @@ final class DeclarationChecks {
           method.result().blocks());
     }
     unsafe.warnAbout(method);
+    FallbackWarnings.warnAboutTransactions(method);
   }
 }

@@ -56,7 +56,7 @@ final class LockedInterceptor implements MethodInterceptor {
     if (method == null || isLockedItself(invocation.getThis())) {
       return invocation.proceed();
     }
-    checks.beforeCall(method);
+    checks.beforeCall(method, invocation);
     return switch (method.result()) {
       case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
       case FLUX -> defer(method, invocation).flux(this::many);

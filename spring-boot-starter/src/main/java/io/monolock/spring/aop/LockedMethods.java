@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
 import java.lang.reflect.Method;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +97,11 @@ final class LockedMethods {
 
   void forEach(Consumer<LockedMethod> action) {
     byClass.values().forEach(methods -> methods.values().forEach(action));
+  }
+
+  /** Returns nothing for a class that no locking proxy has asked about. */
+  Collection<LockedMethod> alreadyRead(Class<?> type) {
+    return byClass.getOrDefault(ClassUtils.getUserClass(type), Map.of()).values();
   }
 
   private Map<Method, LockedMethod> in(Class<?> type) {

@@ -31,7 +31,7 @@ record UnsafeDeclarations(
 
   private static final String KAFKA = "org.springframework.kafka.annotation.";
 
-  private static Logger logger(String name) {
+  static Logger logger(String name) {
     return LoggerFactory.getLogger("io.monolock.spring.warnings." + name);
   }
 
