@@ -211,9 +211,10 @@ public @interface Locked {
   /**
    * Names a method of the same bean that provides the result if the lock cannot be acquired. It may
    * have any visibility, and needs a compatible result. It takes this method's parameters followed
-   * by the exception, or only the exception; if both exist, the first form is used. The fallback of
-   * a {@code suspend} function need not suspend, unless it returns a value class. Such a result
-   * needs exactly the method's type.
+   * by the exception, or only the exception; if both exist, the first form is used. A private
+   * fallback in this method's class takes precedence over those in subclasses. The fallback of a
+   * {@code suspend} function need not suspend, unless it returns a value class. Such a result needs
+   * exactly the method's type.
    *
    * <p>The exception's type selects what the fallback handles. Overload the name to handle both:
    *
@@ -234,9 +235,11 @@ public @interface Locked {
    * on the locker's scheduler. {@link #finishOnCancel} also covers a fallback that has started, but
    * neither {@link #maxHold} nor the wait at shutdown applies to it.
    *
-   * <p><b>The fallback runs without the lock, while another process may hold the key.</b> Advice
-   * inside the lock, such as {@code @Transactional}, does not apply, and neither do the fallback's
-   * own annotations. Advice outside the lock, such as {@code @Retryable}, sees its result.
+   * <p><b>The fallback runs without the lock, while another process may hold the key.</b> The
+   * method's argument validation and Spring Security's interceptors apply to it, but its result is
+   * not validated. Other advice inside the lock, such as {@code @Transactional} or an unordered
+   * aspect, does not apply, and neither do the fallback's own annotations. Advice outside the lock,
+   * such as {@code @Retryable}, sees its result.
    *
    * <p>The application fails at startup if the method is missing or does not fit, if it takes
    * another exception type, or if it handles a busy lock beside {@link OnBusy#SKIP}.
