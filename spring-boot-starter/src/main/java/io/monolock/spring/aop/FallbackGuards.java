@@ -24,22 +24,23 @@ final class FallbackGuards {
 
   /** Runs the guards of the called method, in their usual order, and then the fallback. */
   static @Nullable Object run(MethodInvocation call, MethodInterceptor fallback) throws Throwable {
-    List<Advisor> inner = InnerAdvice.of(InnerAdvice.proxyOf(call), call.getMethod());
+    List<Advisor> guards =
+        InnerAdvice.of(InnerAdvice.proxyOf(call), call.getMethod(), FallbackGuards::isGuard);
     MethodInterceptor chain = fallback;
-    for (int i = inner.size() - 1; i >= 0; i--) {
-      chain = guarded(inner.get(i).getAdvice(), chain);
+    for (int i = guards.size() - 1; i >= 0; i--) {
+      chain = guarded(guards.get(i).getAdvice(), chain);
     }
     return chain.invoke(call);
   }
 
-  private static MethodInterceptor guarded(Advice advice, MethodInterceptor rest) {
-    if (advice instanceof MethodValidationInterceptor validation) {
+  private static MethodInterceptor guarded(Advice guard, MethodInterceptor rest) {
+    if (guard instanceof MethodValidationInterceptor validation) {
       return call -> {
         ArgumentValidation.check(validation, call);
         return rest.invoke(call);
       };
     }
-    if (advice instanceof MethodInterceptor security && isSecurity(security)) {
+    if (guard instanceof MethodInterceptor security) {
       return call -> security.invoke(new RedirectedInvocation(call, rest));
     }
     return rest;

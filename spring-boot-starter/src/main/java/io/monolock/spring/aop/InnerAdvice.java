@@ -4,6 +4,8 @@ package io.monolock.spring.aop;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
+import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
@@ -28,6 +30,11 @@ final class InnerAdvice {
 
   /** Returns the advisors of a method, outermost first, including those of inner proxies. */
   static List<Advisor> of(@Nullable Object proxy, Method method) {
+    return of(proxy, method, advice -> true);
+  }
+
+  /** Returns only the advisors with the wanted advice, and matches no other advisor's pointcut. */
+  static List<Advisor> of(@Nullable Object proxy, Method method, Predicate<Advice> wanted) {
     List<Advisor> inner = new ArrayList<>();
     boolean isLocked = false;
     for (Object each = proxy;
@@ -37,7 +44,9 @@ final class InnerAdvice {
         if (advisor instanceof LockedAdvisor) {
           inner.clear(); // Of several proxies with this advisor, the innermost takes the lock.
           isLocked = true;
-        } else if (isLocked && applies(advisor, method, advised)) {
+        } else if (isLocked
+            && wanted.test(advisor.getAdvice())
+            && applies(advisor, method, advised)) {
           inner.add(advisor);
         }
       }
