@@ -53,7 +53,10 @@ final class FallbackWarnings {
       Set.of("SUPPORTS", "NOT_SUPPORTED", "NEVER");
 
   private final BeanFactory beans;
+
+  /** The methods seen with a proxy. {@link DeclarationChecks} also checks methods without one. */
   private final Set<LockedMethod> checkedMethods = ConcurrentHashMap.newKeySet();
+
   private final Set<String> warnings = ConcurrentHashMap.newKeySet();
 
   FallbackWarnings(BeanFactory beans) {
@@ -125,24 +128,33 @@ final class FallbackWarnings {
         info != null && beans.containsBean(info.getAspectName())
             ? beans.getType(info.getAspectName())
             : null;
-    Class<?> type =
-        ClassUtils.getUserClass(
-            aspect != null ? aspect : AopUtils.getTargetClass(advisor.getAdvice()));
-    // Spring ignores @Order on an interceptor, and an advisor's default order looks like any other.
-    if (isFromLibrary(type)
-        || (aspect != null ? declaresOrder(type) : Ordered.class.isAssignableFrom(type))) {
+    return aspect != null
+        ? describeAspect(ClassUtils.getUserClass(aspect))
+        : describeAdvisor(advisor);
+  }
+
+  private static Optional<String> describeAspect(Class<?> type) {
+    if (isFromLibrary(type) || declaresOrder(type)) {
       return Optional.empty();
     }
     return Optional.of(
-        aspect != null
-            ? "the aspect "
-                + type.getName()
-                + ". If that checks permissions, annotate its class with @Order(0) so that it runs"
-                + " before the lock. Otherwise use @Order(Ordered.LOWEST_PRECEDENCE)."
-            : "the advice in "
-                + (type.isHidden() ? type.getNestHost() : type).getName()
-                + ". If that checks permissions, give its Advisor the order 0, as with setOrder(0),"
-                + " so that it runs before the lock. Otherwise use Ordered.LOWEST_PRECEDENCE - 1.");
+        "the aspect "
+            + type.getName()
+            + ". If that checks permissions, annotate its class with @Order(0) so that it runs"
+            + " before the lock. Otherwise use @Order(Ordered.LOWEST_PRECEDENCE).");
+  }
+
+  private static Optional<String> describeAdvisor(Advisor advisor) {
+    Class<?> type = ClassUtils.getUserClass(AopUtils.getTargetClass(advisor.getAdvice()));
+    // Spring ignores @Order on an interceptor, and an advisor's default order looks like any other.
+    if (isFromLibrary(type) || Ordered.class.isAssignableFrom(type)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        "the advice in "
+            + (type.isHidden() ? type.getNestHost() : type).getName()
+            + ". If that checks permissions, give its Advisor the order 0, as with setOrder(0),"
+            + " so that it runs before the lock. Otherwise use Ordered.LOWEST_PRECEDENCE - 1.");
   }
 
   private static boolean declaresOrder(Class<?> type) {
