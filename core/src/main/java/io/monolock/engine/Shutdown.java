@@ -76,7 +76,7 @@ final class Shutdown {
   }
 
   /** Fails with the pending calls, for a call that waits outside the engine. */
-  Mono<Void> failOnStart(LockKeys keys) {
+  Mono<Void> failOnClose(LockKeys keys) {
     return started
         .asMono()
         .publishOn(engine.callbacks().schedulerForSubscriber())

@@ -165,7 +165,7 @@ final class StoreLocker implements ReactiveLocker {
             ? Mono.empty()
             : Mono.error(
                 () -> new LockNotAcquiredException(keys.asSet(), 0, options.waitAtMost(), null)),
-        Mono.defer(() -> shutdown.failOnStart(keys)),
+        Mono.defer(() -> shutdown.failOnClose(keys)),
         (token, onEnd) ->
             engine
                 .lock()
