@@ -73,6 +73,7 @@ final class Attempt extends LeaseCommand<Grant> {
   private final long ownLeasesMark;
   private final long requestedAt;
 
+  private boolean isLimitedByTtl;
   private @Nullable LeaveCommand leave;
 
   /**
@@ -170,6 +171,7 @@ final class Attempt extends LeaseCommand<Grant> {
   }
 
   void start(Duration timeout) {
+    isLimitedByTtl = timeout.compareTo(engine.commandTimeout()) < 0;
     startTimeout(timeout);
     lease().submitAttempt(this, waiter.acquisition(), requestedAt);
   }
@@ -213,6 +215,11 @@ final class Attempt extends LeaseCommand<Grant> {
       leave.startTimeout();
       lease().submit(leave);
     }
+  }
+
+  @Override
+  protected StoreFailure timeoutFailure() {
+    return isLimitedByTtl ? Failures.noReplyWithin("ttl", options().ttl()) : super.timeoutFailure();
   }
 
   @Override
@@ -278,6 +285,7 @@ final class Attempt extends LeaseCommand<Grant> {
   protected void onResponse(Grant response) {
     if (!parked) {
       throttle.acknowledge(throttleNumber, true);
+      engine.acquisitionLog().onResponse(response instanceof Grant.Granted);
     }
     if (leave != null && response instanceof Grant.Granted) {
       boolean unused = leave.withdraw(); // The grant has removed the entry.

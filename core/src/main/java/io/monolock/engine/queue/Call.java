@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.monolock.Lock;
 import io.monolock.LockActivity;
+import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.engine.lease.Acquisition;
@@ -17,7 +18,9 @@ import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -337,10 +340,25 @@ final class Call implements Subscription, PartSequence.Caller {
     if (emptyIfBusy && error instanceof LockNotAcquiredException) {
       subscriber.onComplete();
     } else if (error instanceof LockNotAcquiredException timeout) {
-      subscriber.onError(EnclosingScope.explain(timeout, acquisition.context()));
+      subscriber.onError(explain(timeout));
     } else {
       subscriber.onError(error);
     }
+  }
+
+  /**
+   * Also warns if the call has waited for its own scope, because an HTTP response hides that cause.
+   * A single attempt may be a deliberate check, and another permit may have become free.
+   */
+  private LockNotAcquiredException explain(LockNotAcquiredException timeout) {
+    Set<String> held = EnclosingScope.keysAround(acquisition.context());
+    LockNotAcquiredException explained = EnclosingScope.explain(timeout, held);
+    if (!isSingleAttempt()
+        && LockMode.of(acquisition.options()) != LockMode.PERMIT
+        && !Collections.disjoint(held, timeout.keys())) {
+      engine.lock().run(() -> engine.warnings().waitedForOwnScope(explained));
+    }
+    return explained;
   }
 
   private void onCancel() {

@@ -450,7 +450,7 @@ final class WaitQueue implements OverlappingQueue {
       return;
     }
     if (attempt.isExpired()) {
-      reportFailure(place, attempt, Failures.timeout(engine.commandTimeout()));
+      reportFailure(place, attempt, Failures.noReplyWithin("ttl", attempt.options().ttl()));
       attempt.onGrantUnused();
       return;
     }
@@ -612,6 +612,9 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   private void reportFailure(Place place, Attempt attempt, StoreFailure failure) {
+    if (!engine.isClosed()) {
+      engine.acquisitionLog().onFailure(keys, failure);
+    }
     lastResponse = lastResponse.withFailure(failure);
     if (place.awaits(attempt)) {
       place.onFailed(engine.now());

@@ -339,7 +339,10 @@ final class Waiter implements PartSequence.Request {
   }
 
   private LockException storeTimeout() {
-    return storeError(Failures.timeout(engine.commandTimeout()));
+    return storeError(
+        call.isSingleAttempt()
+            ? Failures.timeout(engine.commandTimeout())
+            : Failures.noReplyWithin("waitAtMost", options().waitAtMost()));
   }
 
   private LockException notAcquired(@Nullable Duration retryAfter) {

@@ -13,10 +13,14 @@ public interface EnclosingScope {
   /** Returns the keys that this scope and the scopes around it hold, as a new set. */
   Set<String> heldKeys();
 
+  /** Returns the keys that the scopes around a call hold. */
+  static Set<String> keysAround(ContextView call) {
+    EnclosingScope scope = call.getOrDefault(EnclosingScope.class, null);
+    return scope == null ? Set.of() : scope.heldKeys();
+  }
+
   /** Adds the keys that a waiter holds itself to its timeout, as they may be the cause. */
-  static LockNotAcquiredException explain(LockNotAcquiredException timeout, ContextView waiter) {
-    EnclosingScope scope = waiter.getOrDefault(EnclosingScope.class, null);
-    Set<String> held = scope == null ? Set.of() : scope.heldKeys();
+  static LockNotAcquiredException explain(LockNotAcquiredException timeout, Set<String> held) {
     if (held.isEmpty()) {
       return timeout;
     }

@@ -27,6 +27,7 @@ public final class EngineContext {
   private final CallbackExecutor callbacks;
   private final ObserverDispatcher observer;
   private final Warnings warnings;
+  private final AcquisitionLog acquisitionLog;
 
   private @Nullable RandomGenerator seededRandom;
   private volatile boolean shuttingDown;
@@ -49,6 +50,7 @@ public final class EngineContext {
     this.callbacks = new CallbackExecutor(timer, publishOn);
     this.observer = new ObserverDispatcher(observer, lock, callbacks, timers::now);
     this.warnings = new Warnings(lock, timers);
+    this.acquisitionLog = new AcquisitionLog(lock, timers);
   }
 
   public EngineLock lock() {
@@ -82,6 +84,10 @@ public final class EngineContext {
 
   public ObserverDispatcher observer() {
     return observer;
+  }
+
+  public AcquisitionLog acquisitionLog() {
+    return acquisitionLog;
   }
 
   public Warnings warnings() {

@@ -68,6 +68,20 @@ public final class Failures {
         null);
   }
 
+  /**
+   * Returns the failure of an acquisition that another time limit has ended before any reply.
+   *
+   * @param option the name of that limit
+   */
+  public static StoreFailure noReplyWithin(String option, Duration limit) {
+    return new StoreFailure(
+        StoreProblem.Reason.UNKNOWN_OUTCOME,
+        true,
+        "the store did not respond in time (%s is %s ms); raise it, or check the server's load and the network"
+            .formatted(option, limit.toMillis()),
+        null);
+  }
+
   public static StoreFailure expiredBeforeDelivery() {
     return new StoreFailure(
         StoreProblem.Reason.UNKNOWN_OUTCOME,
@@ -92,10 +106,13 @@ public final class Failures {
 
   /** Returns whether the server replied with an error, as opposed to being unreachable. */
   public static boolean isErrorReply(@Nullable StoreProblem problem) {
-    return problem != null
-        && switch (problem.reason()) {
-          case UNAVAILABLE, TIMEOUT, UNKNOWN_OUTCOME -> false;
-          case SERVER_STATE, NOT_REPLICATED, PERMISSION, MISUSE -> true;
-        };
+    return problem != null && isErrorReply(problem.reason());
+  }
+
+  static boolean isErrorReply(StoreProblem.Reason reason) {
+    return switch (reason) {
+      case UNAVAILABLE, TIMEOUT, UNKNOWN_OUTCOME -> false;
+      case SERVER_STATE, NOT_REPLICATED, PERMISSION, MISUSE -> true;
+    };
   }
 }

@@ -2,6 +2,7 @@
 package io.monolock.engine.runtime;
 
 import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -28,6 +29,7 @@ public final class Warnings {
   private final RateLimitedLog forceReleases = new RateLimitedLog("force releases");
   private final RateLimitedLog failedReleases = new RateLimitedLog("failed releases");
   private final RateLimitedLog cancelledJobs = new RateLimitedLog("work cancelled at shutdown");
+  private final RateLimitedLog selfWaits = new RateLimitedLog("calls that wait for their caller");
 
   /** The warnings that are logged once per locker. */
   private final Set<String> loggedOnce = new HashSet<>();
@@ -68,6 +70,10 @@ public final class Warnings {
             + " closeTimeout that covers it. To allow a run now, force-release the key.",
         keys,
         keptFor.toMillis());
+  }
+
+  public void waitedForOwnScope(LockNotAcquiredException timeout) {
+    selfWaits.warn("A nested call has timed out: {}", String.valueOf(timeout.getMessage()));
   }
 
   public void drainTimedOut(Collection<String> keys, Duration timeout) {

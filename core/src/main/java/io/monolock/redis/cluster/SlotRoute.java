@@ -7,6 +7,7 @@ import io.monolock.redis.cluster.ClusterMonitor.Primary;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Route;
+import io.monolock.redis.connection.RoutingFailure;
 import io.monolock.redis.connection.Topology.Purpose;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.OrderedFuture;
@@ -158,12 +159,13 @@ final class SlotRoute implements Route {
     return described.withNode(target.address().toString());
   }
 
-  private static StoreFailure clusterUnstable(String what) {
-    return new StoreFailure(
-        StoreProblem.Reason.SERVER_STATE,
-        true,
-        "Redis Cluster is failing over or resharding: " + what,
-        null);
+  private static RoutingFailure clusterUnstable(String what) {
+    return new RoutingFailure(
+        new StoreFailure(
+            StoreProblem.Reason.SERVER_STATE,
+            true,
+            "Redis Cluster is failing over or resharding: " + what,
+            null));
   }
 
   /** The fallback route: through another primary or, if there is none, after a topology refresh. */

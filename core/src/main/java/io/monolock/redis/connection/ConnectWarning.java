@@ -5,16 +5,18 @@ import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
+import java.util.EnumSet;
+import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Warns when connecting or logging in to a server starts to fail. It warns again only after a
- * success, or if a permanent failure follows a transient one, because that needs another fix.
+ * success, or for another reason, because that needs another fix.
  */
 public final class ConnectWarning {
 
@@ -29,7 +31,7 @@ public final class ConnectWarning {
   private final Supplier<String> server;
 
   // Confined to the thread of SharedTimer.
-  private @Nullable StoreFailure reported;
+  private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
   private boolean hasConnected;
 
   /**
@@ -54,13 +56,11 @@ public final class ConnectWarning {
 
   private void onSuccess() {
     hasConnected = true;
-    reported = null;
+    reported.clear();
   }
 
   private void onFailure(StoreFailure failure) {
-    boolean isNew = reported == null || (reported.isTransient() && !failure.isTransient());
-    if (isNew && !ErrorMapping.isShutdown(failure)) {
-      reported = failure;
+    if (!ErrorMapping.isShutdown(failure) && reported.add(failure.reason())) {
       LOG.warn(
           "{}; each acquisition will try to connect: {}",
           hasConnected

@@ -5,6 +5,7 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
+import io.monolock.internal.LoggedByStore;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
@@ -133,13 +134,16 @@ public final class ScriptCall<T> extends Mono<T> {
     }
 
     private void onConnectResult(@Nullable PipelinedConnection connection, @Nullable Throwable e) {
-      if (e != null) {
+      if (e instanceof RoutingFailure routing) {
+        fail(routing.failure());
+      } else if (e != null) {
         // A StoreFailure means that the caller has timed out or that the store is closed.
         Route other = e instanceof StoreFailure ? null : route.afterConnectFailure(e);
         if (other != null) {
           start(other);
         } else {
-          fail(ErrorMapping.ofConnecting(e));
+          // ConnectWarning reports it, also if no locker is involved.
+          emit(LoggedByStore.mark(route.describe(ErrorMapping.ofConnecting(e))));
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
@@ -251,8 +255,12 @@ public final class ScriptCall<T> extends Mono<T> {
     }
 
     private void fail(StoreFailure failure) {
+      emit(route.describe(failure));
+    }
+
+    private void emit(StoreFailure failure) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        subscriber.onError(route.describe(failure));
+        subscriber.onError(failure);
       }
     }
   }

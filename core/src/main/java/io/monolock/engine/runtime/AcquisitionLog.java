@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.runtime;
+
+import static java.util.concurrent.TimeUnit.MINUTES;
+
+import io.monolock.ReactiveLocker;
+import io.monolock.internal.LoggedByStore;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs when acquisitions start to fail, and when they work again. Requires the engine lock.
+ *
+ * <p>Each reason has its own incident, which normally ends at the next success. If the failures
+ * return soon, they probably affect only some keys, as on one shard. Such an incident ends only
+ * with a success after a quiet period, which also limits the rate of the log.
+ */
+public final class AcquisitionLog {
+
+  private static final Logger LOG = LoggerFactory.getLogger(ReactiveLocker.class);
+  private static final long QUIET_PERIOD = MINUTES.toNanos(1);
+
+  private final EngineLock lock;
+  private final TimerWheel timers;
+  private final Map<Reason, Incident> incidents = new EnumMap<>(Reason.class);
+  private final Map<Reason, Long> endedAt = new EnumMap<>(Reason.class);
+
+  private static final class Incident {
+    private final boolean isPartial;
+    private long failedAt;
+    private long warnedAt;
+    private @Nullable String warning;
+
+    Incident(boolean isPartial) {
+      this.isPartial = isPartial;
+    }
+
+    /** One reason can have several causes in turn, such as LOADING and then OOM. */
+    boolean needsWarning(String message, long now) {
+      return warning == null || (now - warnedAt >= QUIET_PERIOD && !message.equals(warning));
+    }
+  }
+
+  AcquisitionLog(EngineLock lock, TimerWheel timers) {
+    this.lock = lock;
+    this.timers = timers;
+  }
+
+  public void onFailure(LockKeys keys, StoreFailure failure) {
+    long now = timers.now();
+    Reason reason = failure.reason();
+    String message = String.valueOf(failure.getMessage());
+    Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
+    incident.failedAt = now;
+    if (incident.needsWarning(message, now) && !LoggedByStore.isMarked(failure)) {
+      incident.warning = message;
+      incident.warnedAt = now;
+      lock.afterUnlock(
+          () ->
+              LOG.warn("Acquisitions fail with {}, such as that of {}: {}", reason, keys, message));
+    }
+  }
+
+  private Incident open(Reason reason, long now) {
+    Long previousEnd = endedAt.get(reason);
+    return new Incident(
+        reason == Reason.MISUSE || (previousEnd != null && now - previousEnd < QUIET_PERIOD));
+  }
+
+  /** A refusal shows only that the store is reachable. It may still reject every write. */
+  public void onResponse(boolean isGrant) {
+    if (incidents.isEmpty()) {
+      return;
+    }
+    long now = timers.now();
+    Set<Reason> ended = EnumSet.noneOf(Reason.class);
+    incidents.forEach(
+        (reason, incident) -> {
+          if ((isGrant || !Failures.isErrorReply(reason))
+              && (!incident.isPartial || now - incident.failedAt >= QUIET_PERIOD)) {
+            ended.add(reason);
+            endedAt.put(reason, now);
+          }
+        });
+    if (incidents.keySet().removeAll(ended)) {
+      lock.afterUnlock(() -> LOG.info("Acquisitions work again after failing with {}", ended));
+    }
+  }
+}

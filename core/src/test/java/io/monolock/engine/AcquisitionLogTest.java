@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine;
+
+import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.fails;
+import static io.monolock.engine.ScriptedStore.neverReplies;
+import static io.monolock.engine.ScriptedStore.repliesAfter;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.test.CapturedLog;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
+
+/** What a locker logs about its acquisitions, on any store. */
+class AcquisitionLogTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(ofSeconds(30));
+
+  @AutoClose private final CapturedLog log = new CapturedLog();
+  private final VirtualLocker env = new VirtualLocker();
+
+  private List<String> warnings() {
+    return lines("WARN", "Acquisitions fail");
+  }
+
+  private List<String> recoveries() {
+    return lines("INFO", "Acquisitions work again");
+  }
+
+  private List<String> lines(String level, String text) {
+    return log.lines(level).stream().filter(line -> line.contains(text)).toList();
+  }
+
+  private void failWith(Reason reason) {
+    env.store.next(ACQUIRE, fails(reason, reason != Reason.MISUSE));
+    assertThat(env.run(env.locker.tryAcquire("failing")).error)
+        .isInstanceOf(LockStoreException.class);
+  }
+
+  private void succeed() {
+    assertThat(env.get(env.locker.withLock("working", Mono.just(1)))).isOne();
+  }
+
+  @Test
+  void incidentLogsItsStartAndItsEnd() {
+    failWith(Reason.SERVER_STATE);
+    failWith(Reason.SERVER_STATE);
+    assertThat(warnings()).singleElement().asString().contains("SERVER_STATE", "[failing]");
+    assertThat(recoveries()).isEmpty();
+
+    succeed();
+    succeed();
+
+    assertThat(recoveries()).singleElement().asString().contains("SERVER_STATE");
+  }
+
+  @Test
+  void anotherReasonWarnsAgain() {
+    for (int round = 0; round < 3; round++) {
+      failWith(Reason.SERVER_STATE);
+      failWith(Reason.NOT_REPLICATED);
+    }
+    succeed();
+
+    assertThat(warnings()).hasSize(2).last().asString().contains("NOT_REPLICATED");
+    assertThat(recoveries()).singleElement().asString().contains("SERVER_STATE, NOT_REPLICATED");
+  }
+
+  @Test
+  void failingShardIsReportedUntilItHasBeenQuiet() {
+    for (int call = 0; call < 100; call++) {
+      failWith(Reason.SERVER_STATE);
+      succeed();
+      env.advanceTime(ofSeconds(5));
+    }
+    assertThat(warnings()).hasSize(2);
+    assertThat(recoveries()).hasSize(1);
+
+    env.advanceTime(ofMinutes(1));
+    succeed();
+
+    assertThat(recoveries()).hasSize(2);
+  }
+
+  @Test
+  void anotherKeyDoesNotEndMisuse() {
+    failWith(Reason.MISUSE);
+    succeed();
+
+    assertThat(warnings()).hasSize(1);
+    assertThat(recoveries()).isEmpty();
+  }
+
+  @Test
+  void refusalShowsOnlyThatTheStoreIsReachable() {
+    env.get(env.otherLocker().acquire("busy", OPTIONS));
+    failWith(Reason.NOT_REPLICATED);
+    env.store.next(ACQUIRE, fails(Reason.UNAVAILABLE, true));
+
+    env.run(env.locker.acquire("busy", OPTIONS));
+    env.advanceTime(ofSeconds(1));
+
+    assertThat(recoveries()).singleElement().asString().endsWith("[UNAVAILABLE]");
+  }
+
+  @Test
+  void shortWaitIsSilentAndNamesItsOwnLimit() {
+    env.store.next(ACQUIRE, repliesAfter(ofMillis(700), env.time));
+
+    var call = env.run(env.locker.acquire("a", OPTIONS.waitAtMost(ofMillis(200))));
+    env.advanceTime(ofSeconds(5));
+
+    assertThat(call.error(LockStoreException.class))
+        .hasMessageContaining("waitAtMost is 200 ms")
+        .hasMessageNotContaining("commandTimeout");
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void attemptThatOutlastsItsTtlNamesTheTtl() {
+    env.store.always(ACQUIRE, neverReplies());
+
+    var call = env.run(env.locker.acquire("a", LockOptions.of(ofMillis(100))));
+    env.advanceTime(ofMinutes(1));
+
+    assertThat(call.error).hasMessageContaining("ttl is 100 ms");
+  }
+
+  private List<String> warningsOfNestedCall(String key, LockOptions options) {
+    env.run(env.locker.withLock("outer", options, env.locker.acquire(key, options)));
+    env.advanceTime(ofMinutes(1));
+    return lines("WARN", "nested call");
+  }
+
+  @Test
+  void waitForOwnScopeWarns() {
+    assertThat(warningsOfNestedCall("outer", OPTIONS))
+        .singleElement()
+        .asString()
+        .contains("An enclosing call holds [outer]", "ReentrantLocker");
+  }
+
+  @Test
+  void nestedCallThatMayBeCorrectIsSilent() {
+    env.get(env.otherLocker().acquire("busy", OPTIONS.ttl(ofMinutes(10))));
+
+    assertThat(warningsOfNestedCall("busy", OPTIONS)).isEmpty();
+    assertThat(warningsOfNestedCall("outer", OPTIONS.waitAtMost(Duration.ZERO))).isEmpty();
+    assertThat(warningsOfNestedCall("outer", OPTIONS.permits(2).weight(2))).isEmpty();
+    assertThat(warnings()).isEmpty();
+  }
+}
