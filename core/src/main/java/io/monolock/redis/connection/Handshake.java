@@ -9,6 +9,7 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * Rejects a server that is too old or has required commands disabled, before the first call.
@@ -26,6 +27,11 @@ public final class Handshake {
   /** Some proxies refuse a script that has neither keys nor arguments. */
   private static final String ARGUMENT = "GETEX";
 
+  /** The script's replies in place of a {@code run_id}. */
+  private static final String UNKNOWN = "OK";
+
+  private static final String CLUSTER_NODE = "CLUSTER";
+
   private Handshake() {}
 
   /** Prepares the script on the calling thread. That reads files, which an event loop must not. */
@@ -35,6 +41,12 @@ public final class Handshake {
 
   /** Returns the server's {@code run_id}, if it reveals it. Fails if the server is unsupported. */
   public static CompletableFuture<Optional<String>> run(PipelinedConnection connection) {
+    return run(connection, node -> {});
+  }
+
+  /** Also passes on the connection if the server reveals that it runs in cluster mode. */
+  public static CompletableFuture<Optional<String>> run(
+      PipelinedConnection connection, Consumer<PipelinedConnection> onClusterNode) {
     return connection
         .<String>send(
             redis -> redis.eval(SCRIPT.text(), ScriptOutputType.STATUS, new String[0], ARGUMENT))
@@ -43,7 +55,11 @@ public final class Handshake {
               if (e != null) {
                 failIfUnsupported(e);
               }
-              return Optional.ofNullable(runId).filter(id -> !id.equals("OK"));
+              if (CLUSTER_NODE.equals(runId)) {
+                onClusterNode.accept(connection);
+                return Optional.empty();
+              }
+              return Optional.ofNullable(runId).filter(id -> !id.equals(UNKNOWN));
             });
   }
 

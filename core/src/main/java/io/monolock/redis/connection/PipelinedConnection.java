@@ -196,12 +196,16 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
       observers.forEach(ConnectionEvents::onLoggedOut);
       retire();
     } else if (ErrorReply.isFromReplica(e)) {
-      // Not every demoted primary closes its connections.
-      observers.forEach(ConnectionEvents::onReadOnly);
-      retire();
+      retireAsReplica();
     } else if (ErrorMapping.isLinkageError(e)) {
       retire();
     }
+  }
+
+  /** Retires a connection to a demoted primary, which does not always close it. */
+  public void retireAsReplica() {
+    observers.forEach(ConnectionEvents::onReadOnly);
+    retire();
   }
 
   /** Reports the failure of a command that the ACL user is expected to be allowed to run. */

@@ -46,6 +46,7 @@ final class PrimaryConnector {
   private final Monitors monitors;
   private final ServerIdentity identities;
   private final PrimaryTracker tracker;
+  private final ClusterWarning clusterWarning;
 
   /** The connects by name that have not ended. */
   private final List<Attempt> pending = new ArrayList<>();
@@ -64,13 +65,15 @@ final class PrimaryConnector {
       Connector connector,
       Monitors monitors,
       ServerIdentity identities,
-      PrimaryTracker tracker) {
+      PrimaryTracker tracker,
+      ClusterWarning clusterWarning) {
     this.servers = servers;
     this.client = client;
     this.connector = connector;
     this.monitors = monitors;
     this.identities = identities;
     this.tracker = tracker;
+    this.clusterWarning = clusterWarning;
   }
 
   /** Completes with an admitted connection, on the thread of the timer. */
@@ -152,7 +155,7 @@ final class PrimaryConnector {
 
   private CompletionStage<PipelinedConnection> admit(
       PipelinedConnection connection, Endpoint endpoint, long term) {
-    return Handshake.run(connection)
+    return Handshake.run(connection, clusterWarning::check)
         .thenComposeAsync(runId -> inspect(connection, endpoint, runId), SharedTimer::execute)
         .handleAsync(
             (report, e) -> {

@@ -54,7 +54,8 @@ final class PrimarySession implements PrimaryTracker.Listener {
       Connector connector,
       String keyPrefix,
       Consumer<Address> changes,
-      Runnable onReplica) {}
+      Runnable onReplica,
+      ClusterWarning clusterWarning) {}
 
   /**
    * Starts a session.
@@ -79,7 +80,8 @@ final class PrimarySession implements PrimaryTracker.Listener {
             settings.connector,
             monitors,
             identities,
-            tracker);
+            tracker,
+            settings.clusterWarning);
   }
 
   void open(Attempt attempt, CompletableFuture<PipelinedConnection> result) {

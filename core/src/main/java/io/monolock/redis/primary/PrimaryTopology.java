@@ -34,6 +34,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   private final Servers servers;
   private final PrimarySession.Settings settings;
   private final RedisNode node;
+  private final String unusedKey;
   private volatile boolean hasSeenReplica;
 
   // Confined to the thread of SharedTimer.
@@ -47,6 +48,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
       String keyPrefix,
       InvalidationListener listener) {
     this.servers = servers;
+    this.unusedKey = ServerIdentity.unusedKey(keyPrefix);
     this.settings =
         new PrimarySession.Settings(
             client,
@@ -54,7 +56,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
             connector,
             keyPrefix,
             primary -> changes.publish(primary.toString()),
-            () -> hasSeenReplica = true);
+            () -> hasSeenReplica = true,
+            new ClusterWarning(servers, unusedKey));
     this.node = new RedisNode(this, listener, key -> true, changes, NAME);
   }
 
@@ -113,7 +116,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
 
   @Override
   public Route route(String key, Purpose purpose) {
-    return node.connectionFor(purpose);
+    return new PrimaryRoute(node.connectionFor(purpose), unusedKey);
   }
 
   @Override

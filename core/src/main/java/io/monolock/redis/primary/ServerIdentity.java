@@ -59,6 +59,10 @@ final class ServerIdentity {
 
   /** Returns a key that does not exist, and that a user who may lock may probably write. */
   String unusedKey() {
+    return unusedKey(keyPrefix);
+  }
+
+  static String unusedKey(String keyPrefix) {
     return keyPrefix + MARKER + "role";
   }
 

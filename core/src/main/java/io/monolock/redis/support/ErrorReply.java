@@ -25,6 +25,15 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
   static final String MODE_CONFLICT =
       "A token cannot hold a key both exclusively and shared; release it before changing the mode";
 
+  /** The fix for a cluster node that is used as a single server. */
+  public static final String USE_CLUSTER_CLIENT =
+      "use a RedisClusterClient or, with Spring Boot, set spring.data.redis.cluster.nodes instead"
+          + " of a host or URL";
+
+  private static final ErrorReply REDIRECTION =
+      permanentError(
+          MISUSE, "Redis runs in cluster mode; " + USE_CLUSTER_CLIENT, code("MOVED|ASK"));
+
   private static final ErrorReply READ_ONLY_REPLICA =
       transientError(
           "Redis is a read-only replica; connect to the primary",
@@ -113,8 +122,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
                   + " RedisLockStore.Builder.hashTagAuxiliaryKeys(true) or"
                   + " monolock.hash-tag-auxiliary-keys=true",
               code("CROSSSLOT") + "|hash to the same slot"),
-          permanentError(
-              MISUSE, "Redis runs in cluster mode; use a RedisClusterClient", code("MOVED|ASK")),
+          REDIRECTION,
           permanentError(
               MISUSE,
               "Redis does not run in cluster mode; use a RedisClient",
@@ -178,6 +186,11 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
   /** Whether the server rejected the user's login, or denied a key or command. */
   public static boolean isDenial(Throwable error) {
     return DENIAL.equals(in(error));
+  }
+
+  /** Whether a cluster node replied that another node has the keys. */
+  public static boolean isRedirection(Throwable error) {
+    return REDIRECTION.equals(in(error));
   }
 
   /** Whether the state of the cluster aborted a running script. */
