@@ -4,7 +4,7 @@
  *
  * <p>Only the API packages are exported. The module is open so that frameworks can call and proxy
  * the implementations of its interfaces by reflection, and so that the Reactor adapter can link to
- * {@code internal.adapter}, the quorum to {@code CallHint}, and the starter to the URL parser.
+ * {@code internal.adapter}, the quorum to {@code internal}, and the starter to the URL parser.
  */
 // Reactor and Lettuce have no descriptors, but declare stable automatic module names.
 @SuppressWarnings({"requires-automatic", "requires-transitive-automatic"})

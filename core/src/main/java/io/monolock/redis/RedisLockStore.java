@@ -99,6 +99,7 @@ public final class RedisLockStore implements LockStore {
 
   private final Mono<Void> cleanup;
   final Resends resends = new Resends();
+  private final TopologyTransport transport;
   private final ScriptStore locks;
   private final String prefix;
   private final boolean requiresReplicas;
@@ -111,9 +112,10 @@ public final class RedisLockStore implements LockStore {
     Backend backend = builder.backend.apply(builder, wakeUps);
     this.topology = backend.topology();
     this.cleanup = backend.cleanup();
+    this.transport = new TopologyTransport(topology, resends, builder.replicas);
     this.locks =
         new ScriptStore(
-            new TopologyTransport(topology, resends, builder.replicas),
+            transport,
             wakeUps,
             new KeyNames(
                 prefix, builder.hashTagAuxiliaryKeys || topology instanceof ClusterTopology),
@@ -608,12 +610,17 @@ public final class RedisLockStore implements LockStore {
   /**
    * {@inheritDoc}
    *
+   * <p>Starts with each primary's last failed acquisition, until that primary grants a lock or 30 s
+   * have passed. Errors that concern one key, such as {@code WRONGTYPE}, are left out.
+   *
    * <p>Fails if the store cannot connect and log in to a primary within 3 s, or gets no reply in
    * another 3 s. The warnings of the other primaries are emitted first.
    */
   @Override
   public Flux<String> warnings() {
-    return topology.warnings().onErrorStop();
+    return Flux.defer(() -> Flux.fromIterable(transport.warnings()))
+        .concatWith(topology.warnings())
+        .onErrorStop();
   }
 
   @Override

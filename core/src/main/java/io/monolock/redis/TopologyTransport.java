@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
+import io.monolock.internal.FailedAcquisitions;
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -10,9 +11,13 @@ import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -25,6 +30,7 @@ final class TopologyTransport implements ScriptTransport {
   private final Topology topology;
   private final Resends resends;
   private final @Nullable ReplicaRequirement replicas;
+  private final FailedAcquisitions failures = new FailedAcquisitions(System::nanoTime);
 
   TopologyTransport(Topology topology, Resends resends, @Nullable ReplicaRequirement replicas) {
     this.topology = topology;
@@ -65,6 +71,30 @@ final class TopologyTransport implements ScriptTransport {
           ParkingConnections pool = topology.parking(request.keys()[0]);
           return pool == null ? Mono.empty() : pool.run(lists, timeout, resends, request);
         });
+  }
+
+  @Override
+  public <T> Mono<T> watch(String key, Mono<T> acquisition, Predicate<T> isGrant) {
+    return acquisition
+        .doOnSuccess(
+            result -> {
+              if (!failures.isEmpty() && result != null && isGrant.test(result)) {
+                failures.onGrant(topology.nodeOf(key));
+              }
+            })
+        .doOnError(
+            StoreFailure.class,
+            failure -> {
+              // Any other misuse concerns one key or token.
+              if (failure.reason() != Reason.MISUSE || ErrorReply.isRedirection(failure)) {
+                failures.onFailure(topology.nodeOf(key), failure);
+              }
+            });
+  }
+
+  /** Describes the recent failures of the acquisitions that were {@linkplain #watch watched}. */
+  List<String> warnings() {
+    return failures.warnings();
   }
 
   @Override

@@ -425,10 +425,10 @@ public interface LockStore {
   /**
    * Checks the server for settings that make locks unsafe, such as a {@code maxmemory-policy} that
    * evicts keys. Each subscription runs the check again. Settings that the server does not reveal
-   * are skipped.
+   * are skipped. A store may also list acquisitions that have failed recently.
    *
-   * @return one message per unsafe setting with its value and the fix, or a {@link StoreFailure} if
-   *     the server is unreachable; by default empty
+   * @return one message per problem with its cause and the fix, or a {@link StoreFailure} if the
+   *     server is unreachable; by default empty
    */
   default Flux<String> warnings() {
     return Flux.empty();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
+import static io.monolock.internal.FailedAcquisitions.WHOLE_STORE;
 import static io.monolock.store.StoreProblem.Reason.MISUSE;
 import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
@@ -77,8 +78,23 @@ abstract class QuorumCalls implements LockStore {
         token,
         lease -> {
           lease.takeBack(keys);
-          return lease.inOrder(new QuorumAcquire(lease, keys, metadata, ttl, fenced)::begin);
+          return lease
+              .inOrder(new QuorumAcquire(lease, keys, metadata, ttl, fenced)::begin)
+              .doOnNext(this::onResponse)
+              .doOnError(StoreFailure.class, this::onFailure);
         });
+  }
+
+  private void onResponse(Grant grant) {
+    if (grant instanceof Grant.Granted && !quorum.failures.isEmpty()) {
+      quorum.failures.onGrant(WHOLE_STORE);
+    }
+  }
+
+  private void onFailure(StoreFailure failure) {
+    if (failure.reason() != MISUSE) {
+      quorum.failures.onFailure(WHOLE_STORE, failure);
+    }
   }
 
   /**
@@ -196,12 +212,14 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * Emits the warnings of the members as they respond, each with the member's number. Then fails
+   * Emits the last failed acquisition, until a lock is granted or 30 seconds have passed. Then
+   * emits the warnings of the members as they respond, each with the member's number, and fails
    * unless a majority responds.
    */
   @Override
   public Flux<String> warnings() {
-    return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
+    return open(Mono::empty)
+        .thenMany(Flux.defer(() -> inspection.warnings().startWith(quorum.failures.warnings())));
   }
 
   /**

@@ -3,6 +3,7 @@ package io.monolock.redis.cluster;
 
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.monolock.internal.FailedAcquisitions;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ConnectWarning;
 import io.monolock.redis.connection.ConnectionFactory;
@@ -88,6 +89,12 @@ public final class ClusterTopology implements Topology {
   @Override
   public Route route(String key, Purpose purpose) {
     return new SlotRoute(monitor, HashSlots.of(key), purpose);
+  }
+
+  @Override
+  public String nodeOf(String key) {
+    ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
+    return primary == null ? FailedAcquisitions.WHOLE_STORE : primary.address().toString();
   }
 
   @Override

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -153,15 +154,17 @@ public final class ScriptSender {
     if (!transport.requiresReplicas()) {
       Function<Object, Reply> decoder =
           waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
-      return transport.run(request, tracked, decoder);
+      return watch(names[0], transport.run(request, tracked, decoder), Reply::isGranted);
     }
     Mono<Reply> acquisition = replicated(request).map(reply -> report(reply, waiter, false));
     if (waiter == null) {
       return acquisition;
     }
     String[] dryRun = args.with("style", DRY_RUN).toArray();
-    return transport
-        .run(new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode)
+    Mono<Reply> check =
+        transport.run(
+            new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode);
+    return watch(names[0], check, reply -> false)
         .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
   }
 
@@ -204,6 +207,12 @@ public final class ScriptSender {
   }
 
   private Mono<Reply> replicated(ScriptRequest request) {
-    return transport.runReplicated(request, Reply::decode, Reply::isGranted);
+    Mono<Reply> reply = transport.runReplicated(request, Reply::decode, Reply::isGranted);
+    return watch(request.keys()[0], reply, Reply::isGranted);
+  }
+
+  /** See {@link ScriptTransport#watch}. */
+  public <T> Mono<T> watch(String name, Mono<T> acquisition, Predicate<T> isGrant) {
+    return transport.watch(name, acquisition, isGrant);
   }
 }

@@ -42,6 +42,11 @@ public interface ScriptTransport {
    */
   Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request);
 
+  /** Records the outcome of an acquisition for the store's warnings. */
+  default <T> Mono<T> watch(String key, Mono<T> acquisition, Predicate<T> isGrant) {
+    return acquisition;
+  }
+
   /** Returns whether grants must be made with {@link #runReplicated}. */
   boolean requiresReplicas();
 

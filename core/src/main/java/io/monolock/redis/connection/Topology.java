@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
+import io.monolock.internal.FailedAcquisitions;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,11 @@ public interface Topology {
    * @param key one of the keys, which are all on one server
    */
   Route route(String key, Purpose purpose);
+
+  /** Names the server that has a key, if there are several and it is known. */
+  default String nodeOf(String key) {
+    return FailedAcquisitions.WHOLE_STORE;
+  }
 
   /** Returns whether the tracked connection for a key is open, and starts to open it if not. */
   boolean ensureTracking(String key);

@@ -98,8 +98,9 @@ final class SharedBatches {
                         .with("waited", waited(one.turn())))
             .flatMap(one -> Stream.of(one.toArray()))
             .toArray(String[]::new);
+    Mono<List<Long>> call = scripts.integers(batch.size(), ACQUIRE_READERS, names, args);
     return scripts
-        .integers(batch.size(), ACQUIRE_READERS, names, args)
+        .watch(names[0], call, codes -> codes.stream().map(Reply::of).anyMatch(Reply::isGranted))
         .map(
             codes ->
                 IntStream.range(0, batch.size())

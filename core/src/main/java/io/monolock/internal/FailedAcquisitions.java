@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.internal;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+
+/**
+ * Remembers each node's last failed acquisition for a store's warnings, until that node grants a
+ * lock or 30 seconds have passed. Thread-safe.
+ */
+public final class FailedAcquisitions {
+
+  /** Stands for the only node, or for the whole store if the node is unknown. */
+  public static final String WHOLE_STORE = "";
+
+  private static final long RETENTION = SECONDS.toNanos(30);
+
+  private record Entry(String warning, long time) {}
+
+  private final Map<String, Entry> byNode = new ConcurrentHashMap<>();
+  private final LongSupplier nanoTime;
+
+  public FailedAcquisitions(LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
+  }
+
+  public boolean isEmpty() {
+    return byNode.isEmpty();
+  }
+
+  public void onFailure(String node, Throwable failure) {
+    String where = node.isEmpty() ? "" : " on " + node;
+    String warning = "An acquisition" + where + " has failed: " + failure.getMessage();
+    byNode.put(node, new Entry(warning, nanoTime.getAsLong()));
+  }
+
+  public void onGrant(String node) {
+    byNode.remove(node);
+    byNode.remove(WHOLE_STORE);
+    removeExpired();
+  }
+
+  /** Returns one message for each node. */
+  public List<String> warnings() {
+    removeExpired();
+    return byNode.values().stream().map(Entry::warning).toList();
+  }
+
+  private void removeExpired() {
+    long now = nanoTime.getAsLong();
+    byNode.values().removeIf(entry -> now - entry.time() >= RETENTION);
+  }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.Lockers.LIMIT;
+import static io.monolock.redis.Lockers.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
+
+import io.monolock.Lock;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.test.CapturedLog;
+import io.monolock.test.FaultProxy;
+import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisServer;
+import io.monolock.test.ServerNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import reactor.core.publisher.Mono;
+
+/** A cluster with one failing shard, and a cluster node that is used as a single server. */
+@Tag("thorough")
+class ClusterIncidentsTest {
+
+  private static final String OWN = "{a}";
+
+  @RegisterExtension final Lockers lockers = new Lockers();
+
+  private final CapturedLog log = lockers.closing(new CapturedLog());
+  private final RedisCluster cluster = lockers.closing(RedisCluster.start());
+  private final ServerNode node = cluster.ownerOf(OWN);
+  private final String foreign =
+      IntStream.range(0, 100)
+          .mapToObj(i -> "key" + i)
+          .filter(key -> cluster.ownerOf(key).port() != node.port())
+          .findFirst()
+          .orElseThrow();
+
+  @BeforeEach
+  void preventUnplannedFailovers() {
+    FailureDetection.SLOW.applyTo(cluster);
+  }
+
+  private List<String> warnings(String text) {
+    return log.lines("WARN").stream().filter(line -> line.contains(text)).toList();
+  }
+
+  private static LockStoreException errorOf(ReactiveLocker locker, String key) {
+    return catchThrowableOfType(
+        LockStoreException.class, () -> get(locker.tryWithLock(key, Mono.just(1))));
+  }
+
+  @Test
+  void failingShardStaysInHealthBesideWorkingOnes() {
+    RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
+    ReactiveLocker locker = lockers.over(store);
+    node.server().configure("maxmemory", "1");
+
+    for (int call = 0; call < 20; call++) {
+      assertThat(errorOf(locker, OWN)).isNotNull();
+      assertThat(errorOf(locker, foreign)).isNull();
+    }
+
+    assertThat(warnings("OOM")).hasSizeBetween(1, 2);
+    assertThat(get(store.warnings().collectList()))
+        .singleElement()
+        .asString()
+        .contains("OOM", ":" + node.port());
+    node.server().restoreSettings();
+    assertThat(errorOf(locker, OWN)).isNull();
+    assertThat(get(store.warnings().collectList())).isEmpty();
+  }
+
+  @Test
+  void nodeOfSeveralShardsWarnsOnConnecting() {
+    RedisLockStore store = RedisLockStore.create(node.server().uri());
+    ReactiveLocker locker = lockers.over(store);
+
+    get(store.warmUp());
+
+    await().untilAsserted(() -> assertThat(warnings("used as a single server")).hasSize(1));
+    assertThat(warnings("used as a single server").get(0))
+        .contains("RedisClusterClient", "spring.data.redis.cluster.nodes");
+    assertThat(errorOf(locker, foreign).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(get(store.warnings().collectList())).singleElement().asString().contains("MOVED");
+  }
+
+  private void assertLocksWithoutWarning(RedisLockStore store) {
+    ReactiveLocker locker = lockers.over(store);
+
+    // Each call is answered after the queries that the earlier replies have caused.
+    IntStream.range(0, 3).forEach(call -> assertThat(errorOf(locker, OWN)).isNull());
+
+    assertThat(warnings("used as a single server")).isEmpty();
+  }
+
+  @Test
+  void deniedQueryIsSilent() {
+    node.server().command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-cluster");
+
+    assertLocksWithoutWarning(
+        RedisLockStore.create(node.server().uri().replace("://", "://app:secret@")));
+  }
+
+  @Test
+  void nodeThatOwnsAllSlotsIsSilent() {
+    RedisServer only =
+        lockers.closing(RedisServer.builder().config("cluster-enabled", "yes").start());
+    Stream<String> slots = IntStream.range(0, 16_384).mapToObj(String::valueOf);
+    only.command(Stream.concat(Stream.of("CLUSTER", "ADDSLOTS"), slots).toArray(String[]::new));
+    await()
+        .atMost(LIMIT)
+        .until(() -> only.commandAsString("CLUSTER", "INFO").contains("cluster_state:ok"));
+
+    assertLocksWithoutWarning(RedisLockStore.create(only.uri()));
+  }
+
+  @Test
+  void storeFollowsFailoverOfItsShardBehindOneAddress() {
+    ServerNode successor = cluster.replicasOf(node).get(0);
+    FaultProxy address = lockers.closing(FaultProxy.before(node.server()));
+    ReactiveLocker locker = lockers.over(RedisLockStore.create(address.uri()));
+    Lock held = get(locker.acquire(OWN + "job", Duration.ofHours(1)));
+
+    cluster.failOver(successor);
+    address.leadTo(successor.server());
+
+    await()
+        .atMost(LIMIT)
+        .until(
+            () -> {
+              LockStoreException error = errorOf(locker, OWN + "order");
+              assertThat(error == null || error.isTransient()).as("%s", error).isTrue();
+              return error == null;
+            });
+    assertThat(get(held.release())).isTrue();
+  }
+}
