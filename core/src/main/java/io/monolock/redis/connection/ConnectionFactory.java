@@ -4,6 +4,7 @@ package io.monolock.redis.connection;
 import io.lettuce.core.RedisURI;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
 
 /** Opens the connections of a {@link ReconnectingConnection}. */
 @FunctionalInterface
@@ -24,6 +25,11 @@ public interface ConnectionFactory {
 
   /** Starts to open a connection. Does not block. */
   CompletionStage<PipelinedConnection> open(Attempt attempt);
+
+  /** See {@link Route#afterCallFailure}. */
+  default @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
+    return null;
+  }
 
   /** Returns what messages call the server, with its configured addresses if they are known. */
   default String describe() {

@@ -83,6 +83,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   private volatile long aliveAt = System.nanoTime();
 
   private volatile long readyAt = aliveAt;
+  private volatile boolean isClosedByStore;
 
   public PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
     this.link = link;
@@ -257,6 +258,11 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     return lettuce instanceof RedisChannelHandler<?, ?> handler && handler.isClosed();
   }
 
+  /** Whether the shutdown of the client has closed the connection. */
+  boolean isClosedExternally() {
+    return isClosed() && !isClosedByStore;
+  }
+
   /** Records that a call has received its reply or has failed. */
   public void onCallCompleted() {
     boolean isIdle = inFlight.decrementAndGet() == 0;
@@ -347,8 +353,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   public CompletableFuture<Void> closeAsync() {
     ended.complete(null);
-    return closing.compareAndSet(false, true) && !isClosed()
-        ? lettuce.closeAsync()
-        : CompletableFuture.completedFuture(null);
+    if (!closing.compareAndSet(false, true) || isClosed()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    isClosedByStore = true;
+    return lettuce.closeAsync();
   }
 }

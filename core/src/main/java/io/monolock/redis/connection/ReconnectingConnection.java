@@ -97,6 +97,11 @@ public final class ReconnectingConnection implements Route {
   }
 
   @Override
+  public @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
+    return factory.afterCallFailure(used, failure);
+  }
+
+  @Override
   public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
     connect()
         .addListener(

@@ -143,7 +143,7 @@ public final class ScriptCall<T> extends Mono<T> {
           start(other);
         } else {
           // ConnectWarning reports it, also if no locker is involved.
-          emit(LoggedByStore.mark(route.describe(ErrorMapping.ofConnecting(e))));
+          fail(ErrorMapping.ofConnecting(e), true);
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
@@ -255,12 +255,14 @@ public final class ScriptCall<T> extends Mono<T> {
     }
 
     private void fail(StoreFailure failure) {
-      emit(route.describe(failure));
+      // The shutdown of the client has a warning of its own.
+      fail(failure, connection != null && connection.isClosedExternally());
     }
 
-    private void emit(StoreFailure failure) {
+    private void fail(StoreFailure failure, boolean isLogged) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        subscriber.onError(failure);
+        StoreFailure described = route.describe(failure);
+        subscriber.onError(isLogged ? LoggedByStore.mark(described) : described);
       }
     }
   }

@@ -16,6 +16,7 @@ import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.ErrorMapping;
+import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.InvalidationListener;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
@@ -105,6 +106,11 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
+  public @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
+    return ErrorReply.isRedirection(failure) ? new RoleCheck(used, failure, unusedKey) : null;
+  }
+
+  @Override
   public String describe() {
     return servers.describe();
   }
@@ -116,7 +122,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
 
   @Override
   public Route route(String key, Purpose purpose) {
-    return new PrimaryRoute(node.connectionFor(purpose), unusedKey);
+    return node.connectionFor(purpose);
   }
 
   @Override
