@@ -18,6 +18,7 @@ import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisServer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -118,7 +119,7 @@ class IncidentsTest {
   }
 
   private static AutoCloseable load(RedisServer redis) {
-    redis.restartLoading(ofSeconds(120));
+    redis.restartLoading(Duration.ofMinutes(2));
     return () -> redis.command("CONFIG", "SET", "key-load-delay", "0");
   }
 
@@ -163,7 +164,8 @@ class IncidentsTest {
     awaitGrant();
     String cause = ".*(" + incident.cause() + ")";
 
-    try (AutoCloseable unused = incident.fault().start(redis)) {
+    AutoCloseable fault = incident.fault().start(redis);
+    try (fault) {
       for (int call = 0; call < 3; call++) {
         Mono<Boolean> attempt = lock("order:" + call);
         assertThatThrownBy(() -> get(attempt)).isInstanceOf(LockStoreException.class);
