@@ -9,7 +9,6 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 /**
  * Rejects a server that is too old or has required commands disabled, before the first call.
@@ -41,12 +40,12 @@ public final class Handshake {
 
   /** Returns the server's {@code run_id}, if it reveals it. Fails if the server is unsupported. */
   public static CompletableFuture<Optional<String>> run(PipelinedConnection connection) {
-    return run(connection, node -> {});
+    return run(connection, () -> {});
   }
 
-  /** Also passes on the connection if the server reveals that it runs in cluster mode. */
+  /** Also runs the action if the server reveals that it runs in cluster mode. */
   public static CompletableFuture<Optional<String>> run(
-      PipelinedConnection connection, Consumer<PipelinedConnection> onClusterNode) {
+      PipelinedConnection connection, Runnable onClusterNode) {
     return connection
         .<String>send(
             redis -> redis.eval(SCRIPT.text(), ScriptOutputType.STATUS, new String[0], ARGUMENT))
@@ -56,7 +55,7 @@ public final class Handshake {
                 failIfUnsupported(e);
               }
               if (CLUSTER_NODE.equals(runId)) {
-                onClusterNode.accept(connection);
+                onClusterNode.run();
                 return Optional.empty();
               }
               return Optional.ofNullable(runId).filter(id -> !id.equals(UNKNOWN));

@@ -5,16 +5,17 @@ import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
 import io.lettuce.core.cluster.models.partitions.Partitions;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode.NodeFlag;
-import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.ConnectionFactory;
+import io.monolock.redis.connection.MonitorConnection;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.HashSlots;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Mono;
 
 /** Warns once if the single server of a store is one of several primaries of a cluster. */
 final class ClusterWarning {
@@ -25,21 +26,31 @@ final class ClusterWarning {
   private static final int MAX_KEYS = 1_000;
 
   private final Servers servers;
-  private final String unusedKey;
-  private final AtomicBoolean hasWarned = new AtomicBoolean();
+  private final String keyPrefix;
+  private final AtomicBoolean hasAsked = new AtomicBoolean();
 
-  ClusterWarning(Servers servers, String unusedKey) {
+  ClusterWarning(Servers servers, String keyPrefix) {
     this.servers = servers;
-    this.unusedKey = unusedKey;
+    this.keyPrefix = keyPrefix;
   }
 
-  /** Asks a node that runs in cluster mode. Stays silent if it does not list the nodes. */
-  void check(PipelinedConnection node) {
-    if (!hasWarned.get()) {
-      CompletableFuture<?> unused =
-          node.<String>send(redis -> redis.clusterNodes())
-              .thenApply(nodes -> keyOfOtherShard(ClusterPartitionParser.parse(nodes)))
-              .thenAccept(key -> key.ifPresent(foreign -> warnIfRedirected(node, foreign)));
+  /**
+   * Asks a node that runs in cluster mode, and stays silent if that fails. It asks only once,
+   * because a denial adds to the ACL log. It uses a connection of its own, because a proxy may
+   * close it at an unknown command.
+   */
+  void check(ConnectionFactory node) {
+    if (!hasAsked.getAndSet(true)) {
+      MonitorConnection connection = new MonitorConnection(node);
+      connection
+          .query(open -> open.<String>send(redis -> redis.clusterNodes()))
+          .flatMap(nodes -> Mono.justOrEmpty(keyOfOtherShard(ClusterPartitionParser.parse(nodes))))
+          // A proxy may list the nodes behind it, and still serve all their keys.
+          .flatMap(key -> connection.query(open -> open.<Long>send(redis -> redis.pttl(key))))
+          .doOnError(ErrorReply::isRedirection, e -> warn())
+          .onErrorComplete()
+          .then(connection.close())
+          .subscribe();
     }
   }
 
@@ -52,24 +63,16 @@ final class ClusterWarning {
             .filter(node -> !node.getNodeId().equals(self.getSlaveOf()))
             .toList();
     return IntStream.range(0, others.isEmpty() ? 0 : MAX_KEYS)
-        .mapToObj(number -> unusedKey + number)
+        .mapToObj(number -> keyPrefix + "monolock:slot" + number)
         .filter(key -> others.stream().anyMatch(node -> node.hasSlot(HashSlots.of(key))))
         .findFirst();
   }
 
-  /** A proxy may list the nodes behind it, and still serve all their keys. */
-  private void warnIfRedirected(PipelinedConnection node, String key) {
-    CompletableFuture<?> unused =
-        node.<Long>send(redis -> redis.pttl(key))
-            .whenComplete(
-                (ttl, e) -> {
-                  if (e != null && ErrorReply.isRedirection(e) && !hasWarned.getAndSet(true)) {
-                    LOG.warn(
-                        "{} is used as a single server, but other primaries of its cluster own"
-                            + " hash slots, so locks on their keys will fail; {}",
-                        servers.describe(),
-                        ErrorReply.USE_CLUSTER_CLIENT);
-                  }
-                });
+  private void warn() {
+    LOG.warn(
+        "{} is used as a single server, but other primaries of its cluster own hash slots, so"
+            + " locks on their keys will fail; {}",
+        servers.describe(),
+        ErrorReply.USE_CLUSTER_CLIENT);
   }
 }

@@ -35,7 +35,6 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   private final Servers servers;
   private final PrimarySession.Settings settings;
   private final RedisNode node;
-  private final String unusedKey;
   private volatile boolean hasSeenReplica;
 
   // Confined to the thread of SharedTimer.
@@ -49,7 +48,6 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
       String keyPrefix,
       InvalidationListener listener) {
     this.servers = servers;
-    this.unusedKey = ServerIdentity.unusedKey(keyPrefix);
     this.settings =
         new PrimarySession.Settings(
             client,
@@ -58,7 +56,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
             keyPrefix,
             primary -> changes.publish(primary.toString()),
             () -> hasSeenReplica = true,
-            new ClusterWarning(servers, unusedKey));
+            new ClusterWarning(servers, keyPrefix));
     this.node = new RedisNode(this, listener, key -> true, changes, NAME);
   }
 
@@ -107,7 +105,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
 
   @Override
   public @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
-    return ErrorReply.isRedirection(failure) ? new RoleCheck(used, failure, unusedKey) : null;
+    return ErrorReply.isRedirection(failure) ? new RoleCheck(used, failure) : null;
   }
 
   @Override

@@ -15,11 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Fails a call that the only primary has redirected, once that node's role is known. A cluster of
  * one shard can serve as a single server, but its demoted primary replies {@code MOVED} instead of
  * {@code READONLY}. Only the role tells such a failover from a key of another shard.
- *
- * @param unusedKey see {@link ServerRole#of}
  */
-record RoleCheck(PipelinedConnection used, Throwable redirection, String unusedKey)
-    implements Route {
+record RoleCheck(PipelinedConnection used, Throwable redirection) implements Route {
 
   @Override
   public @Nullable PipelinedConnection usable() {
@@ -29,10 +26,10 @@ record RoleCheck(PipelinedConnection used, Throwable redirection, String unusedK
   @Override
   public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
     CompletableFuture<?> unused =
-        ServerRole.of(used, false, unusedKey)
+        ServerRole.saysReplica(used)
             .whenComplete(
-                (role, e) -> {
-                  if (role != null && role.isReplica()) {
+                (isReplica, e) -> {
+                  if (Boolean.TRUE.equals(isReplica)) {
                     used.retireAsReplica();
                   }
                   call.onResult(null, new RoutingFailure(failure()));

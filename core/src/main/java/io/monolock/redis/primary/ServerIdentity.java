@@ -59,10 +59,6 @@ final class ServerIdentity {
 
   /** Returns a key that does not exist, and that a user who may lock may probably write. */
   String unusedKey() {
-    return unusedKey(keyPrefix);
-  }
-
-  static String unusedKey(String keyPrefix) {
     return keyPrefix + MARKER + "role";
   }
 

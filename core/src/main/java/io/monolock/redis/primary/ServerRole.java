@@ -34,11 +34,7 @@ record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleR
    */
   static CompletableFuture<ServerRole> of(
       PipelinedConnection connection, boolean isRoleRefused, String unusedKey) {
-    return unlessRefused(
-            connection.<Map<String, Object>>send(
-                redis ->
-                    redis.dispatch(CommandType.HELLO, new GenericMapOutput<>(StringCodec.UTF8))),
-            Map.of())
+    return hello(connection)
         .thenCompose(
             hello -> {
               Object role = hello.get("role");
@@ -55,6 +51,18 @@ record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleR
                           ? byWriting(connection, unusedKey)
                           : CompletableFuture.completedFuture(known));
             });
+  }
+
+  /** Asks with {@code HELLO} alone, and returns false if that is refused. */
+  static CompletableFuture<Boolean> saysReplica(PipelinedConnection connection) {
+    return hello(connection).thenApply(hello -> isReplica(hello.get("role")));
+  }
+
+  private static CompletableFuture<Map<String, Object>> hello(PipelinedConnection connection) {
+    return unlessRefused(
+        connection.<Map<String, Object>>send(
+            redis -> redis.dispatch(CommandType.HELLO, new GenericMapOutput<>(StringCodec.UTF8))),
+        Map.of());
   }
 
   /** A replica rejects {@code GETEX} as a write, although it changes nothing here. */
