@@ -7,6 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers each node's last failed acquisition for a store's warnings, until that node grants a
@@ -19,7 +22,24 @@ public final class FailedAcquisitions {
 
   private static final long RETENTION = SECONDS.toNanos(30);
 
-  private record Entry(String warning, long time) {}
+  private record Entry(String node, Throwable failure, long time) {
+    String warning() {
+      String where = node.isEmpty() ? "" : " on " + node;
+      return "An acquisition" + where + " has failed: " + failure.getMessage();
+    }
+  }
+
+  /** Leads from a failure to its list. As a suppressed exception, it passes through decorators. */
+  private static final class Listed extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    private final transient @Nullable FailedAcquisitions list;
+
+    Listed(FailedAcquisitions list) {
+      super("The store's warnings list this failure", null, false, false);
+      this.list = list;
+    }
+  }
 
   private final Map<String, Entry> byNode = new ConcurrentHashMap<>();
   private final LongSupplier nanoTime;
@@ -28,30 +48,58 @@ public final class FailedAcquisitions {
     this.nanoTime = nanoTime;
   }
 
+  /** Returns whether the outermost store that has listed the failure still lists any failure. */
+  public static boolean isStoreStillFailing(Throwable failure) {
+    return marksOf(failure)
+        .reduce((inner, outer) -> outer)
+        .map(mark -> mark.list)
+        .filter(list -> list.recent().findAny().isPresent())
+        .isPresent();
+  }
+
+  private static Stream<Listed> marksOf(Throwable failure) {
+    return Stream.of(failure.getSuppressed())
+        .filter(Listed.class::isInstance)
+        .map(Listed.class::cast);
+  }
+
   public boolean isEmpty() {
     return byNode.isEmpty();
   }
 
+  /** Lists a failure, which several calls may share. */
   public void onFailure(String node, Throwable failure) {
-    String where = node.isEmpty() ? "" : " on " + node;
-    String warning = "An acquisition" + where + " has failed: " + failure.getMessage();
-    byNode.put(node, new Entry(warning, nanoTime.getAsLong()));
+    byNode.put(node, new Entry(node, failure, nanoTime.getAsLong()));
+    if (marksOf(failure).noneMatch(mark -> equals(mark.list))) {
+      failure.addSuppressed(new Listed(this));
+    }
   }
 
-  public void onGrant(String node) {
-    byNode.remove(node);
-    byNode.remove(WHOLE_STORE);
-    removeExpired();
+  /**
+   * Forgets the failure of a node that has granted a lock.
+   *
+   * @param isUnaffected whether the grant would have been possible in spite of a failure
+   */
+  public void onGrant(String node, Predicate<Throwable> isUnaffected) {
+    byNode
+        .values()
+        .removeIf(
+            entry ->
+                isExpired(entry)
+                    || ((entry.node.equals(node) || entry.node.equals(WHOLE_STORE))
+                        && !isUnaffected.test(entry.failure)));
   }
 
   /** Returns one message for each node. */
   public List<String> warnings() {
-    removeExpired();
-    return byNode.values().stream().map(Entry::warning).toList();
+    return recent().map(Entry::warning).toList();
   }
 
-  private void removeExpired() {
-    long now = nanoTime.getAsLong();
-    byNode.values().removeIf(entry -> now - entry.time() >= RETENTION);
+  private Stream<Entry> recent() {
+    return byNode.values().stream().filter(entry -> !isExpired(entry));
+  }
+
+  private boolean isExpired(Entry entry) {
+    return nanoTime.getAsLong() - entry.time >= RETENTION;
   }
 }

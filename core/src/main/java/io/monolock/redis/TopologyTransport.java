@@ -74,12 +74,15 @@ final class TopologyTransport implements ScriptTransport {
   }
 
   @Override
-  public <T> Mono<T> watch(String key, Mono<T> acquisition, Predicate<T> isGrant) {
+  public <T> Mono<T> watch(
+      String key, boolean isForWaiter, Mono<T> acquisition, Predicate<T> isGrant) {
     return acquisition
         .doOnSuccess(
             result -> {
               if (!failures.isEmpty() && result != null && isGrant.test(result)) {
-                failures.onGrant(topology.nodeOf(key));
+                failures.onGrant(
+                    topology.nodeOf(key),
+                    failure -> isForWaiter && ErrorReply.isOutOfMemory(failure));
               }
             })
         .doOnError(

@@ -18,6 +18,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
 /** What a locker logs about its acquisitions, on any store. */
@@ -104,12 +106,12 @@ class AcquisitionLogTest {
   void refusalShowsOnlyThatTheStoreIsReachable() {
     env.get(env.otherLocker().acquire("busy", OPTIONS));
     failWith(Reason.NOT_REPLICATED);
-    env.store.next(ACQUIRE, fails(Reason.UNAVAILABLE, true));
+    env.store.next(ACQUIRE, neverReplies());
 
     env.run(env.locker.acquire("busy", OPTIONS));
-    env.advanceTime(ofSeconds(1));
+    env.advanceTime(ofSeconds(5));
 
-    assertThat(recoveries()).singleElement().asString().endsWith("[UNAVAILABLE]");
+    assertThat(recoveries()).singleElement().asString().endsWith("[UNKNOWN_OUTCOME]");
   }
 
   @Test
@@ -133,6 +135,46 @@ class AcquisitionLogTest {
     env.advanceTime(ofMinutes(1));
 
     assertThat(call.error).hasMessageContaining("ttl is 100 ms");
+    assertThat(warnings()).singleElement().asString().contains("ttl is 100 ms");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {200, 30_000})
+  void lateGrantDoesNotEndIncident(int ttlMillis) {
+    env.store.always(ACQUIRE, repliesAfter(ofSeconds(5), env.time));
+
+    env.run(env.locker.tryAcquire("a", LockOptions.of(ofMillis(ttlMillis))));
+    env.advanceTime(ofSeconds(20));
+
+    assertThat(warnings()).hasSize(1);
+    assertThat(recoveries()).isEmpty();
+  }
+
+  @Test
+  void waiterThatRecoversAtOnceIsSilent() {
+    env.store.next(ACQUIRE, fails(Reason.UNKNOWN_OUTCOME, true));
+    var afterReset = env.run(env.locker.withLock("a", OPTIONS, Mono.just(1)));
+    env.advanceTime(ofSeconds(5));
+    env.store.next(ACQUIRE, repliesAfter(ofMillis(300), env.time));
+    var afterSlowStart =
+        env.run(env.locker.withLock("b", OPTIONS.ttl(ofMillis(200)), Mono.just(1)));
+    env.advanceTime(ofSeconds(5));
+
+    assertThat(afterReset.value()).isOne();
+    assertThat(afterSlowStart.value()).isOne();
+    assertThat(warnings()).isEmpty();
+    assertThat(recoveries()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void outageWarnsBeforeTheWaitEnds(boolean hangs) {
+    env.store.always(ACQUIRE, hangs ? neverReplies() : fails(Reason.UNAVAILABLE, true));
+
+    env.run(env.locker.acquire("a", OPTIONS));
+    env.advanceTime(ofSeconds(3));
+
+    assertThat(warnings()).hasSize(1);
   }
 
   private List<String> warningsOfNestedCall(String key, LockOptions options) {

@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.Lock;
+import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.Lockers;
@@ -20,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -187,6 +190,22 @@ class IncidentsTest {
     assertThat(health()).isEmpty();
     await().until(() -> !linesWith("INFO", "Acquisitions work again").isEmpty());
     assertThat(log.lines("WARN")).noneMatch(line -> line.contains("secret"));
+  }
+
+  @Test
+  void grantToWaiterOnFullServerDoesNotEndTheIncident() {
+    Lock first = get(locker.acquire("hot", LockOptions.of(Duration.ofHours(1))));
+    CompletableFuture<Lock> next =
+        locker.acquire("hot", LockOptions.of(Duration.ofHours(1)).waitAtMost(LIMIT)).toFuture();
+    awaitGrant();
+    redis.configure("maxmemory", "1");
+    assertThatThrownBy(() -> get(lock("other"))).isInstanceOf(LockStoreException.class);
+
+    get(first.release());
+
+    assertThat(next).succeedsWithin(LIMIT);
+    assertThat(health()).singleElement().asString().contains("OOM");
+    assertThat(linesWith("INFO", "work again")).isEmpty();
   }
 
   @Test

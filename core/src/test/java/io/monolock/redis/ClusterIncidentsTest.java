@@ -69,14 +69,16 @@ class ClusterIncidentsTest {
       assertThat(errorOf(locker, foreign)).isNull();
     }
 
-    assertThat(warnings("OOM")).hasSizeBetween(1, 2);
+    assertThat(warnings("OOM")).hasSize(1);
+    assertThat(log.lines("INFO")).noneMatch(line -> line.contains("work again"));
     assertThat(get(store.warnings().collectList()))
         .singleElement()
         .asString()
         .contains("OOM", ":" + node.port());
     node.server().restoreSettings();
-    assertThat(errorOf(locker, OWN)).isNull();
+    assertThat(errorOf(locker, OWN + "other")).isNull();
     assertThat(get(store.warnings().collectList())).isEmpty();
+    await().until(() -> log.lines("INFO").stream().anyMatch(line -> line.contains("work again")));
   }
 
   @Test
@@ -93,21 +95,32 @@ class ClusterIncidentsTest {
     assertThat(get(store.warnings().collectList())).singleElement().asString().contains("MOVED");
   }
 
-  private void assertLocksWithoutWarning(RedisLockStore store) {
-    ReactiveLocker locker = lockers.over(store);
+  private void assertLocksWithoutWarning(RedisServer server, ReactiveLocker locker) {
+    assertThat(errorOf(locker, OWN)).isNull();
 
-    // Each call is answered after the queries that the earlier replies have caused.
-    IntStream.range(0, 3).forEach(call -> assertThat(errorOf(locker, OWN)).isNull());
-
+    // The query has been answered or denied, and its connection is closed.
+    await()
+        .atMost(LIMIT)
+        .until(
+            () ->
+                server.commandAsString("INFO", "commandstats").contains("cmdstat_cluster")
+                    && !server.commandAsString("CLIENT", "LIST").contains("cmd=cluster"));
     assertThat(warnings("used as a single server")).isEmpty();
   }
 
   @Test
-  void deniedQueryIsSilent() {
-    node.server().command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-cluster");
+  void deniedQueryIsSilentAndNotRepeated() {
+    RedisServer server = node.server();
+    server.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-cluster");
+    server.command("CONFIG", "RESETSTAT");
+    ReactiveLocker locker =
+        lockers.over(RedisLockStore.create(server.uri().replace("://", "://app:secret@")));
+    assertLocksWithoutWarning(server, locker);
 
-    assertLocksWithoutWarning(
-        RedisLockStore.create(node.server().uri().replace("://", "://app:secret@")));
+    server.command("CLIENT", "KILL", "USER", "app");
+    await().atMost(LIMIT).until(() -> errorOf(locker, OWN) == null);
+
+    assertThat(server.commandAsString("INFO", "errorstats")).contains("errorstat_NOPERM:count=1\r");
   }
 
   @Test
@@ -120,7 +133,9 @@ class ClusterIncidentsTest {
         .atMost(LIMIT)
         .until(() -> only.commandAsString("CLUSTER", "INFO").contains("cluster_state:ok"));
 
-    assertLocksWithoutWarning(RedisLockStore.create(only.uri()));
+    only.command("CONFIG", "RESETSTAT");
+
+    assertLocksWithoutWarning(only, lockers.over(RedisLockStore.create(only.uri())));
   }
 
   @Test

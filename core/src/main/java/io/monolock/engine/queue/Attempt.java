@@ -9,6 +9,7 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.internal.CallHint;
+import io.monolock.internal.LoggedByStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -74,6 +75,7 @@ final class Attempt extends LeaseCommand<Grant> {
   private final long requestedAt;
 
   private boolean isLimitedByTtl;
+  private boolean hasFailed;
   private @Nullable LeaveCommand leave;
 
   /**
@@ -153,6 +155,17 @@ final class Attempt extends LeaseCommand<Grant> {
   /** Returns whether a grant that arrives now would already be past its deadline. */
   boolean isExpired() {
     return engine.now() >= Hold.deadline(requestedAt, options().ttl());
+  }
+
+  /**
+   * Returns whether a failure is no incident yet, because the next attempt will probably succeed.
+   * An idle connection may have been reset, or connecting may have used up a short TTL.
+   */
+  boolean mayRecoverFrom(StoreFailure failure, boolean isFirstFailure) {
+    return failure.isTransient()
+        && !Failures.isErrorReply(failure)
+        && !waiter.call().isSingleAttempt()
+        && (isExpired() || (isFirstFailure && !isOverdue() && !LoggedByStore.isMarked(failure)));
   }
 
   /** Returns whether another waiter would have been refused too. */
@@ -285,7 +298,9 @@ final class Attempt extends LeaseCommand<Grant> {
   protected void onResponse(Grant response) {
     if (!parked) {
       throttle.acknowledge(throttleNumber, true);
-      engine.acquisitionLog().onResponse(response instanceof Grant.Granted);
+      if (!hasFailed && !isExpired()) {
+        engine.acquisitionLog().onResponse(response instanceof Grant.Granted);
+      }
     }
     if (leave != null && response instanceof Grant.Granted) {
       boolean unused = leave.withdraw(); // The grant has removed the entry.
@@ -295,6 +310,7 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected void onFailure(StoreFailure failure) {
+    hasFailed = true;
     if (!parked) {
       throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
     }

@@ -612,7 +612,8 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   private void reportFailure(Place place, Attempt attempt, StoreFailure failure) {
-    if (!engine.isClosed()) {
+    if (!engine.isClosed()
+        && !attempt.mayRecoverFrom(failure, lastResponse.lastFailure() == null)) {
       engine.acquisitionLog().onFailure(keys, failure);
     }
     lastResponse = lastResponse.withFailure(failure);

@@ -4,6 +4,7 @@ package io.monolock.engine.runtime;
 import static java.util.concurrent.TimeUnit.MINUTES;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.FailedAcquisitions;
 import io.monolock.internal.LoggedByStore;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -19,9 +20,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Logs when acquisitions start to fail, and when they work again. Requires the engine lock.
  *
- * <p>Each reason has its own incident, which normally ends at the next success. If the failures
- * return soon, they probably affect only some keys, as on one shard. Such an incident ends only
- * with a success after a quiet period, which also limits the rate of the log.
+ * <p>Each reason has its own incident, which normally ends at the next success, unless the store
+ * still lists a failure, as of one shard. If the failures return soon, they probably affect only
+ * some keys. Such an incident ends only with a success after a quiet period, which limits the rate
+ * of the log.
  */
 public final class AcquisitionLog {
 
@@ -35,12 +37,19 @@ public final class AcquisitionLog {
 
   private static final class Incident {
     private final boolean isPartial;
+    private StoreFailure lastFailure;
     private long failedAt;
     private long warnedAt;
     private @Nullable String warning;
 
-    Incident(boolean isPartial) {
+    Incident(StoreFailure failure, boolean isPartial) {
+      this.lastFailure = failure;
       this.isPartial = isPartial;
+    }
+
+    boolean endsWithSuccess(long now) {
+      return (!isPartial || now - failedAt >= QUIET_PERIOD)
+          && !FailedAcquisitions.isStoreStillFailing(lastFailure);
     }
 
     /** One reason can have several causes in turn, such as LOADING and then OOM. */
@@ -58,7 +67,8 @@ public final class AcquisitionLog {
     long now = timers.now();
     Reason reason = failure.reason();
     String message = String.valueOf(failure.getMessage());
-    Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
+    Incident incident = incidents.computeIfAbsent(reason, first -> open(failure, now));
+    incident.lastFailure = failure;
     incident.failedAt = now;
     if (incident.needsWarning(message, now) && !LoggedByStore.isMarked(failure)) {
       incident.warning = message;
@@ -69,9 +79,11 @@ public final class AcquisitionLog {
     }
   }
 
-  private Incident open(Reason reason, long now) {
+  private Incident open(StoreFailure failure, long now) {
+    Reason reason = failure.reason();
     Long previousEnd = endedAt.get(reason);
     return new Incident(
+        failure,
         reason == Reason.MISUSE || (previousEnd != null && now - previousEnd < QUIET_PERIOD));
   }
 
@@ -84,8 +96,7 @@ public final class AcquisitionLog {
     Set<Reason> ended = EnumSet.noneOf(Reason.class);
     incidents.forEach(
         (reason, incident) -> {
-          if ((isGrant || !Failures.isErrorReply(reason))
-              && (!incident.isPartial || now - incident.failedAt >= QUIET_PERIOD)) {
+          if ((isGrant || !Failures.isErrorReply(reason)) && incident.endsWithSuccess(now)) {
             ended.add(reason);
             endedAt.put(reason, now);
           }

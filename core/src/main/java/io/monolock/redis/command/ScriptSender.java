@@ -154,9 +154,10 @@ public final class ScriptSender {
     if (!transport.requiresReplicas()) {
       Function<Object, Reply> decoder =
           waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
-      return watch(names[0], transport.run(request, tracked, decoder), Reply::isGranted);
+      return watch(names[0], tracked, transport.run(request, tracked, decoder), Reply::isGranted);
     }
-    Mono<Reply> acquisition = replicated(request).map(reply -> report(reply, waiter, false));
+    Mono<Reply> acquisition =
+        replicated(request, waiter != null).map(reply -> report(reply, waiter, false));
     if (waiter == null) {
       return acquisition;
     }
@@ -164,7 +165,7 @@ public final class ScriptSender {
     Mono<Reply> check =
         transport.run(
             new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode);
-    return watch(names[0], check, reply -> false)
+    return watch(names[0], true, check, reply -> false)
         .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
   }
 
@@ -198,7 +199,8 @@ public final class ScriptSender {
       boolean fenced,
       Supplier<Mono<Grant>> acquisition,
       ScriptArgs args) {
-    return replicated(new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray()))
+    return replicated(
+            new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray()), true)
         .flatMap(
             reply ->
                 reply.isNotHeld()
@@ -206,13 +208,14 @@ public final class ScriptSender {
                     : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
   }
 
-  private Mono<Reply> replicated(ScriptRequest request) {
+  private Mono<Reply> replicated(ScriptRequest request, boolean isForWaiter) {
     Mono<Reply> reply = transport.runReplicated(request, Reply::decode, Reply::isGranted);
-    return watch(request.keys()[0], reply, Reply::isGranted);
+    return watch(request.keys()[0], isForWaiter, reply, Reply::isGranted);
   }
 
   /** See {@link ScriptTransport#watch}. */
-  public <T> Mono<T> watch(String name, Mono<T> acquisition, Predicate<T> isGrant) {
-    return transport.watch(name, acquisition, isGrant);
+  public <T> Mono<T> watch(
+      String name, boolean isForWaiter, Mono<T> acquisition, Predicate<T> isGrant) {
+    return transport.watch(name, isForWaiter, acquisition, isGrant);
   }
 }

@@ -42,8 +42,13 @@ public interface ScriptTransport {
    */
   Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request);
 
-  /** Records the outcome of an acquisition for the store's warnings. */
-  default <T> Mono<T> watch(String key, Mono<T> acquisition, Predicate<T> isGrant) {
+  /**
+   * Records the outcome of an acquisition for the store's warnings.
+   *
+   * @param isForWaiter whether it is a tracked attempt or a transfer, which a full server allows
+   */
+  default <T> Mono<T> watch(
+      String key, boolean isForWaiter, Mono<T> acquisition, Predicate<T> isGrant) {
     return acquisition;
   }
 

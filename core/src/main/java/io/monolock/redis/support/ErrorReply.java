@@ -34,6 +34,11 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
       permanentError(
           MISUSE, "Redis runs in cluster mode; " + USE_CLUSTER_CLIENT, code("MOVED|ASK"));
 
+  private static final ErrorReply OUT_OF_MEMORY =
+      transientError(
+          "Redis is out of memory; raise maxmemory or delete data that is no longer needed",
+          code("OOM"));
+
   private static final ErrorReply READ_ONLY_REPLICA =
       transientError(
           "Redis is a read-only replica; connect to the primary",
@@ -94,9 +99,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
           transientError(
               "Redis has too many connections; close some or raise maxclients",
               "max number of clients"),
-          transientError(
-              "Redis is out of memory; raise maxmemory or delete data that is no longer needed",
-              code("OOM")),
+          OUT_OF_MEMORY,
           transientError(
               "Redis rejects writes because it cannot persist data; check its log and disk",
               code("MISCONF")),
@@ -186,6 +189,10 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
   /** Whether the server rejected the user's login, or denied a key or command. */
   public static boolean isDenial(Throwable error) {
     return DENIAL.equals(in(error));
+  }
+
+  public static boolean isOutOfMemory(Throwable error) {
+    return OUT_OF_MEMORY.equals(in(error));
   }
 
   /** Whether a cluster node replied that another node has the keys. */

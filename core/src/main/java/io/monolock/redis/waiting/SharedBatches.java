@@ -100,7 +100,11 @@ final class SharedBatches {
             .toArray(String[]::new);
     Mono<List<Long>> call = scripts.integers(batch.size(), ACQUIRE_READERS, names, args);
     return scripts
-        .watch(names[0], call, codes -> codes.stream().map(Reply::of).anyMatch(Reply::isGranted))
+        .watch(
+            names[0],
+            false,
+            call,
+            codes -> codes.stream().map(Reply::of).anyMatch(Reply::isGranted))
         .map(
             codes ->
                 IntStream.range(0, batch.size())
