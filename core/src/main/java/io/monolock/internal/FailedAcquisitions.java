@@ -48,31 +48,29 @@ public final class FailedAcquisitions {
     this.nanoTime = nanoTime;
   }
 
-  /** Returns whether the outermost store that has listed the failure still lists any failure. */
+  /** Returns whether the list that has {@linkplain #mark marked} a failure still has an entry. */
   public static boolean isStoreStillFailing(Throwable failure) {
-    return marksOf(failure)
-        .reduce((inner, outer) -> outer)
-        .map(mark -> mark.list)
-        .filter(list -> list.recent().findAny().isPresent())
-        .isPresent();
+    return Stream.of(failure.getSuppressed())
+        .anyMatch(
+            other ->
+                other instanceof Listed mark
+                    && mark.list != null
+                    && mark.list.recent().findAny().isPresent());
   }
 
-  private static Stream<Listed> marksOf(Throwable failure) {
-    return Stream.of(failure.getSuppressed())
-        .filter(Listed.class::isInstance)
-        .map(Listed.class::cast);
+  /** Marks a failure, which several calls may share, that a grant does not always end. */
+  public void mark(Throwable failure) {
+    if (Stream.of(failure.getSuppressed()).noneMatch(Listed.class::isInstance)) {
+      failure.addSuppressed(new Listed(this));
+    }
   }
 
   public boolean isEmpty() {
     return byNode.isEmpty();
   }
 
-  /** Lists a failure, which several calls may share. */
   public void onFailure(String node, Throwable failure) {
     byNode.put(node, new Entry(node, failure, nanoTime.getAsLong()));
-    if (marksOf(failure).noneMatch(mark -> equals(mark.list))) {
-      failure.addSuppressed(new Listed(this));
-    }
   }
 
   /**

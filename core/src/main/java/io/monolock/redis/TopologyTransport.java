@@ -91,6 +91,7 @@ final class TopologyTransport implements ScriptTransport {
               // Any other misuse concerns one key or token.
               if (failure.reason() != Reason.MISUSE || ErrorReply.isRedirection(failure)) {
                 failures.onFailure(topology.nodeOf(key), failure);
+                failures.mark(failure);
               }
             });
   }
