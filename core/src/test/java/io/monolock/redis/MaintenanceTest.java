@@ -17,6 +17,8 @@ import io.lettuce.core.resource.NettyCustomizer;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.Topology;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisExtension;
@@ -113,6 +115,23 @@ class MaintenanceTest {
 
     IntStream.range(0, 20).forEach(i -> lockAndInspect(locker));
     assertThat(get(held.release())).isTrue();
+  }
+
+  /** A notice can arrive just after a command has been given the connection. */
+  @Test
+  void retiredConnectionStillAnswersWhileItDrains() {
+    RedisLockStore store = store();
+    get(store.warmUp());
+    PipelinedConnection connection = store.topology.route("job", Topology.Purpose.ATTEMPT).usable();
+
+    var reply =
+        connection.<String>send(
+            redis -> {
+              connection.retire();
+              return redis.ping();
+            });
+
+    assertThat(reply).succeedsWithin(LIMIT).isEqualTo("PONG");
   }
 
   @Test

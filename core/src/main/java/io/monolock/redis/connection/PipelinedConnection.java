@@ -162,7 +162,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     if (coalesces) {
       flush();
     }
-    if (!isOpen()) {
+    if (!lettuce.isOpen()) {
       // Lettuce may have accepted the command just after it failed all others.
       reply.completeExceptionally(new RedisException("Connection closed"));
     }
