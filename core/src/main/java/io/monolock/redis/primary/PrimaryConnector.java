@@ -155,8 +155,7 @@ final class PrimaryConnector {
 
   private CompletionStage<PipelinedConnection> admit(
       PipelinedConnection connection, Endpoint endpoint, long term) {
-    return Handshake.run(
-            connection, () -> clusterWarning.check(attempt -> monitors.connect(endpoint, attempt)))
+    return Handshake.run(connection, () -> clusterWarning.check(attempt -> open(endpoint, attempt)))
         .thenComposeAsync(runId -> inspect(connection, endpoint, runId), SharedTimer::execute)
         .handleAsync(
             (report, e) -> {
