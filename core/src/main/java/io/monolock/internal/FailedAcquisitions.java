@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,24 +47,27 @@ public final class FailedAcquisitions {
     this.nanoTime = nanoTime;
   }
 
-  /** Returns whether the list that has {@linkplain #mark marked} a failure still has an entry. */
-  public static boolean isStoreStillFailing(Throwable failure) {
-    return Stream.of(failure.getSuppressed())
-        .anyMatch(
-            other ->
-                other instanceof Listed mark
-                    && mark.list != null
-                    && mark.list.recent().findAny().isPresent());
+  /** Returns the list that has {@linkplain #mark marked} a failure, or null. */
+  public static @Nullable FailedAcquisitions of(Throwable failure) {
+    for (Throwable suppressed : failure.getSuppressed()) {
+      if (suppressed instanceof Listed mark) {
+        return mark.list;
+      }
+    }
+    return null;
   }
 
-  /** Marks a failure, which several calls may share, that a grant does not always end. */
+  /** Lets the locker find this list through a failure, which several calls may share. */
   public void mark(Throwable failure) {
-    if (Stream.of(failure.getSuppressed()).noneMatch(Listed.class::isInstance)) {
+    if (of(failure) == null) {
       failure.addSuppressed(new Listed(this));
     }
   }
 
   public boolean isEmpty() {
+    if (!byNode.isEmpty()) {
+      removeExpired();
+    }
     return byNode.isEmpty();
   }
 
@@ -83,21 +85,18 @@ public final class FailedAcquisitions {
         .values()
         .removeIf(
             entry ->
-                isExpired(entry)
-                    || ((entry.node.equals(node) || entry.node.equals(WHOLE_STORE))
-                        && !isUnaffected.test(entry.failure)));
+                (entry.node.equals(node) || entry.node.equals(WHOLE_STORE))
+                    && !isUnaffected.test(entry.failure));
   }
 
   /** Returns one message for each node. */
   public List<String> warnings() {
-    return recent().map(Entry::warning).toList();
+    removeExpired();
+    return byNode.values().stream().map(Entry::warning).toList();
   }
 
-  private Stream<Entry> recent() {
-    return byNode.values().stream().filter(entry -> !isExpired(entry));
-  }
-
-  private boolean isExpired(Entry entry) {
-    return nanoTime.getAsLong() - entry.time >= RETENTION;
+  private void removeExpired() {
+    long now = nanoTime.getAsLong();
+    byNode.values().removeIf(entry -> now - entry.time >= RETENTION);
   }
 }

@@ -611,7 +611,8 @@ public final class RedisLockStore implements LockStore {
    * {@inheritDoc}
    *
    * <p>Starts with each primary's last failed acquisition, until that primary grants a lock or 30 s
-   * have passed. Errors about one key's value, such as {@code WRONGTYPE}, are left out.
+   * have passed. A full server still serves waiters, so only a new caller's grant ends an {@code
+   * OOM} failure. Errors about one key's value, such as {@code WRONGTYPE}, are left out.
    *
    * <p>Fails if the store cannot connect and log in to a primary within 3 s, or gets no reply in
    * another 3 s. The warnings of the other primaries are emitted first.

@@ -19,6 +19,7 @@ import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
@@ -167,12 +168,12 @@ class AcquisitionLogTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void outageWarnsBeforeTheWaitEnds(boolean hangs) {
+  @CsvSource({"false, 30000", "true, 30000", "true, 500"})
+  void outageWarnsBeforeTheWaitEnds(boolean hangs, int ttlMillis) {
     env.store.always(ACQUIRE, hangs ? neverReplies() : fails(Reason.UNAVAILABLE, true));
 
-    env.run(env.locker.acquire("a", OPTIONS));
-    env.advanceTime(ofSeconds(3));
+    env.run(env.locker.acquire("a", OPTIONS.ttl(ofMillis(ttlMillis))));
+    env.advanceTime(ofSeconds(4));
 
     assertThat(warnings()).hasSize(1);
   }

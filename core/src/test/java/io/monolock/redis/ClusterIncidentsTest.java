@@ -53,6 +53,10 @@ class ClusterIncidentsTest {
     return log.lines("WARN").stream().filter(line -> line.contains(text)).toList();
   }
 
+  private List<String> recoveries() {
+    return log.lines("INFO").stream().filter(line -> line.contains("work again")).toList();
+  }
+
   private static LockStoreException errorOf(ReactiveLocker locker, String key) {
     return catchThrowableOfType(
         LockStoreException.class, () -> get(locker.tryWithLock(key, Mono.just(1))));
@@ -70,7 +74,7 @@ class ClusterIncidentsTest {
     }
 
     assertThat(warnings("OOM")).hasSize(1);
-    assertThat(log.lines("INFO")).noneMatch(line -> line.contains("work again"));
+    assertThat(recoveries()).isEmpty();
     assertThat(get(store.warnings().collectList()))
         .singleElement()
         .asString()
@@ -78,7 +82,28 @@ class ClusterIncidentsTest {
     node.server().restoreSettings();
     assertThat(errorOf(locker, OWN + "other")).isNull();
     assertThat(get(store.warnings().collectList())).isEmpty();
-    await().until(() -> log.lines("INFO").stream().anyMatch(line -> line.contains("work again")));
+    await().until(() -> !recoveries().isEmpty());
+  }
+
+  @Test
+  void workingShardDoesNotEndTheTimeoutsOfAnother() {
+    RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
+    ReactiveLocker locker = lockers.over(store, Duration.ofSeconds(2));
+    await().atMost(LIMIT).until(() -> errorOf(locker, OWN) == null);
+    node.server().pause();
+    try {
+      assertThat(errorOf(locker, OWN)).isNotNull();
+      int ends = recoveries().size();
+      await()
+          .atMost(LIMIT)
+          .until(() -> get(store.warnings().take(1).onErrorComplete().hasElements()));
+
+      await().atMost(LIMIT).until(() -> errorOf(locker, foreign) == null);
+
+      assertThat(recoveries()).hasSize(ends);
+    } finally {
+      node.server().resume();
+    }
   }
 
   @Test

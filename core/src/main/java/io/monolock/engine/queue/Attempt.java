@@ -8,6 +8,7 @@ import io.monolock.engine.lease.LeaseCommand;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
+import io.monolock.engine.runtime.Nanos;
 import io.monolock.internal.CallHint;
 import io.monolock.internal.LoggedByStore;
 import io.monolock.store.Grant;
@@ -165,7 +166,9 @@ final class Attempt extends LeaseCommand<Grant> {
     return failure.isTransient()
         && !Failures.isErrorReply(failure)
         && !waiter.call().isSingleAttempt()
-        && (isExpired() || (isFirstFailure && !isOverdue() && !LoggedByStore.isMarked(failure)));
+        && (isExpired()
+            ? engine.now() - waiter.call().startedAt() < Nanos.of(engine.commandTimeout())
+            : isFirstFailure && !isOverdue() && !LoggedByStore.isMarked(failure));
   }
 
   /** Returns whether another waiter would have been refused too. */
@@ -315,6 +318,11 @@ final class Attempt extends LeaseCommand<Grant> {
       throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
     }
     place.onFailure(this, failure);
+  }
+
+  @Override
+  protected void afterStoreFailure(StoreFailure failure) {
+    engine.acquisitionLog().afterStoreFailure(failure);
   }
 
   /** Not retried, because an entry in the store's queue expires after a few seconds anyway. */

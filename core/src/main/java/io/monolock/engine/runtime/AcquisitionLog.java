@@ -34,22 +34,20 @@ public final class AcquisitionLog {
   private final TimerWheel timers;
   private final Map<Reason, Incident> incidents = new EnumMap<>(Reason.class);
   private final Map<Reason, Long> endedAt = new EnumMap<>(Reason.class);
+  private @Nullable FailedAcquisitions listedByStore;
 
   private static final class Incident {
     private final boolean isPartial;
-    private StoreFailure lastFailure;
     private long failedAt;
     private long warnedAt;
     private @Nullable String warning;
 
-    Incident(StoreFailure failure, boolean isPartial) {
-      this.lastFailure = failure;
+    Incident(boolean isPartial) {
       this.isPartial = isPartial;
     }
 
     boolean endsWithSuccess(long now) {
-      return (!isPartial || now - failedAt >= QUIET_PERIOD)
-          && !FailedAcquisitions.isStoreStillFailing(lastFailure);
+      return !isPartial || now - failedAt >= QUIET_PERIOD;
     }
 
     /** One reason can have several causes in turn, such as LOADING and then OOM. */
@@ -67,8 +65,7 @@ public final class AcquisitionLog {
     long now = timers.now();
     Reason reason = failure.reason();
     String message = String.valueOf(failure.getMessage());
-    Incident incident = incidents.computeIfAbsent(reason, first -> open(failure, now));
-    incident.lastFailure = failure;
+    Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
     incident.failedAt = now;
     if (incident.needsWarning(message, now) && !LoggedByStore.isMarked(failure)) {
       incident.warning = message;
@@ -79,17 +76,23 @@ public final class AcquisitionLog {
     }
   }
 
-  private Incident open(StoreFailure failure, long now) {
-    Reason reason = failure.reason();
+  /** Finds the store's list. A timeout of the locker does not lead to it. */
+  public void afterStoreFailure(StoreFailure failure) {
+    FailedAcquisitions list = FailedAcquisitions.of(failure);
+    if (list != null) {
+      listedByStore = list;
+    }
+  }
+
+  private Incident open(Reason reason, long now) {
     Long previousEnd = endedAt.get(reason);
     return new Incident(
-        failure,
         reason == Reason.MISUSE || (previousEnd != null && now - previousEnd < QUIET_PERIOD));
   }
 
   /** A refusal shows only that the store is reachable. It may still reject every write. */
   public void onResponse(boolean isGrant) {
-    if (incidents.isEmpty()) {
+    if (incidents.isEmpty() || (listedByStore != null && !listedByStore.isEmpty())) {
       return;
     }
     long now = timers.now();

@@ -224,7 +224,11 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
     if (previous == State.IN_FLIGHT) {
       onFailure(rootCause(failure));
     }
+    afterStoreFailure(failure);
   }
+
+  /** Receives the store's own failure, even if a timeout was reported in its place. */
+  protected void afterStoreFailure(StoreFailure failure) {}
 
   /** If the timeout made the store close the connection, the timeout is the real cause. */
   protected final StoreFailure rootCause(StoreFailure failure) {
