@@ -167,6 +167,19 @@ class AcquisitionLogTest {
     assertThat(recoveries()).isEmpty();
   }
 
+  @Test
+  void waitForBusyKeyDoesNotCountAsFailing() {
+    env.get(env.otherLocker().acquire("a", LockOptions.of(ofSeconds(7))));
+    var call = env.run(env.locker.withLock("a", OPTIONS.ttl(ofMillis(200)), Mono.just(1)));
+    env.advanceTime(ofSeconds(3));
+
+    env.store.next(ACQUIRE, repliesAfter(ofMillis(300), env.time));
+    env.advanceTime(ofSeconds(10));
+
+    assertThat(call.value()).isOne();
+    assertThat(warnings()).isEmpty();
+  }
+
   @ParameterizedTest
   @CsvSource({"false, 30000", "true, 30000", "true, 500"})
   void outageWarnsBeforeTheWaitEnds(boolean hangs, int ttlMillis) {

@@ -161,14 +161,17 @@ final class Attempt extends LeaseCommand<Grant> {
   /**
    * Returns whether a failure is no incident yet, because the next attempt will probably succeed.
    * An idle connection may have been reset, or connecting may have used up a short TTL.
+   *
+   * @param failingSince when the first attempt that has failed since the last response was
+   *     requested
    */
-  boolean mayRecoverFrom(StoreFailure failure, boolean isFirstFailure) {
+  boolean mayRecoverFrom(StoreFailure failure, long failingSince) {
     return failure.isTransient()
         && !Failures.isErrorReply(failure)
         && !waiter.call().isSingleAttempt()
         && (isExpired()
-            ? engine.now() - waiter.call().startedAt() < Nanos.of(engine.commandTimeout())
-            : isFirstFailure && !isOverdue() && !LoggedByStore.isMarked(failure));
+            ? engine.now() - failingSince < Nanos.of(engine.commandTimeout())
+            : failingSince == requestedAt && !isOverdue() && !LoggedByStore.isMarked(failure));
   }
 
   /** Returns whether another waiter would have been refused too. */

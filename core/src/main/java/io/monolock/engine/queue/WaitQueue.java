@@ -81,6 +81,7 @@ final class WaitQueue implements OverlappingQueue {
   private @Nullable StoreFailure unanswered;
 
   private LastResponse lastResponse = LastResponse.NONE;
+  private long failingSince;
   private long movedAt;
   private boolean notified;
   private boolean seenRoom;
@@ -612,8 +613,10 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   private void reportFailure(Place place, Attempt attempt, StoreFailure failure) {
-    if (!engine.isClosed()
-        && !attempt.mayRecoverFrom(failure, lastResponse.lastFailure() == null)) {
+    if (lastResponse.lastFailure() == null) {
+      failingSince = attempt.requestedAt();
+    }
+    if (!engine.isClosed() && !attempt.mayRecoverFrom(failure, failingSince)) {
       engine.acquisitionLog().onFailure(keys, failure);
     }
     lastResponse = lastResponse.withFailure(failure);

@@ -95,6 +95,7 @@ final class PrimaryConnector {
             SharedTimer::execute);
   }
 
+  /** Any thread may call. */
   private CompletionStage<PipelinedConnection> open(Endpoint target, Attempt attempt) {
     if (client == null) {
       return monitors.connect(target, attempt);
