@@ -50,7 +50,7 @@ final class ClusterWarning {
           .doOnError(ErrorReply::isRedirection, e -> warn())
           .onErrorComplete()
           .then(connection.close())
-          .subscribe();
+          .subscribe(done -> {}, e -> LOG.debug("Could not close the connection", e));
     }
   }
 
