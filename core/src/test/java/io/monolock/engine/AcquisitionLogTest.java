@@ -10,6 +10,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.store.StoreProblem.Reason;
@@ -203,6 +204,20 @@ class AcquisitionLogTest {
         .singleElement()
         .asString()
         .contains("An enclosing call holds [outer]", "ReentrantLocker");
+  }
+
+  @Test
+  void waitForSameKeyInAnotherStoreIsSilent() {
+    VirtualLocker other = new VirtualLocker();
+    env.get(env.otherLocker().acquire("a", OPTIONS));
+
+    var call = env.run(other.locker.withLock("a", OPTIONS, env.locker.acquire("a", OPTIONS)));
+    other.advanceTime(Duration.ZERO);
+    env.advanceTime(ofSeconds(20));
+    other.advanceTime(Duration.ZERO);
+
+    assertThat(call.error).isInstanceOf(LockNotAcquiredException.class);
+    assertThat(lines("WARN", "nested call")).isEmpty();
   }
 
   @Test

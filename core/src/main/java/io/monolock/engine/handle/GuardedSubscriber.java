@@ -8,6 +8,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
 import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -15,6 +16,7 @@ import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -124,10 +126,10 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   @Override
-  public Set<String> heldKeys() {
+  public Set<String> heldKeys(Predicate<LockStore> stores) {
     Set<String> keys = new TreeSet<>();
     for (GuardedSubscriber<?> scope = this; scope != null; scope = scope.enclosingScope()) {
-      if (scope.lock.isValid()) {
+      if (scope.lock.isValid() && stores.test(scope.lock.store())) {
         keys.addAll(scope.lock.keys());
       }
     }

@@ -16,6 +16,7 @@ import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Collection;
@@ -69,6 +70,10 @@ public final class LockHandle implements Lock, HoldListener {
   @Override
   public String token() {
     return engine.lock().call(hold::exposeToken);
+  }
+
+  LockStore store() {
+    return engine.store();
   }
 
   /** For the simulation, which must learn the token without exposing it. */

@@ -351,8 +351,9 @@ final class Call implements Subscription, PartSequence.Caller {
    * A single attempt may be a deliberate check, and another permit may have become free.
    */
   private LockNotAcquiredException explain(LockNotAcquiredException timeout) {
-    Set<String> held = EnclosingScope.keysAround(acquisition.context());
-    LockNotAcquiredException explained = EnclosingScope.explain(timeout, held);
+    Set<String> held =
+        EnclosingScope.keysAround(acquisition.context(), each -> each == engine.store());
+    LockNotAcquiredException explained = EnclosingScope.explain(timeout, acquisition.context());
     if (!isSingleAttempt()
         && LockMode.of(acquisition.options()) != LockMode.PERMIT
         && !Collections.disjoint(held, timeout.keys())) {

@@ -3,24 +3,27 @@ package io.monolock.engine.runtime;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import java.util.Collections;
 import java.util.Set;
+import java.util.function.Predicate;
 import reactor.util.context.ContextView;
 
 /** A running scope, as the acquisitions in its body find it in their context. */
 public interface EnclosingScope {
 
-  /** Returns the keys that this scope and the scopes around it hold, as a new set. */
-  Set<String> heldKeys();
+  /** Returns the keys that this scope and the scopes around it hold in the selected stores. */
+  Set<String> heldKeys(Predicate<LockStore> stores);
 
-  /** Returns the keys that the scopes around a call hold. */
-  static Set<String> keysAround(ContextView call) {
+  /** Returns the keys that the scopes around a call hold in the selected stores. */
+  static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
     EnclosingScope scope = call.getOrDefault(EnclosingScope.class, null);
-    return scope == null ? Set.of() : scope.heldKeys();
+    return scope == null ? Set.of() : scope.heldKeys(stores);
   }
 
   /** Adds the keys that a waiter holds itself to its timeout, as they may be the cause. */
-  static LockNotAcquiredException explain(LockNotAcquiredException timeout, Set<String> held) {
+  static LockNotAcquiredException explain(LockNotAcquiredException timeout, ContextView waiter) {
+    Set<String> held = keysAround(waiter, anyStore -> true); // Two stores may share a server.
     if (held.isEmpty()) {
       return timeout;
     }
