@@ -59,13 +59,7 @@ public final class Failures {
   }
 
   public static StoreFailure timeout(StoreProblem.Reason reason, Duration commandTimeout) {
-    return new StoreFailure(
-        reason,
-        true,
-        "the store did not respond in time (commandTimeout is "
-            + commandTimeout.toMillis()
-            + " ms); check the server's load and the network",
-        null);
+    return noReply(reason, "commandTimeout", commandTimeout, "check");
   }
 
   /**
@@ -74,11 +68,16 @@ public final class Failures {
    * @param option the name of that limit
    */
   public static StoreFailure noReplyWithin(String option, Duration limit) {
+    return noReply(StoreProblem.Reason.UNKNOWN_OUTCOME, option, limit, "raise it, or check");
+  }
+
+  private static StoreFailure noReply(
+      StoreProblem.Reason reason, String option, Duration limit, String advice) {
     return new StoreFailure(
-        StoreProblem.Reason.UNKNOWN_OUTCOME,
+        reason,
         true,
-        "the store did not respond in time (%s is %s ms); raise it, or check the server's load and the network"
-            .formatted(option, limit.toMillis()),
+        "the store did not respond in time (%s is %s ms); %s the server's load and the network"
+            .formatted(option, limit.toMillis(), advice),
         null);
   }
 

@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -115,6 +114,15 @@ public final class ScriptSender {
                     .toList());
   }
 
+  /** Runs a script that makes the given number of acquisitions. */
+  public Mono<List<Reply>> acquireAll(int calls, LuaScript script, String[] names, String... args) {
+    return transport.watch(
+        names[0],
+        false,
+        integers(calls, script, names, args).map(codes -> codes.stream().map(Reply::of).toList()),
+        replies -> replies.stream().anyMatch(Reply::isGranted));
+  }
+
   /** Tracks tickets. */
   public Mono<TicketState> track(List<String> tickets) {
     return transport.run(
@@ -154,7 +162,8 @@ public final class ScriptSender {
     if (!transport.requiresReplicas()) {
       Function<Object, Reply> decoder =
           waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
-      return watch(names[0], tracked, transport.run(request, tracked, decoder), Reply::isGranted);
+      return transport.watch(
+          names[0], tracked, transport.run(request, tracked, decoder), Reply::isGranted);
     }
     Mono<Reply> acquisition =
         replicated(request, waiter != null).map(reply -> report(reply, waiter, false));
@@ -165,7 +174,8 @@ public final class ScriptSender {
     Mono<Reply> check =
         transport.run(
             new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode);
-    return watch(names[0], true, check, reply -> false)
+    return transport
+        .watch(names[0], true, check, reply -> false)
         .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
   }
 
@@ -210,12 +220,6 @@ public final class ScriptSender {
 
   private Mono<Reply> replicated(ScriptRequest request, boolean isForWaiter) {
     Mono<Reply> reply = transport.runReplicated(request, Reply::decode, Reply::isGranted);
-    return watch(request.keys()[0], isForWaiter, reply, Reply::isGranted);
-  }
-
-  /** See {@link ScriptTransport#watch}. */
-  public <T> Mono<T> watch(
-      String name, boolean isForWaiter, Mono<T> acquisition, Predicate<T> isGrant) {
-    return transport.watch(name, isForWaiter, acquisition, isGrant);
+    return transport.watch(request.keys()[0], isForWaiter, reply, Reply::isGranted);
   }
 }

@@ -98,17 +98,12 @@ final class SharedBatches {
                         .with("waited", waited(one.turn())))
             .flatMap(one -> Stream.of(one.toArray()))
             .toArray(String[]::new);
-    Mono<List<Long>> call = scripts.integers(batch.size(), ACQUIRE_READERS, names, args);
     return scripts
-        .watch(
-            names[0],
-            false,
-            call,
-            codes -> codes.stream().map(Reply::of).anyMatch(Reply::isGranted))
+        .acquireAll(batch.size(), ACQUIRE_READERS, names, args)
         .map(
-            codes ->
+            replies ->
                 IntStream.range(0, batch.size())
-                    .mapToObj(i -> outcome(batch.get(i), Reply.of(codes.get(i))))
+                    .mapToObj(i -> outcome(batch.get(i), replies.get(i)))
                     .toList());
   }
 

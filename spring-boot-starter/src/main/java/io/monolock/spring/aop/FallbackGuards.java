@@ -25,25 +25,25 @@ final class FallbackGuards {
   /** Runs the guards of the called method, in their usual order, and then the fallback. */
   static @Nullable Object run(MethodInvocation call, MethodInterceptor fallback) throws Throwable {
     List<Advisor> guards =
-        InnerAdvice.of(InnerAdvice.proxyOf(call), call.getMethod(), FallbackGuards::isGuard);
+        InnerAdvice.of(
+            InnerAdvice.proxyOf(call),
+            call.getMethod(),
+            advice -> advice instanceof MethodInterceptor && isGuard(advice));
     MethodInterceptor chain = fallback;
     for (int i = guards.size() - 1; i >= 0; i--) {
-      chain = guarded(guards.get(i).getAdvice(), chain);
+      chain = guarded((MethodInterceptor) guards.get(i).getAdvice(), chain);
     }
     return chain.invoke(call);
   }
 
-  private static MethodInterceptor guarded(Advice guard, MethodInterceptor rest) {
+  private static MethodInterceptor guarded(MethodInterceptor guard, MethodInterceptor rest) {
     if (guard instanceof MethodValidationInterceptor validation) {
       return call -> {
         ArgumentValidation.check(validation, call);
         return rest.invoke(call);
       };
     }
-    if (guard instanceof MethodInterceptor security) {
-      return call -> security.invoke(new RedirectedInvocation(call, rest));
-    }
-    return rest;
+    return call -> guard.invoke(new RedirectedInvocation(call, rest));
   }
 
   static boolean isGuard(Advice advice) {
