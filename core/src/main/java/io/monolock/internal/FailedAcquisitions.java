@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers each node's last failed acquisition for a store's warnings, until that node grants a
@@ -28,40 +27,11 @@ public final class FailedAcquisitions {
     }
   }
 
-  /** Leads from a failure to its list. As a suppressed exception, it passes through decorators. */
-  private static final class Listed extends Exception {
-    private static final long serialVersionUID = 1L;
-
-    private final transient @Nullable FailedAcquisitions list;
-
-    Listed(FailedAcquisitions list) {
-      super("The store's warnings list this failure", null, false, false);
-      this.list = list;
-    }
-  }
-
   private final Map<String, Entry> byNode = new ConcurrentHashMap<>();
   private final LongSupplier nanoTime;
 
   public FailedAcquisitions(LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
-  }
-
-  /** Returns the list that has {@linkplain #mark marked} a failure, or null. */
-  public static @Nullable FailedAcquisitions of(Throwable failure) {
-    for (Throwable suppressed : failure.getSuppressed()) {
-      if (suppressed instanceof Listed mark) {
-        return mark.list;
-      }
-    }
-    return null;
-  }
-
-  /** Lets the locker find this list through a failure, which several calls may share. */
-  public void mark(Throwable failure) {
-    if (of(failure) == null) {
-      failure.addSuppressed(new Listed(this));
-    }
   }
 
   public boolean isEmpty() {
@@ -87,6 +57,10 @@ public final class FailedAcquisitions {
             entry ->
                 (entry.node.equals(node) || entry.node.equals(WHOLE_STORE))
                     && !isUnaffected.test(entry.failure));
+  }
+
+  public void clear() {
+    byNode.clear();
   }
 
   /** Returns one message for each node. */

@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import io.monolock.internal.FailedAcquisitions;
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -41,7 +42,8 @@ final class TopologyTransport implements ScriptTransport {
   @Override
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.ANY);
-    return new ScriptCall<>(route, resends, request, (reply, connection) -> decoder.apply(reply));
+    return new ScriptCall<>(
+        topology, route, resends, request, (reply, connection) -> decoder.apply(reply));
   }
 
   @Override
@@ -52,6 +54,7 @@ final class TopologyTransport implements ScriptTransport {
       return run(request, false, decoder);
     }
     return new ScriptCall<Mono<T>>(
+            topology,
             topology.route(request.keys()[0], Purpose.GRANT),
             resends,
             request,
@@ -91,7 +94,7 @@ final class TopologyTransport implements ScriptTransport {
               // Any other misuse concerns one key or token.
               if (failure.reason() != Reason.MISUSE || ErrorReply.isRedirection(failure)) {
                 failures.onFailure(topology.nodeOf(key), failure);
-                failures.mark(failure);
+                FailureMark.on(failure).setList(failures);
               }
             });
   }

@@ -9,6 +9,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
 import io.monolock.redis.connection.RedisUris;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreFailure;
@@ -119,6 +121,46 @@ class ConnectWarningTest {
 
     await().atMost(LIMIT).untilAsserted(() -> assertThat(warnings()).hasSize(1));
     assertThat(warnings().get(0)).contains("Redis at 127.0.0.1:" + proxy.port());
+  }
+
+  /** Returns before the store would warn about the silence itself. */
+  private void timeOutWhileConnecting(ReactiveLocker locker) {
+    for (int call = 0; call < 2; call++) {
+      assertThatThrownBy(() -> get(locker.tryAcquire("a"))).isInstanceOf(LockStoreException.class);
+    }
+  }
+
+  @Test
+  void callThatTimesOutWhileConnectingWarnsOncePerOutage() {
+    RedisLockStore store = RedisLockStore.create(proxy.uri() + "?timeout=1h");
+    ReactiveLocker locker = lockers.over(store, Duration.ofMillis(200));
+    proxy.blackHole(true);
+
+    timeOutWhileConnecting(locker);
+
+    assertThat(warnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
+    assertThat(log.lines("WARN")).noneMatch(line -> line.contains("Acquisitions fail"));
+
+    proxy.blackHole(false);
+    proxy.cut();
+    get(store.warmUp().retry());
+    int before = warnings().size();
+    proxy.refuse();
+    proxy.cut();
+    failRepeatedly(store);
+
+    assertThat(warnings()).hasSize(before + 1);
+  }
+
+  @Test
+  void callThatTimesOutOnSilentSeedWarns() {
+    proxy.blackHole(true);
+    RedisURI seed = RedisURI.create(proxy.uri() + "?timeout=1h");
+
+    timeOutWhileConnecting(
+        lockers.over(RedisLockStore.create(lockers.client(seed)), Duration.ofMillis(200)));
+
+    assertThat(warnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
   }
 
   @Test

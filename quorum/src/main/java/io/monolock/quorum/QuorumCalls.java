@@ -87,7 +87,7 @@ abstract class QuorumCalls implements LockStore {
 
   private void onResponse(Grant grant) {
     if (grant instanceof Grant.Granted && !quorum.failures.isEmpty()) {
-      quorum.failures.onGrant(WHOLE_STORE, failure -> false);
+      quorum.failures.clear();
     }
   }
 

@@ -10,7 +10,6 @@ import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.internal.CallHint;
-import io.monolock.internal.LoggedByStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -159,19 +158,17 @@ final class Attempt extends LeaseCommand<Grant> {
   }
 
   /**
-   * Returns whether a failure is no incident yet, because the next attempt will probably succeed.
-   * An idle connection may have been reset, or connecting may have used up a short TTL.
+   * Returns whether the next attempt will probably get the reply that this one has missed. An idle
+   * connection may have been reset, or connecting may have used up a time limit.
    *
    * @param failingSince when the first attempt that has failed since the last response was
    *     requested
    */
-  boolean mayRecoverFrom(StoreFailure failure, long failingSince) {
-    return failure.isTransient()
-        && !Failures.isErrorReply(failure)
-        && !waiter.call().isSingleAttempt()
+  boolean mayRecover(long failingSince) {
+    return !waiter.call().isSingleAttempt()
         && (isExpired()
             ? engine.now() - failingSince < Nanos.of(engine.commandTimeout())
-            : failingSince == requestedAt && !isOverdue() && !LoggedByStore.isMarked(failure));
+            : failingSince == requestedAt && !isOverdue());
   }
 
   /** Returns whether another waiter would have been refused too. */
@@ -238,7 +235,11 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected StoreFailure timeoutFailure() {
-    return isLimitedByTtl ? Failures.noReplyWithin("ttl", options().ttl()) : super.timeoutFailure();
+    return isLimitedByTtl ? ttlFailure() : super.timeoutFailure();
+  }
+
+  StoreFailure ttlFailure() {
+    return Failures.noReplyWithin("ttl", options().ttl());
   }
 
   @Override

@@ -451,7 +451,7 @@ final class WaitQueue implements OverlappingQueue {
       return;
     }
     if (attempt.isExpired()) {
-      reportFailure(place, attempt, Failures.noReplyWithin("ttl", attempt.options().ttl()));
+      reportFailure(place, attempt, attempt.ttlFailure());
       attempt.onGrantUnused();
       return;
     }
@@ -616,8 +616,8 @@ final class WaitQueue implements OverlappingQueue {
     if (lastResponse.lastFailure() == null) {
       failingSince = attempt.requestedAt();
     }
-    if (!engine.isClosed() && !attempt.mayRecoverFrom(failure, failingSince)) {
-      engine.acquisitionLog().onFailure(keys, failure);
+    if (!engine.isClosed()) {
+      engine.acquisitionLog().onAttemptFailed(keys, failure, attempt.mayRecover(failingSince));
     }
     lastResponse = lastResponse.withFailure(failure);
     if (place.awaits(attempt)) {

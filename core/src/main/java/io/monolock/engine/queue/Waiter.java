@@ -285,9 +285,8 @@ final class Waiter implements PartSequence.Request {
   /** Stops waiting with the given error, or with the outcome of the last attempt. */
   private void giveUp(@Nullable Throwable error) {
     if (queued) {
-      StoreFailure failure = queue == null ? null : queue.lastResponse().failure();
-      if (failure != null && !Failures.isErrorReply(failure)) {
-        engine.acquisitionLog().onFailure(call.keys(), failure); // See Attempt.mayRecoverFrom.
+      if (queue != null) {
+        engine.acquisitionLog().onGaveUp(call.keys(), queue.lastResponse().failure());
       }
       call.fail(error != null ? error : currentError());
     }

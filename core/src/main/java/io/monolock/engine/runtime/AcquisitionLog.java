@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.runtime;
 
+import static java.util.Objects.requireNonNullElse;
 import static java.util.concurrent.TimeUnit.MINUTES;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.FailedAcquisitions;
-import io.monolock.internal.LoggedByStore;
+import io.monolock.internal.FailureMark;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
@@ -61,24 +62,47 @@ public final class AcquisitionLog {
     this.timers = timers;
   }
 
-  public void onFailure(LockKeys keys, StoreFailure failure) {
+  /**
+   * Logs a failed attempt, unless it only got no reply and the next one will probably get one.
+   *
+   * @param mayRecover whether an unanswered attempt would be no sign of an outage yet
+   */
+  public void onAttemptFailed(LockKeys keys, StoreFailure failure, boolean mayRecover) {
+    if (!mayRecover || !isUnanswered(failure)) {
+      onFailure(keys, failure);
+    }
+  }
+
+  /** Logs the failure that a caller receives, if {@link #onAttemptFailed} may have skipped it. */
+  public void onGaveUp(LockKeys keys, @Nullable StoreFailure failure) {
+    if (failure != null && isUnanswered(failure)) {
+      onFailure(keys, failure);
+    }
+  }
+
+  private static boolean isUnanswered(StoreFailure failure) {
+    return failure.isTransient() && !Failures.isErrorReply(failure);
+  }
+
+  private void onFailure(LockKeys keys, StoreFailure failure) {
     long now = timers.now();
     Reason reason = failure.reason();
     String message = String.valueOf(failure.getMessage());
     Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
     incident.failedAt = now;
-    if (incident.needsWarning(message, now) && !LoggedByStore.isMarked(failure)) {
+    if (incident.needsWarning(message, now)) {
       incident.warning = message;
       incident.warnedAt = now;
-      lock.afterUnlock(
+      Runnable own =
           () ->
-              LOG.warn("Acquisitions fail with {}, such as that of {}: {}", reason, keys, message));
+              LOG.warn("Acquisitions fail with {}, such as that of {}: {}", reason, keys, message);
+      lock.afterUnlock(requireNonNullElse(FailureMark.warningOf(failure), own));
     }
   }
 
   /** Finds the store's list. A timeout of the locker does not lead to it. */
   public void afterStoreFailure(StoreFailure failure) {
-    FailedAcquisitions list = FailedAcquisitions.of(failure);
+    FailedAcquisitions list = FailureMark.listOf(failure);
     if (list != null) {
       listedByStore = list;
     }
