@@ -98,12 +98,6 @@ public final class ClusterTopology implements Topology {
   }
 
   @Override
-  public ConnectWarning connectWarning(String key) {
-    ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
-    return primary == null ? seedWarning : primary.node().connectWarning(key);
-  }
-
-  @Override
   public boolean ensureTracking(String key) {
     ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
     return primary != null && primary.node().ensureTracking();

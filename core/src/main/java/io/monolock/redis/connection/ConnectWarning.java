@@ -11,7 +11,6 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,8 +30,6 @@ public final class ConnectWarning {
 
   private final Supplier<String> server;
 
-  private volatile @Nullable OrderedFuture<?> lastRequest;
-
   // Confined to the thread of SharedTimer.
   private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
   private boolean hasConnected;
@@ -46,37 +43,15 @@ public final class ConnectWarning {
 
   /** Observes a request for a connection. */
   public void watch(OrderedFuture<?> connection) {
-    lastRequest = connection;
-    Future<?> silence = SharedTimer.schedule(LONGEST_SILENCE, this::onSilence);
+    Future<?> silence =
+        SharedTimer.schedule(
+            LONGEST_SILENCE, () -> onFailure(ErrorMapping.connectionNotReady(server.get())));
     connection.whenDone(
         (value, error) -> {
           SharedTimer.cancel(silence);
           SharedTimer.execute(
               error == null ? this::onSuccess : () -> onFailure(ErrorMapping.ofConnecting(error)));
         });
-  }
-
-  /**
-   * Warns about a call that has failed for lack of a connection, unless its outage is logged. A
-   * timeout alone is no reason, because the caller may still be served after a slow start.
-   */
-  void ensureLogged(StoreFailure failure) {
-    SharedTimer.execute(
-        () -> {
-          OrderedFuture<?> request = lastRequest;
-          if (!reported.isEmpty() || ErrorMapping.isShutdown(failure)) {
-            return;
-          }
-          if (request != null && !request.isDone()) {
-            onSilence();
-          } else {
-            log(failure); // Not remembered, because no success would end it.
-          }
-        });
-  }
-
-  private void onSilence() {
-    onFailure(ErrorMapping.connectionNotReady(server.get()));
   }
 
   private void onSuccess() {
@@ -86,16 +61,12 @@ public final class ConnectWarning {
 
   private void onFailure(StoreFailure failure) {
     if (!ErrorMapping.isShutdown(failure) && reported.add(failure.reason())) {
-      log(failure);
+      LOG.warn(
+          "{}; each acquisition will try to connect: {}",
+          hasConnected
+              ? "A Redis server is not available for locks"
+              : "Redis is not available for locks yet",
+          failure.getMessage());
     }
-  }
-
-  private void log(StoreFailure failure) {
-    LOG.warn(
-        "{}; each acquisition will try to connect: {}",
-        hasConnected
-            ? "A Redis server is not available for locks"
-            : "Redis is not available for locks yet",
-        failure.getMessage());
   }
 }

@@ -34,7 +34,6 @@ public final class RedisNode implements Topology {
   private final PrimaryChanges changes;
   private final String name;
   private final ClientTracking tracking;
-  private final ConnectWarning warning;
   private final ReconnectingConnection main;
   private final ReconnectingConnection tracked;
   private final ReconnectingConnection asking;
@@ -65,7 +64,7 @@ public final class RedisNode implements Topology {
     this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
     this.listener = listener;
     // Only a connection without which calls fail is worth a warning.
-    this.warning = new ConnectWarning(factory::describe);
+    ConnectWarning warning = new ConnectWarning(factory::describe);
     this.main = newConnection(CompletableFuture::completedFuture, warning::watch);
     this.tracked = newConnection(tracking);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
@@ -180,11 +179,6 @@ public final class RedisNode implements Topology {
   @Override
   public Route route(String key, Purpose purpose) {
     return connectionFor(purpose);
-  }
-
-  @Override
-  public ConnectWarning connectWarning(String key) {
-    return warning;
   }
 
   @Override

@@ -5,7 +5,7 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
-import io.monolock.internal.FailureMark;
+import io.monolock.internal.LoggedByStore;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
@@ -30,33 +30,20 @@ import reactor.util.context.Context;
  */
 public final class ScriptCall<T> extends Mono<T> {
 
-  private final @Nullable Topology topology;
   private final Route route;
   private final Resends resends;
   private final ScriptRequest request;
   private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder;
 
-  /** Creates a call on a connection that no {@link ConnectWarning} watches. */
-  public ScriptCall(
-      Route route,
-      Resends resends,
-      ScriptRequest request,
-      BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder) {
-    this(null, route, resends, request, decoder);
-  }
-
   /**
-   * @param topology has the warning about a failure to connect
    * @param decoder decodes a reply, given the connection on which it arrived; returns null for an
    *     empty result
    */
   public ScriptCall(
-      @Nullable Topology topology,
       Route route,
       Resends resends,
       ScriptRequest request,
       BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder) {
-    this.topology = topology;
     this.route = route;
     this.resends = resends;
     this.request = request;
@@ -155,7 +142,8 @@ public final class ScriptCall<T> extends Mono<T> {
         if (other != null) {
           start(other);
         } else {
-          failToConnect(ErrorMapping.ofConnecting(e));
+          // ConnectWarning reports it, also if no locker is involved.
+          fail(ErrorMapping.ofConnecting(e), true);
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
@@ -266,27 +254,15 @@ public final class ScriptCall<T> extends Mono<T> {
       }
     }
 
-    private void failToConnect(StoreFailure failure) {
-      ConnectWarning warning =
-          call.topology == null ? null : call.topology.connectWarning(call.request.keys()[0]);
-      fail(failure, warning == null ? null : () -> warning.ensureLogged(failure));
-    }
-
     private void fail(StoreFailure failure) {
       // The shutdown of the client has a warning of its own.
-      fail(failure, connection != null && connection.isClosedExternally() ? () -> {} : null);
+      fail(failure, connection != null && connection.isClosedExternally());
     }
 
-    /**
-     * @param warning see {@link FailureMark#setWarning}
-     */
-    private void fail(StoreFailure failure, @Nullable Runnable warning) {
+    private void fail(StoreFailure failure, boolean isLogged) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
         StoreFailure described = route.describe(failure);
-        if (warning != null) {
-          FailureMark.on(described).setWarning(warning);
-        }
-        subscriber.onError(described);
+        subscriber.onError(isLogged ? LoggedByStore.mark(described) : described);
       }
     }
   }

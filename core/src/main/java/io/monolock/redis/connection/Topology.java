@@ -32,9 +32,6 @@ public interface Topology {
     return FailedAcquisitions.WHOLE_STORE;
   }
 
-  /** Returns what warns if the server that has a key cannot be connected to. */
-  ConnectWarning connectWarning(String key);
-
   /** Returns whether the tracked connection for a key is open, and starts to open it if not. */
   boolean ensureTracking(String key);
 

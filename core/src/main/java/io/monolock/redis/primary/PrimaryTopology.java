@@ -4,7 +4,6 @@ package io.monolock.redis.primary;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.Commands;
-import io.monolock.redis.connection.ConnectWarning;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.ExactUtf8Codec;
@@ -122,11 +121,6 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   @Override
   public Route route(String key, Purpose purpose) {
     return node.connectionFor(purpose);
-  }
-
-  @Override
-  public ConnectWarning connectWarning(String key) {
-    return node.connectWarning(key);
   }
 
   @Override

@@ -43,6 +43,9 @@ final class HoldAtLeast extends Invariant {
           checker.servers.size() > 1 || history.freshlyGrantedAt <= handle.deliveredAt;
       if (minHold > 0 && isOwnGrant) {
         promised = Math.min(promised, handle.takenAt + minHold);
+      } else if (minHold == 0 && handle.keepFor > 0 && isOwnGrant) {
+        // The time of releaseAndKeepFor counts from its subscription, however late it arrives.
+        promised = Math.min(promised, handle.releaseRequestedAt + handle.keepFor);
       }
       if (minHold > 0
           && isOwnGrant
