@@ -4,6 +4,7 @@ package io.monolock.spring;
 import io.monolock.spring.shutdown.LockerShutdown;
 import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.LockStore;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
@@ -28,6 +29,17 @@ final class SharedStore extends ForwardingLockStore {
   @Override
   public Mono<Void> close() {
     return Mono.empty();
+  }
+
+  /** Lets a locker recognize the locks that another locker holds in the same store. */
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof SharedStore shared && Objects.equals(store, shared.store);
+  }
+
+  @Override
+  public int hashCode() {
+    return store.hashCode();
   }
 
   /** The superclass batches refreshes only if reflection shows that {@code extend} is inherited. */

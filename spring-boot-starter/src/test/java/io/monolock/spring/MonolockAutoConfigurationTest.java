@@ -8,6 +8,7 @@ import static org.mockito.Mockito.verify;
 import static org.mockito.Mockito.when;
 
 import io.monolock.Lock;
+import io.monolock.LockNotAcquiredException;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
@@ -38,6 +39,8 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisProperties;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.support.GenericApplicationContext;
@@ -180,6 +183,25 @@ class MonolockAutoConfigurationTest {
     ReactiveLocker second(ReactiveLocker.Builder builder) {
       return builder.build();
     }
+  }
+
+  @Test
+  @ExtendWith(OutputCaptureExtension.class)
+  void waitForScopeOfAnotherLockerOnTheStoreWarns(CapturedOutput output) {
+    inMemory
+        .withUserConfiguration(NamedLockers.class)
+        .withPropertyValues("monolock.wait-at-most=50ms")
+        .run(
+            context -> {
+              ReactiveLocker outer = context.getBean(ReactiveLocker.class);
+              ReactiveLocker inner = context.getBean("second", ReactiveLocker.class);
+
+              StepVerifier.create(outer.withLock("a", inner.acquire("a")))
+                  .expectError(LockNotAcquiredException.class)
+                  .verify(TIMEOUT);
+
+              assertThat(output).contains("A nested call has timed out");
+            });
   }
 
   @Test

@@ -18,9 +18,7 @@ import io.monolock.engine.runtime.Nanos;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -351,12 +349,10 @@ final class Call implements Subscription, PartSequence.Caller {
    * A single attempt may be a deliberate check, and another permit may have become free.
    */
   private LockNotAcquiredException explain(LockNotAcquiredException timeout) {
-    Set<String> held =
-        EnclosingScope.keysAround(acquisition.context(), each -> each == engine.store());
     LockNotAcquiredException explained = EnclosingScope.explain(timeout, acquisition.context());
     if (!isSingleAttempt()
         && LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && !Collections.disjoint(held, timeout.keys())) {
+        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), timeout.keys())) {
       engine.lock().run(() -> engine.warnings().waitedForOwnScope(explained));
     }
     return explained;

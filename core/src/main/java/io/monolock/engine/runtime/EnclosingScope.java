@@ -5,6 +5,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.Collections;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import reactor.util.context.ContextView;
@@ -15,8 +16,12 @@ public interface EnclosingScope {
   /** Returns the keys that this scope and the scopes around it hold in the selected stores. */
   Set<String> heldKeys(Predicate<LockStore> stores);
 
-  /** Returns the keys that the scopes around a call hold in the selected stores. */
-  static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
+  /** Returns whether a scope around a call holds one of the keys in an equal store. */
+  static boolean holdsAny(ContextView call, LockStore store, Set<String> keys) {
+    return !Collections.disjoint(keys, keysAround(call, each -> Objects.equals(each, store)));
+  }
+
+  private static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
     EnclosingScope scope = call.getOrDefault(EnclosingScope.class, null);
     return scope == null ? Set.of() : scope.heldKeys(stores);
   }
