@@ -11,7 +11,17 @@ public final class FailureMark extends Exception {
 
   private static final long serialVersionUID = 1L;
 
-  private transient volatile @Nullable Runnable warning;
+  /** A warning of the store, which replaces that of the locker. */
+  public interface Warning {
+
+    /** Logs the warning, unless it has been logged. */
+    void log();
+  }
+
+  /** A warning that the store has logged by itself. */
+  public static final Warning LOGGED = () -> {};
+
+  private transient volatile @Nullable Warning warning;
   private transient volatile @Nullable FailedAcquisitions list;
 
   private FailureMark() {
@@ -30,8 +40,7 @@ public final class FailureMark extends Exception {
     }
   }
 
-  /** Replaces the locker's warning with an action that logs the store's, unless it is logged. */
-  public void setWarning(Runnable warning) {
+  public void setWarning(Warning warning) {
     this.warning = warning;
   }
 
@@ -40,7 +49,7 @@ public final class FailureMark extends Exception {
     this.list = list;
   }
 
-  public static @Nullable Runnable warningOf(Throwable failure) {
+  public static @Nullable Warning warningOf(Throwable failure) {
     FailureMark mark = find(failure);
     return mark == null ? null : mark.warning;
   }

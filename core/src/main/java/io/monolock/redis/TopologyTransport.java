@@ -42,8 +42,7 @@ final class TopologyTransport implements ScriptTransport {
   @Override
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.ANY);
-    return new ScriptCall<>(
-        topology, route, resends, request, (reply, connection) -> decoder.apply(reply));
+    return new ScriptCall<>(route, resends, request, (reply, connection) -> decoder.apply(reply));
   }
 
   @Override
@@ -54,7 +53,6 @@ final class TopologyTransport implements ScriptTransport {
       return run(request, false, decoder);
     }
     return new ScriptCall<Mono<T>>(
-            topology,
             topology.route(request.keys()[0], Purpose.GRANT),
             resends,
             request,

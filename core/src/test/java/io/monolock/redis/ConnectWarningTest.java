@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.connection.RedisUris;
@@ -24,8 +25,13 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+import reactor.util.retry.Retry;
 
 class ConnectWarningTest {
+
+  private static final LockOptions WAITING = LockOptions.of(LIMIT).waitAtMost(LIMIT);
 
   @RegisterExtension final Lockers lockers = new Lockers();
 
@@ -150,6 +156,50 @@ class ConnectWarningTest {
     failRepeatedly(store);
 
     assertThat(warnings()).hasSize(before + 1);
+  }
+
+  private ReactiveLocker lockerOnSilentServer() {
+    proxy.blackHole(true);
+    return lockers.over(RedisLockStore.create(proxy.uri() + "?timeout=1h"), Duration.ofMillis(200));
+  }
+
+  @Test
+  void timeoutDoesNotHideLaterError() {
+    ReactiveLocker locker = lockerOnSilentServer();
+    timeOutWhileConnecting(locker);
+
+    proxy.refuse();
+    proxy.cut();
+    timeOutWhileConnecting(locker);
+
+    assertThat(warnings()).hasSize(2).last().asString().contains("Could not connect");
+  }
+
+  @Test
+  void waiterThatOutlastsSlowConnectIsSilent() {
+    ReactiveLocker locker = lockerOnSilentServer();
+    var waiter = locker.withLock("a", WAITING, Mono.just(1)).toFuture();
+    await().atMost(LIMIT).until(() -> proxy.accepted() > 3);
+
+    proxy.blackHole(false);
+
+    assertThat(waiter).succeedsWithin(LIMIT);
+    assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void refusalOfWaiterLogsItsEnd() {
+    proxy.refuse();
+    var retryWhenBack = Retry.indefinitely().doBeforeRetryAsync(signal -> acceptAgain());
+
+    get(lockers.on(proxy.uri()).withLock("a", WAITING.retry(retryWhenBack), Mono.just(1)));
+
+    assertThat(warnings()).hasSize(1);
+    assertThat(log.lines("INFO")).anyMatch(line -> line.contains("work again"));
+  }
+
+  private Mono<Void> acceptAgain() {
+    return Mono.<Void>fromRunnable(proxy::accept).subscribeOn(Schedulers.boundedElastic());
   }
 
   @Test

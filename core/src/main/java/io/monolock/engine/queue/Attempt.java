@@ -159,16 +159,15 @@ final class Attempt extends LeaseCommand<Grant> {
 
   /**
    * Returns whether the next attempt will probably get the reply that this one has missed. An idle
-   * connection may have been reset, or connecting may have used up a time limit.
+   * connection may have been reset, or connecting may have used up a short TTL.
    *
    * @param failingSince when the first attempt that has failed since the last response was
    *     requested
    */
   boolean mayRecover(long failingSince) {
-    return !waiter.call().isSingleAttempt()
-        && (isExpired()
-            ? engine.now() - failingSince < Nanos.of(engine.commandTimeout())
-            : failingSince == requestedAt && !isOverdue());
+    return isExpired()
+        ? engine.now() - failingSince < Nanos.of(engine.commandTimeout())
+        : failingSince == requestedAt && !isOverdue();
   }
 
   /** Returns whether another waiter would have been refused too. */

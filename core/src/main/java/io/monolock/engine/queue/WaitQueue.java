@@ -13,6 +13,7 @@ import io.monolock.engine.lease.OwnLeases;
 import io.monolock.engine.lease.PendingReleases;
 import io.monolock.engine.multikey.OverlapArbiter;
 import io.monolock.engine.multikey.OverlappingQueue;
+import io.monolock.engine.runtime.AcquisitionLog;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
@@ -617,7 +618,12 @@ final class WaitQueue implements OverlappingQueue {
       failingSince = attempt.requestedAt();
     }
     if (!engine.isClosed()) {
-      engine.acquisitionLog().onAttemptFailed(keys, failure, attempt.mayRecover(failingSince));
+      AcquisitionLog log = engine.acquisitionLog();
+      if (singleAttempt) {
+        log.onFailure(keys, failure);
+      } else {
+        log.onRetriedFailure(keys, failure, attempt.mayRecover(failingSince));
+      }
     }
     lastResponse = lastResponse.withFailure(failure);
     if (place.awaits(attempt)) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.runtime;
 
-import static java.util.Objects.requireNonNullElse;
 import static java.util.concurrent.TimeUnit.MINUTES;
 
 import io.monolock.ReactiveLocker;
@@ -63,17 +62,20 @@ public final class AcquisitionLog {
   }
 
   /**
-   * Logs a failed attempt, unless it only got no reply and the next one will probably get one.
+   * Logs the failure of an attempt that will be repeated, unless it is no sign of an outage yet. A
+   * connect that is still pending is none, because a cold start can be slow.
    *
-   * @param mayRecover whether an unanswered attempt would be no sign of an outage yet
+   * @param mayRecover whether the next attempt will probably get a reply that this one has missed
    */
-  public void onAttemptFailed(LockKeys keys, StoreFailure failure, boolean mayRecover) {
-    if (!mayRecover || !isUnanswered(failure)) {
+  public void onRetriedFailure(LockKeys keys, StoreFailure failure, boolean mayRecover) {
+    FailureMark.Warning warning = FailureMark.warningOf(failure);
+    boolean isTooEarly = warning == null ? mayRecover : !warning.equals(FailureMark.LOGGED);
+    if (!isTooEarly || !isUnanswered(failure)) {
       onFailure(keys, failure);
     }
   }
 
-  /** Logs the failure that a caller receives, if {@link #onAttemptFailed} may have skipped it. */
+  /** Logs the failure that a caller receives, if {@link #onRetriedFailure} may have skipped it. */
   public void onGaveUp(LockKeys keys, @Nullable StoreFailure failure) {
     if (failure != null && isUnanswered(failure)) {
       onFailure(keys, failure);
@@ -84,19 +86,21 @@ public final class AcquisitionLog {
     return failure.isTransient() && !Failures.isErrorReply(failure);
   }
 
-  private void onFailure(LockKeys keys, StoreFailure failure) {
+  public void onFailure(LockKeys keys, StoreFailure failure) {
     long now = timers.now();
     Reason reason = failure.reason();
     String message = String.valueOf(failure.getMessage());
     Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
     incident.failedAt = now;
-    if (incident.needsWarning(message, now)) {
+    FailureMark.Warning storeWarning = FailureMark.warningOf(failure);
+    if (storeWarning != null) {
+      lock.afterUnlock(storeWarning::log);
+    } else if (incident.needsWarning(message, now)) {
       incident.warning = message;
       incident.warnedAt = now;
-      Runnable own =
+      lock.afterUnlock(
           () ->
-              LOG.warn("Acquisitions fail with {}, such as that of {}: {}", reason, keys, message);
-      lock.afterUnlock(requireNonNullElse(FailureMark.warningOf(failure), own));
+              LOG.warn("Acquisitions fail with {}, such as that of {}: {}", reason, keys, message));
     }
   }
 

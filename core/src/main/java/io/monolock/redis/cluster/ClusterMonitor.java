@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.cluster;
 
+import io.monolock.redis.connection.ConnectWarning;
 import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
@@ -60,6 +61,7 @@ final class ClusterMonitor {
 
   private long refreshedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private volatile boolean closed; // written under this
+  private volatile ConnectWarning.Request seedRequest = ConnectWarning.Request.NONE;
 
   /**
    * @param views starts a refresh, given the current map
@@ -85,6 +87,15 @@ final class ClusterMonitor {
   @Nullable Primary owner(int slot) {
     Address owner = currentSlots().owner(slot);
     return owner == null ? null : primary(owner);
+  }
+
+  void onAskingSeeds(ConnectWarning.Request request) {
+    seedRequest = request;
+  }
+
+  /** Returns the latest request for the first map. */
+  ConnectWarning.Request seedRequest() {
+    return seedRequest;
   }
 
   /** Records a {@code MOVED} reply, and starts a refresh. */

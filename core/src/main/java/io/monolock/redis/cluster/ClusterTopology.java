@@ -64,7 +64,7 @@ public final class ClusterTopology implements Topology {
       return views;
     }
     OrderedFuture<SlotMap> first = new OrderedFuture<>();
-    seedWarning.watch(first);
+    monitor.onAskingSeeds(seedWarning.watch(first));
     return views
         .doOnNext(first::complete)
         .doOnError(first::fail)

@@ -3,6 +3,7 @@ package io.monolock.redis.cluster;
 
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.cluster.ClusterMonitor.Primary;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
@@ -141,6 +142,14 @@ final class SlotRoute implements Route {
     return next;
   }
 
+  @Override
+  public FailureMark.@Nullable Warning connectWarning() {
+    Primary target = this.target;
+    return target == null
+        ? monitor.seedRequest().warning()
+        : target.node().connectionFor(purpose).connectWarning();
+  }
+
   /** Names the primary, which lets the locker tell apart the outages of several shards. */
   @Override
   public StoreFailure describe(StoreFailure failure) {
@@ -217,6 +226,11 @@ final class SlotRoute implements Route {
       return redirection != null && redirection.target(other.address()).equals(target.address())
           ? new FallbackRoute(target, null, this.failure)
           : SlotRoute.this.afterCallFailure(other, connection, failure);
+    }
+
+    @Override
+    public FailureMark.@Nullable Warning connectWarning() {
+      return SlotRoute.this.connectWarning();
     }
 
     @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
@@ -11,6 +12,7 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,10 +31,8 @@ public final class ConnectWarning {
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(10);
 
   private final Supplier<String> server;
-
-  // Confined to the thread of SharedTimer.
-  private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
-  private boolean hasConnected;
+  private volatile Outage current = new Outage();
+  private volatile boolean hasConnected;
 
   /**
    * @param server what the warning about silence calls the server
@@ -42,25 +42,71 @@ public final class ConnectWarning {
   }
 
   /** Observes a request for a connection. */
-  public void watch(OrderedFuture<?> connection) {
-    Future<?> silence =
-        SharedTimer.schedule(
-            LONGEST_SILENCE, () -> onFailure(ErrorMapping.connectionNotReady(server.get())));
+  public Request watch(OrderedFuture<?> connection) {
+    Outage outage = current;
+    Future<?> silence = SharedTimer.schedule(LONGEST_SILENCE, outage::onLongSilence);
     connection.whenDone(
         (value, error) -> {
           SharedTimer.cancel(silence);
-          SharedTimer.execute(
-              error == null ? this::onSuccess : () -> onFailure(ErrorMapping.ofConnecting(error)));
+          if (error == null) {
+            hasConnected = true;
+            current = new Outage();
+          } else {
+            SharedTimer.execute(() -> outage.onFailure(ErrorMapping.ofConnecting(error)));
+          }
         });
+    return () -> {
+      if (connection.value() != null) {
+        return null;
+      }
+      return connection.hasFailed() || outage.isLogged ? FailureMark.LOGGED : outage;
+    };
   }
 
-  private void onSuccess() {
-    hasConnected = true;
-    reported.clear();
+  /** A request for a connection that is being watched. */
+  public interface Request {
+
+    Request NONE = () -> null;
+
+    /** Returns the warning for a call that has failed, or null if the request has succeeded. */
+    FailureMark.@Nullable Warning warning();
   }
 
-  private void onFailure(StoreFailure failure) {
-    if (!ErrorMapping.isShutdown(failure) && reported.add(failure.reason())) {
+  /** The requests since the last success. Only the thread of SharedTimer changes it. */
+  private final class Outage implements FailureMark.Warning {
+    private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
+    private volatile boolean isLogged;
+
+    /** Reports the silence early. An error that follows soon is still logged, as the cause. */
+    @Override
+    public void log() {
+      SharedTimer.execute(
+          () -> {
+            if (!isLogged) {
+              warn(silence());
+            }
+          });
+    }
+
+    void onLongSilence() {
+      if (isLogged && reported.isEmpty()) {
+        reported.add(silence().reason()); // It was reported early.
+      }
+      onFailure(silence());
+    }
+
+    private StoreFailure silence() {
+      return ErrorMapping.connectionNotReady(server.get());
+    }
+
+    void onFailure(StoreFailure failure) {
+      if (!ErrorMapping.isShutdown(failure) && reported.add(failure.reason())) {
+        warn(failure);
+      }
+    }
+
+    private void warn(StoreFailure failure) {
+      isLogged = true;
       LOG.warn(
           "{}; each acquisition will try to connect: {}",
           hasConnected

@@ -2,6 +2,7 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
@@ -38,12 +39,14 @@ public final class ReconnectingConnection implements Route {
 
   private final ConnectionFactory factory;
   private final Initializer initializer;
+  private final @Nullable ConnectWarning warning;
   private final LoginBackoff loginBackoff = new LoginBackoff();
 
   private volatile @Nullable OrderedFuture<PipelinedConnection> current; // written under this
   private long attemptStartedAt = System.nanoTime() - PAUSE.toNanos(); // guarded by this
   private boolean closed; // guarded by this
   private volatile boolean overdue;
+  private volatile ConnectWarning.Request request = ConnectWarning.Request.NONE;
 
   /** Why the last login was rejected, until the next attempt starts. */
   private volatile @Nullable StoreFailure rejection;
@@ -53,9 +56,6 @@ public final class ReconnectingConnection implements Route {
 
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
     CompletionStage<?> prepare(PipelinedConnection connection);
-
-    /** Reports that a connection is needed, with the outcome of all attempts to open it. */
-    default void onConnecting(OrderedFuture<?> outcome) {}
 
     /** Reports that calls now use the prepared connection. */
     default void onReady() {}
@@ -78,11 +78,19 @@ public final class ReconnectingConnection implements Route {
     this(factory, CompletableFuture::completedFuture);
   }
 
+  /** Creates a connection whose failures cause no warning. */
+  public ReconnectingConnection(ConnectionFactory factory, Initializer initializer) {
+    this(factory, initializer, null);
+  }
+
   /**
    * @param factory opens connections
    * @param initializer prepares each connection
+   * @param warning watches each request for a connection
    */
-  public ReconnectingConnection(ConnectionFactory factory, Initializer initializer) {
+  ReconnectingConnection(
+      ConnectionFactory factory, Initializer initializer, @Nullable ConnectWarning warning) {
+    this.warning = warning;
     this.factory = factory;
     this.initializer = initializer;
   }
@@ -99,6 +107,11 @@ public final class ReconnectingConnection implements Route {
   @Override
   public @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
     return factory.afterCallFailure(used, failure);
+  }
+
+  @Override
+  public FailureMark.@Nullable Warning connectWarning() {
+    return request.warning();
   }
 
   @Override
@@ -129,7 +142,9 @@ public final class ReconnectingConnection implements Route {
       future = new OrderedFuture<>();
       current = future;
     }
-    initializer.onConnecting(future);
+    if (warning != null) {
+      request = warning.watch(future);
+    }
     scheduleAttempt(future);
     return future;
   }

@@ -12,9 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -65,12 +65,12 @@ public final class RedisNode implements Topology {
     this.listener = listener;
     // Only a connection without which calls fail is worth a warning.
     ConnectWarning warning = new ConnectWarning(factory::describe);
-    this.main = newConnection(CompletableFuture::completedFuture, warning::watch);
+    this.main = newConnection(CompletableFuture::completedFuture, warning);
     this.tracked = newConnection(tracking);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // It is only prepared: the tracking state follows the tracked connection.
     this.asking = newConnection(opened -> tracking.prepare(opened));
-    this.grants = newConnection(ReplicaRequirement::checkPermission, warning::watch);
+    this.grants = newConnection(ReplicaRequirement::checkPermission, warning);
     this.askingGrants = newConnection(ReplicaRequirement::checkPermission);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
@@ -78,22 +78,17 @@ public final class RedisNode implements Topology {
   }
 
   private ReconnectingConnection newConnection(Initializer initializer) {
-    return newConnection(initializer, initializer::onConnecting);
+    return newConnection(initializer, null);
   }
 
   private ReconnectingConnection newConnection(
-      Initializer initializer, Consumer<OrderedFuture<?>> onConnecting) {
+      Initializer initializer, @Nullable ConnectWarning warning) {
     return new ReconnectingConnection(
         factory,
         new Initializer() {
           @Override
           public CompletionStage<?> prepare(PipelinedConnection connection) {
             return initializer.prepare(connection);
-          }
-
-          @Override
-          public void onConnecting(OrderedFuture<?> outcome) {
-            onConnecting.accept(outcome);
           }
 
           @Override
@@ -124,7 +119,8 @@ public final class RedisNode implements Topology {
             // and the retry of the failed call must not run into one of them.
             all().forEach(other -> other.retireIfIdleSince(silentSince));
           }
-        });
+        },
+        warning);
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.store.StoreFailure;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,11 @@ public interface Route {
   /** Adds what this route knows about the server to the final failure of a call. */
   default StoreFailure describe(StoreFailure failure) {
     return failure;
+  }
+
+  /** Returns the store's warning about a failure to open the connection, if it has one. */
+  default FailureMark.@Nullable Warning connectWarning() {
+    return null;
   }
 
   /** Sends the commands that must directly precede the call. */

@@ -5,7 +5,7 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
-import io.monolock.internal.LoggedByStore;
+import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
@@ -142,8 +142,7 @@ public final class ScriptCall<T> extends Mono<T> {
         if (other != null) {
           start(other);
         } else {
-          // ConnectWarning reports it, also if no locker is involved.
-          fail(ErrorMapping.ofConnecting(e), true);
+          fail(ErrorMapping.ofConnecting(e), route.connectWarning());
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
@@ -256,13 +255,17 @@ public final class ScriptCall<T> extends Mono<T> {
 
     private void fail(StoreFailure failure) {
       // The shutdown of the client has a warning of its own.
-      fail(failure, connection != null && connection.isClosedExternally());
+      boolean isLogged = connection != null && connection.isClosedExternally();
+      fail(failure, isLogged ? FailureMark.LOGGED : null);
     }
 
-    private void fail(StoreFailure failure, boolean isLogged) {
+    private void fail(StoreFailure failure, FailureMark.@Nullable Warning warning) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
         StoreFailure described = route.describe(failure);
-        subscriber.onError(isLogged ? LoggedByStore.mark(described) : described);
+        if (warning != null) {
+          FailureMark.on(described).setWarning(warning);
+        }
+        subscriber.onError(described);
       }
     }
   }

@@ -95,7 +95,7 @@ final class PrimaryConnector {
             SharedTimer::execute);
   }
 
-  /** Any thread may call. */
+  /** Unlike the other methods, this one may be called on any thread. */
   private CompletionStage<PipelinedConnection> open(Endpoint target, Attempt attempt) {
     if (client == null) {
       return monitors.connect(target, attempt);
