@@ -18,7 +18,7 @@ public final class FailureMark extends Exception {
     void log();
   }
 
-  /** A warning that the store has logged by itself. */
+  /** A warning that the store has logged by itself, or that a shutdown makes unnecessary. */
   public static final Warning LOGGED = () -> {};
 
   private transient volatile @Nullable Warning warning;

@@ -20,6 +20,7 @@ import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
+import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -188,6 +189,29 @@ class ConnectWarningTest {
   }
 
   @Test
+  @Tag("thorough")
+  void waiterThatOutlastsSlowConnectAfterAskIsSilent() {
+    RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
+    FailureDetection.SLOW.applyTo(cluster);
+    ServerNode owner = cluster.ownerOf("a");
+    ServerNode importer =
+        cluster.masters().stream().filter(node -> !node.equals(owner)).findFirst().orElseThrow();
+    RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
+    ReactiveLocker locker = lockers.over(store, Duration.ofMillis(200));
+    get(store.warmUp());
+    cluster.beginMigration(cluster.slotOf("a"), importer);
+    var held = importer.proxy().holdReplies();
+    long before = importer.proxy().accepted();
+
+    var waiter = locker.withLock("a", WAITING, Mono.just(1)).toFuture();
+    await().atMost(LIMIT).until(() -> importer.proxy().accepted() > before + 8);
+    held.release();
+
+    assertThat(waiter).succeedsWithin(LIMIT);
+    assertThat(log.lines("WARN")).noneMatch(line -> line.contains("Nothing was sent"));
+  }
+
+  @Test
   void refusalOfWaiterLogsItsEnd() {
     proxy.refuse();
     var retryWhenBack = Retry.indefinitely().doBeforeRetryAsync(signal -> acceptAgain());
@@ -226,6 +250,17 @@ class ConnectWarningTest {
     get(connecting.close());
 
     assertThat(warnings()).isEmpty();
+  }
+
+  @Test
+  void callAfterClosingTheStoreDoesNotWarn() {
+    RedisLockStore store = RedisLockStore.create(proxy.uri());
+    ReactiveLocker locker = lockers.over(store);
+    get(store.warmUp().then(store.close()));
+
+    assertThatThrownBy(() -> get(locker.acquire("a"))).hasMessageContaining("store is closed");
+
+    assertThat(log.lines("WARN")).noneMatch(line -> line.contains("store is closed"));
   }
 
   @Test

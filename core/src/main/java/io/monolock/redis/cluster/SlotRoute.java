@@ -3,8 +3,8 @@ package io.monolock.redis.cluster;
 
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
-import io.monolock.internal.FailureMark;
 import io.monolock.redis.cluster.ClusterMonitor.Primary;
+import io.monolock.redis.connection.ConnectWarning;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Route;
@@ -143,11 +143,11 @@ final class SlotRoute implements Route {
   }
 
   @Override
-  public FailureMark.@Nullable Warning connectWarning() {
+  public ConnectWarning.Request connectRequest() {
     Primary target = this.target;
     return target == null
-        ? monitor.seedRequest().warning()
-        : target.node().connectionFor(purpose).connectWarning();
+        ? monitor.seedRequest()
+        : target.node().connectionFor(purpose).connectRequest();
   }
 
   /** Names the primary, which lets the locker tell apart the outages of several shards. */
@@ -229,8 +229,8 @@ final class SlotRoute implements Route {
     }
 
     @Override
-    public FailureMark.@Nullable Warning connectWarning() {
-      return SlotRoute.this.connectWarning();
+    public ConnectWarning.Request connectRequest() {
+      return SlotRoute.this.connectRequest();
     }
 
     @Override
@@ -253,6 +253,11 @@ final class SlotRoute implements Route {
     @Override
     public void open(long since, OrderedFuture.Listener<PipelinedConnection> call) {
       asking.open(since, call);
+    }
+
+    @Override
+    public ConnectWarning.Request connectRequest() {
+      return asking.connectRequest();
     }
 
     @Override

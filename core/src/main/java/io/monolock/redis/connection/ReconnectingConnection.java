@@ -2,7 +2,6 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
-import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
@@ -110,8 +109,8 @@ public final class ReconnectingConnection implements Route {
   }
 
   @Override
-  public FailureMark.@Nullable Warning connectWarning() {
-    return request.warning();
+  public ConnectWarning.Request connectRequest() {
+    return request;
   }
 
   @Override

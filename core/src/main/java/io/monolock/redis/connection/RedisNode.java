@@ -66,19 +66,15 @@ public final class RedisNode implements Topology {
     // Only a connection without which calls fail is worth a warning.
     ConnectWarning warning = new ConnectWarning(factory::describe);
     this.main = newConnection(CompletableFuture::completedFuture, warning);
-    this.tracked = newConnection(tracking);
+    this.tracked = newConnection(tracking, null);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // It is only prepared: the tracking state follows the tracked connection.
-    this.asking = newConnection(opened -> tracking.prepare(opened));
+    this.asking = newConnection(opened -> tracking.prepare(opened), warning);
     this.grants = newConnection(ReplicaRequirement::checkPermission, warning);
-    this.askingGrants = newConnection(ReplicaRequirement::checkPermission);
+    this.askingGrants = newConnection(ReplicaRequirement::checkPermission, warning);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
         new ParkingConnections(initializer -> new ReconnectingConnection(factory, initializer));
-  }
-
-  private ReconnectingConnection newConnection(Initializer initializer) {
-    return newConnection(initializer, null);
   }
 
   private ReconnectingConnection newConnection(

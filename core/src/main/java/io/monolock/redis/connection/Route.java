@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
-import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.store.StoreFailure;
 import org.jspecify.annotations.Nullable;
@@ -29,9 +28,9 @@ public interface Route {
     return failure;
   }
 
-  /** Returns the store's warning about a failure to open the connection, if it has one. */
-  default FailureMark.@Nullable Warning connectWarning() {
-    return null;
+  /** Returns the request that a call has waited for, if a {@link ConnectWarning} watches it. */
+  default ConnectWarning.Request connectRequest() {
+    return ConnectWarning.Request.NONE;
   }
 
   /** Sends the commands that must directly precede the call. */

@@ -142,7 +142,9 @@ public final class ScriptCall<T> extends Mono<T> {
         if (other != null) {
           start(other);
         } else {
-          fail(ErrorMapping.ofConnecting(e), route.connectWarning());
+          StoreFailure failure = ErrorMapping.ofConnecting(e);
+          boolean isShutdown = ErrorMapping.isShutdown(failure);
+          fail(failure, isShutdown ? FailureMark.LOGGED : route.connectRequest().warning());
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
