@@ -188,26 +188,54 @@ class ConnectWarningTest {
     assertThat(warnings()).isEmpty();
   }
 
-  @Test
-  @Tag("thorough")
-  void waiterThatOutlastsSlowConnectAfterAskIsSilent() {
-    RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
+  /** Connects to all primaries, and starts to move the slot of "a". Returns its new owner. */
+  private static FaultProxy beginMigration(RedisCluster cluster, RedisLockStore store) {
     FailureDetection.SLOW.applyTo(cluster);
     ServerNode owner = cluster.ownerOf("a");
     ServerNode importer =
         cluster.masters().stream().filter(node -> !node.equals(owner)).findFirst().orElseThrow();
-    RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
-    ReactiveLocker locker = lockers.over(store, Duration.ofMillis(200));
     get(store.warmUp());
     cluster.beginMigration(cluster.slotOf("a"), importer);
-    var held = importer.proxy().holdReplies();
-    long before = importer.proxy().accepted();
+    return importer.proxy();
+  }
+
+  @Test
+  @Tag("thorough")
+  void refusalAfterAskDoesNotHideLaterOutage() {
+    RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
+    RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(cluster)));
+    FaultProxy importer = beginMigration(cluster, store);
+    importer.refuse();
+    failRepeatedly(store);
+    assertThat(warnings()).hasSize(1);
+
+    importer.cut();
+
+    await()
+        .atMost(LIMIT)
+        .untilAsserted(
+            () -> {
+              get(store.warmUp().onErrorComplete());
+              assertThat(warnings()).hasSize(2);
+            });
+  }
+
+  @Test
+  @Tag("thorough")
+  void waiterThatOutlastsSlowConnectAfterAskIsSilent() {
+    RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
+    RedisLockStore store = RedisLockStore.create(lockers.client(cluster));
+    ReactiveLocker locker = lockers.over(store, Duration.ofMillis(200));
+    FaultProxy importer = beginMigration(cluster, store);
+    var held = importer.holdReplies();
+    long before = importer.accepted();
 
     var waiter = locker.withLock("a", WAITING, Mono.just(1)).toFuture();
-    await().atMost(LIMIT).until(() -> importer.proxy().accepted() > before + 8);
+    await().atMost(LIMIT).until(() -> importer.accepted() > before + 8);
     held.release();
 
     assertThat(waiter).succeedsWithin(LIMIT);
+    assertThat(warnings()).isEmpty();
     assertThat(log.lines("WARN")).noneMatch(line -> line.contains("Nothing was sent"));
   }
 

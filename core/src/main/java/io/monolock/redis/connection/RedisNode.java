@@ -65,13 +65,15 @@ public final class RedisNode implements Topology {
     this.listener = listener;
     // Only a connection without which calls fail is worth a warning.
     ConnectWarning warning = new ConnectWarning(factory::describe);
+    // Separate, because a migration may end without the success that ends an outage.
+    ConnectWarning askWarning = new ConnectWarning(factory::describe);
     this.main = newConnection(CompletableFuture::completedFuture, warning);
     this.tracked = newConnection(tracking, null);
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // It is only prepared: the tracking state follows the tracked connection.
-    this.asking = newConnection(opened -> tracking.prepare(opened), warning);
+    this.asking = newConnection(opened -> tracking.prepare(opened), askWarning);
     this.grants = newConnection(ReplicaRequirement::checkPermission, warning);
-    this.askingGrants = newConnection(ReplicaRequirement::checkPermission, warning);
+    this.askingGrants = newConnection(ReplicaRequirement::checkPermission, askWarning);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
         new ParkingConnections(initializer -> new ReconnectingConnection(factory, initializer));
