@@ -136,7 +136,7 @@ final class FifoCheck {
 
   private boolean queuesFor(CallEvent call, List<String> keys) {
     List<String> callKeys = keysByCall.getOrDefault(call.call(), List.of());
-    return callKeys.equals(keys) || (spansSlots(callKeys) && callKeys.containsAll(keys));
+    return callKeys.containsAll(keys) && (callKeys.size() == keys.size() || spansSlots(callKeys));
   }
 
   private static List<String> keysOf(CallBegan call) {

@@ -178,6 +178,39 @@ class CheckerTest {
         .containsExactly(Checker.FIFO);
   }
 
+  @Test
+  void latecomerInheritsPositionFromCallerThatNamedKeysInAnotherOrder() {
+    long sent = 3 * ROUND_TRIP;
+    HandleHeld latecomer =
+        new HandleHeld(
+            sent,
+            sent,
+            "2-1",
+            List.of("a", "d"),
+            3,
+            true,
+            0,
+            sent + 1,
+            HandleHeld.NEVER,
+            sent + 1,
+            0,
+            true,
+            false);
+    History history =
+        History.of(
+            new CallBegan(0, "2-0", "SCOPE of [d, a]"),
+            new CallBegan(0, "1-1", "SCOPE of [a]"),
+            new CallWaits(1, "1-1"),
+            new CallBegan(2 * ROUND_TRIP, "2-1", "SCOPE of [d, a]"),
+            latecomer,
+            sharedHolder(3, "1-1", 0, 5 * ROUND_TRIP, 6 * ROUND_TRIP));
+    assertThat(rules(checkPartial(history))).containsExactly(Checker.FIFO);
+
+    history.add(new CallEnded(sent - 1, "2-0", "cancelled"));
+
+    assertThat(checkPartial(history)).isEmpty();
+  }
+
   private static List<String> rulesIfCallerGivesUp(
       String call, long began, String keys, long ended) {
     History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
