@@ -16,10 +16,21 @@ public final class FailureMark extends Exception {
 
     /** Logs the warning, unless it has been logged. */
     void log();
+
+    boolean isLogged();
   }
 
   /** A warning that the store has logged by itself, or that a shutdown makes unnecessary. */
-  public static final Warning LOGGED = () -> {};
+  public static final Warning LOGGED =
+      new Warning() {
+        @Override
+        public void log() {}
+
+        @Override
+        public boolean isLogged() {
+          return true;
+        }
+      };
 
   private transient volatile @Nullable Warning warning;
   private transient volatile @Nullable FailedAcquisitions list;

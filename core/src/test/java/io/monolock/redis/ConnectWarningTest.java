@@ -130,6 +130,15 @@ class ConnectWarningTest {
     assertThat(warnings().get(0)).contains("Redis at 127.0.0.1:" + proxy.port());
   }
 
+  private RedisLockStore patientStore() {
+    return RedisLockStore.create(proxy.uri() + "?timeout=1h");
+  }
+
+  private ReactiveLocker lockerOnSilentServer(RedisLockStore store) {
+    proxy.blackHole(true);
+    return lockers.over(store, Duration.ofMillis(200));
+  }
+
   /** Returns before the store would warn about the silence itself. */
   private void timeOutWhileConnecting(ReactiveLocker locker) {
     for (int call = 0; call < 2; call++) {
@@ -139,11 +148,9 @@ class ConnectWarningTest {
 
   @Test
   void callThatTimesOutWhileConnectingWarnsOncePerOutage() {
-    RedisLockStore store = RedisLockStore.create(proxy.uri() + "?timeout=1h");
-    ReactiveLocker locker = lockers.over(store, Duration.ofMillis(200));
-    proxy.blackHole(true);
+    RedisLockStore store = patientStore();
 
-    timeOutWhileConnecting(locker);
+    timeOutWhileConnecting(lockerOnSilentServer(store));
 
     assertThat(warnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
     assertThat(log.lines("WARN")).noneMatch(line -> line.contains("Acquisitions fail"));
@@ -159,14 +166,9 @@ class ConnectWarningTest {
     assertThat(warnings()).hasSize(before + 1);
   }
 
-  private ReactiveLocker lockerOnSilentServer() {
-    proxy.blackHole(true);
-    return lockers.over(RedisLockStore.create(proxy.uri() + "?timeout=1h"), Duration.ofMillis(200));
-  }
-
   @Test
   void timeoutDoesNotHideLaterError() {
-    ReactiveLocker locker = lockerOnSilentServer();
+    ReactiveLocker locker = lockerOnSilentServer(patientStore());
     timeOutWhileConnecting(locker);
 
     proxy.refuse();
@@ -178,7 +180,7 @@ class ConnectWarningTest {
 
   @Test
   void waiterThatOutlastsSlowConnectIsSilent() {
-    ReactiveLocker locker = lockerOnSilentServer();
+    ReactiveLocker locker = lockerOnSilentServer(patientStore());
     var waiter = locker.withLock("a", WAITING, Mono.just(1)).toFuture();
     await().atMost(LIMIT).until(() -> proxy.accepted() > 3);
 

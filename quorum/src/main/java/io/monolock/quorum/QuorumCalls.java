@@ -86,7 +86,7 @@ abstract class QuorumCalls implements LockStore {
   }
 
   private void onResponse(Grant grant) {
-    if (grant instanceof Grant.Granted && !quorum.failures.isEmpty()) {
+    if (grant instanceof Grant.Granted) {
       quorum.failures.clear();
     }
   }

@@ -577,7 +577,7 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   void onFailure(Place place, Attempt attempt, StoreFailure failure) {
-    if (failure.isTransient() && !Failures.isErrorReply(failure)) {
+    if (Failures.isUnanswered(failure)) {
       if (mayRepeatUnanswered()) {
         unanswered = failure;
         repeat(place, attempt, true);

@@ -69,21 +69,17 @@ public final class AcquisitionLog {
    */
   public void onRetriedFailure(LockKeys keys, StoreFailure failure, boolean mayRecover) {
     FailureMark.Warning warning = FailureMark.warningOf(failure);
-    boolean isTooEarly = warning == null ? mayRecover : !warning.equals(FailureMark.LOGGED);
-    if (!isTooEarly || !isUnanswered(failure)) {
+    boolean isTooEarly = warning == null ? mayRecover : !warning.isLogged();
+    if (!isTooEarly || !Failures.isUnanswered(failure)) {
       onFailure(keys, failure);
     }
   }
 
   /** Logs the failure that a caller receives, if {@link #onRetriedFailure} may have skipped it. */
   public void onGaveUp(LockKeys keys, @Nullable StoreFailure failure) {
-    if (failure != null && isUnanswered(failure)) {
+    if (failure != null && Failures.isUnanswered(failure)) {
       onFailure(keys, failure);
     }
-  }
-
-  private static boolean isUnanswered(StoreFailure failure) {
-    return failure.isTransient() && !Failures.isErrorReply(failure);
   }
 
   public void onFailure(LockKeys keys, StoreFailure failure) {

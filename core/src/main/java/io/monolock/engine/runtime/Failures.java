@@ -103,6 +103,11 @@ public final class Failures {
     return new LockerClosedException(keys.asSet());
   }
 
+  /** Returns whether the failure is transient and came without a reply from the server. */
+  public static boolean isUnanswered(StoreFailure failure) {
+    return failure.isTransient() && !isErrorReply(failure);
+  }
+
   /** Returns whether the server replied with an error, as opposed to being unreachable. */
   public static boolean isErrorReply(@Nullable StoreProblem problem) {
     return problem != null && isErrorReply(problem.reason());

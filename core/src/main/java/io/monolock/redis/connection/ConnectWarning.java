@@ -59,7 +59,7 @@ public final class ConnectWarning {
       if (connection.value() != null) {
         return null;
       }
-      return connection.hasFailed() || outage.isLogged ? FailureMark.LOGGED : outage;
+      return connection.hasFailed() ? FailureMark.LOGGED : outage;
     };
   }
 
@@ -88,11 +88,17 @@ public final class ConnectWarning {
           });
     }
 
+    @Override
+    public boolean isLogged() {
+      return isLogged;
+    }
+
     void onLongSilence() {
       if (isLogged && reported.isEmpty()) {
         reported.add(silence().reason()); // It was reported early.
+      } else {
+        onFailure(silence());
       }
-      onFailure(silence());
     }
 
     private StoreFailure silence() {

@@ -47,7 +47,8 @@ final class TimelyNotification extends Invariant {
   private boolean isLate(Handle handle, Call call) {
     long since = Math.max(handle.invalidSince, call.requestedAt);
     return handle.invalidSince > 0
-        && !handle.released // A later holder's hand-over resets the history of the token.
+        // The history of a token is reset if a later holder passes it to another process.
+        && !handle.released
         && !checker.history(handle.token).releaseRequested
         && checker.world.now() - since
             > MAX_NOTIFICATION_DELAY + 4 * checker.settings.maxSchedulingDelay()
