@@ -52,10 +52,10 @@ import org.springframework.aot.hint.annotation.Reflective;
  * evaluated once, and durations need a unit. The annotation also works on interface methods and as
  * a meta-annotation, once per method.
  *
- * <p>Only calls through the Spring proxy are locked, not calls on {@code this}. The application
- * fails at startup if an attribute is invalid, if the result is another lazy or asynchronous type,
- * if Spring cannot proxy the method, or if a blocking method is an initialization or destruction
- * callback.
+ * <p>Only calls through the Spring proxy are locked. A call on {@code this} from unlocked code
+ * causes a startup warning, if the bean's bytecode shows it. The application fails at startup if an
+ * attribute is invalid, if the result is another lazy or asynchronous type, if Spring cannot proxy
+ * the method, or if a blocking method is an initialization or destruction callback.
  *
  * <p>An asynchronous callback causes only a warning. So does a bean that Spring calls without a
  * proxy, such as an aspect or a dependency of a post-processor. Interface methods include those of

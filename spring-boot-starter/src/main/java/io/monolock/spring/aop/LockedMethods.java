@@ -118,6 +118,7 @@ final class LockedMethods {
     warnAboutInherited(type, methods);
     if (!methods.isEmpty()) {
       BridgeWarnings.warnAboutUnpaired(type, methods);
+      SelfCalls.warnAbout(type, methods);
     }
     return Map.copyOf(methods);
   }
