@@ -43,8 +43,9 @@ class ApplicationStoreConfiguration {
         .orElseGet(() -> true)) {
       throw new IllegalStateException(
           property
-              + " has no effect on the application's own LockStore bean. Set it on that store's"
-              + " builder and remove the property.");
+              + " has no effect on the application's own LockStore bean. If that bean replaces Redis"
+              + " in a test, keep the property and set monolock.store=memory in the test. Otherwise"
+              + " set the value on that store's builder, and remove the property.");
     }
   }
 }

@@ -20,6 +20,11 @@ record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeho
 
   private static final String EXPRESSION_START = "#{";
 
+  private static final String NO_PARAMETERS =
+      "A #{...} expression can use beans but not parameters. For a key with a parameter, "
+          + KeyAdvice.IN_GENERAL
+          + ".";
+
   /** In SpEL, only a quoted string can contain one. It must not span several strings. */
   private static final Pattern QUOTED_EXPRESSION = Pattern.compile("#\\{[^}'\"]*}");
 
@@ -61,13 +66,17 @@ record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeho
               + text
               + "\": "
               + e.getMostSpecificCause().getMessage()
-              + ". A #{...} expression can use beans but not parameters. For a key with a literal"
-              + " #{, write keys = \"'#' + '{...}'\".",
+              + ". "
+              + NO_PARAMETERS
+              + " For a key with a literal #{, write keys = \"'#' + '{...}'\".",
           e);
     }
     if (value == null) {
       throw new IllegalArgumentException(
-          "\"" + text + "\" evaluates to null. Make the expression return a value.");
+          "\""
+              + text
+              + "\" evaluates to null. Make the expression return a value. "
+              + NO_PARAMETERS);
     }
     return KeyTexts.of(value);
   }

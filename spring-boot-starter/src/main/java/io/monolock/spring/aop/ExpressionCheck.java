@@ -51,11 +51,6 @@ final class ExpressionCheck {
     new ExpressionCheck(expression, variables).check(expression.getAST());
   }
 
-  /** What to write for a text that was meant as it stands. */
-  static String asText(String text) {
-    return "for a literal key, write key = \"" + text + "\" or keys = \"'" + text + "'\"";
-  }
-
   /** Looks at a node that is evaluated on the root. */
   private void check(SpelNode node) {
     if (node instanceof VariableReference) {
@@ -127,7 +122,7 @@ final class ExpressionCheck {
               + ", which is neither a variable nor a quoted string; "
               + (variables.contains(name)
                   ? "the parameter is #" + name
-                  : asText(whole.getExpressionString())));
+                  : KeyAdvice.of(whole.getExpressionString(), variables)));
     }
   }
 }

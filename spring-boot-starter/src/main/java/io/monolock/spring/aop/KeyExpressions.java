@@ -62,10 +62,10 @@ final class KeyExpressions {
     if (key.isEmpty() == texts.isEmpty()) {
       throw new IllegalArgumentException(
           "set either key (a literal) or keys (SpEL expressions); found "
-              + (key.isEmpty() ? "neither" : "both"));
+              + (key.isEmpty() ? "neither" : "both. To combine them, " + KeyAdvice.IN_GENERAL));
     }
     Set<String> variables = variablesOf(method);
-    List<SpelExpression> expressions = texts.stream().map(KeyExpressions::parsed).toList();
+    List<SpelExpression> expressions = texts.stream().map(text -> parsed(text, variables)).toList();
     expressions.forEach(expression -> ExpressionCheck.check(expression, variables));
     return new KeyExpressions(
         owner,
@@ -83,13 +83,15 @@ final class KeyExpressions {
         throw new IllegalArgumentException(
             "key is a literal and cannot refer to the parameter #"
                 + variable.group(1)
-                + ". Use an expression in keys instead of "
-                + key);
+                + ". Use an expression in keys instead: "
+                + (key.contains("'")
+                    ? "write keys = \"" + key + "\""
+                    : KeyAdvice.of(key, variables)));
       }
     }
   }
 
-  private static SpelExpression parsed(String text) {
+  private static SpelExpression parsed(String text, Set<String> variables) {
     try {
       return PARSER.parseRaw(text);
     } catch (ParseException | IllegalArgumentException e) {
@@ -98,7 +100,7 @@ final class KeyExpressions {
               + text
               + "\" cannot be parsed: "
               + e.getMessage()
-              + (text.isEmpty() ? "" : "; " + ExpressionCheck.asText(text)),
+              + (text.isEmpty() ? "" : "; " + KeyAdvice.of(text, variables)),
           e);
     }
   }

@@ -83,8 +83,8 @@ final class LockedMethods {
           method
               + " matches several ReactiveLocker beans: "
               + e.getBeanNamesFound()
-              + ". Select one with locker = \"...\", or mark one bean as @Primary, or the others as"
-              + " @Bean(defaultCandidate = false)",
+              + ". Select one with locker = \"...\", or declare the additional lockers with"
+              + " @Bean(defaultCandidate = false). A @Primary locker would take over every method that selects none.",
           e);
     } catch (BeansException e) {
       throw new IllegalStateException(

@@ -122,6 +122,10 @@ final class ApplicationRedis implements SettingsSource {
   }
 
   private Translation translate(@Nullable Object factory) {
+    if (isMock(factory)) {
+      throw unknownServer(
+          "the connection factory has no client configuration, as if it were a mock");
+    }
     List<?> state = stateOf(factory);
     FactorySettings settings = settings(factory);
     if (settings == null) {
@@ -136,6 +140,19 @@ final class ApplicationRedis implements SettingsSource {
     RedisAccess access = settings.access();
     return new Translation(
         factory, state, reason == null ? access : firstExplicit(access, reason), reason);
+  }
+
+  private static boolean isMock(@Nullable Object factory) {
+    return (factory instanceof LettuceConnectionFactory lettuce
+            && lettuce.getClientConfiguration() == null)
+        || (factory instanceof JedisConnectionFactory jedis
+            && jedis.getClientConfiguration() == null);
+  }
+
+  private static IllegalStateException unknownServer(String reason) {
+    return new IllegalStateException(
+        RedisAccess.unsupported(reason).getMessage()
+            + " In a test without Redis, set monolock.store=memory.");
   }
 
   /** Returns why a Lettuce or Jedis factory may choose a server for each call, or null. */
@@ -167,8 +184,7 @@ final class ApplicationRedis implements SettingsSource {
       return ofFactory;
     }
     if (!boot.hasExplicitAddress()) {
-      throw RedisAccess.unsupported(
-          reason + ", and Spring Boot has no address from spring.data.redis.*");
+      throw unknownServer(reason + ", and Spring Boot has no address from spring.data.redis.*");
     }
     RedisAccess ofBoot =
         boot.access(ofFactory != null && ofFactory.usesTls()).withResources(boot.resources());

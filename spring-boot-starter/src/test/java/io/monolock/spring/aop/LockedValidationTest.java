@@ -130,7 +130,7 @@ class LockedValidationTest {
   @Test
   void asyncMethodWithReactiveResultIsRejected() {
     for (Class<?> type : List.of(AsyncMethod.class, AsyncClass.class)) {
-      assertRejected(type, "work()", "@Async does not support reactive results");
+      assertRejected(type, "work()", "@Async does not support reactive results", "toFuture()");
     }
   }
 
@@ -168,7 +168,7 @@ class LockedValidationTest {
   @Test
   void privateFinalOrStaticMethodIsRejected() {
     for (Class<?> type : List.of(PrivateMethod.class, FinalMethod.class, StaticMethod.class)) {
-      assertRejected(type, "work()", "private, final or static", "open");
+      assertRejected(type, "work()", "private, final or static", "open", "another bean");
     }
   }
 
@@ -356,7 +356,7 @@ class LockedValidationTest {
 
   @Test
   void literalKeyContainingOrCombinedWithExpressionIsRejected() {
-    assertRejected(KeyAndKeys.class, "work()", "(SpEL expressions); found both");
+    assertRejected(KeyAndKeys.class, "work()", "(SpEL expressions); found both", "'order:' + #id");
     assertRejected(
         ExpressionAsText.class, "work(long)", "the parameter #id", "Use an expression in keys");
     assertRejected(
