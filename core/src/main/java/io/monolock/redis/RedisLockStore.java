@@ -132,9 +132,12 @@ public final class RedisLockStore implements LockStore {
    * instead.
    *
    * @param url for example {@code redis://user:password@host:6379/0}, the same with {@code
-   *     rediss://} for TLS, or {@code redis-sentinel://one:26379,two:26379#master-name}
+   *     rediss://} for TLS, or {@code redis-sentinel://one:26379,two:26379#master-name}. The
+   *     schemes {@code valkey} and {@code valkeys} mean the same as {@code redis} and {@code
+   *     rediss}.
    * @return a new store
-   * @throws IllegalArgumentException if the URL is invalid; the message does not quote it
+   * @throws IllegalArgumentException if the URL is invalid, or asks for TLS only with a parameter
+   *     such as {@code ssl=true}; the message does not quote it
    */
   public static RedisLockStore create(String url) {
     return builder(url).build();

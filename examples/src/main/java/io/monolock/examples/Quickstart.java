@@ -3,6 +3,7 @@ package io.monolock.examples;
 
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.RedisLockStore;
 import io.monolock.test.RedisServer;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -80,10 +81,12 @@ public final class Quickstart implements Callable<Integer> {
 
   private static RedisURI address(String value) {
     try {
+      var unused = RedisLockStore.builder(value); // Unlike Lettuce, it rejects ?ssl=true.
       return RedisURI.create(value);
     } catch (IllegalArgumentException e) {
       // The value is not echoed because it may contain a password.
-      throw new TypeConversionException("expected a URI such as redis://host:port");
+      throw new TypeConversionException(
+          "expected a URI such as redis://host:port, or rediss:// for TLS");
     }
   }
 

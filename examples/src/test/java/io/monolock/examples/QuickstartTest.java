@@ -33,6 +33,7 @@ class QuickstartTest {
         "--ttl=soon      | Invalid value for option '--ttl': 'soon' is not a duration",
         "--buyers=many   | Invalid value for option '--buyers': 'many' is not an int",
         "--redis=http://x | Invalid value for option '--redis': expected a URI such as redis://",
+        "--redis=redis://127.0.0.1:1?ssl=true | Invalid value for option '--redis': expected a URI",
         "--tickets=5     | Unknown option: '--tickets=5'",
         "rest            | Unmatched argument at index 0: 'rest'"
       })

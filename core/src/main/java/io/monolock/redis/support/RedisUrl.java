@@ -22,6 +22,11 @@ public final class RedisUrl {
   private static final Pattern TEXT_PARAMETER =
       Pattern.compile("(?i)(clientName|libraryName|libraryVersion|sentinelMasterId)=[^&;]*");
 
+  /** How other clients ask for TLS. Lettuce ignores these parameters. */
+  private static final Pattern TLS_PARAMETER =
+      Pattern.compile(
+          "(?i)[&;](use|enable)?[_-]?(ssl|tls)([_.-]?enabled?)?(=(true|1|yes|on|required?))?([&;]|$)");
+
   /** An at sign before a host with a port, a second host, a database or parameters. */
   private static final Pattern AT_ADDRESS = Pattern.compile("@[^&;]*[:,/?]");
 
@@ -50,9 +55,19 @@ public final class RedisUrl {
 
   /** Throws {@link IllegalArgumentException} if the URL is invalid. */
   public RedisURI parse(String text) {
-    URI url = toUri(text.strip());
-    if (url.getScheme() == null || url.isOpaque()) {
-      throw invalid("it does not start with redis://, rediss:// or redis-sentinel://");
+    return parse(text, false);
+  }
+
+  /**
+   * Throws {@link IllegalArgumentException} if the URL is invalid.
+   *
+   * @param forcesTls whether the caller turns TLS on, whatever the scheme is
+   */
+  public RedisURI parse(String text, boolean forcesTls) {
+    URI url = text.contains(":/") ? toUri(text.strip().replaceFirst("^valkey", "redis")) : null;
+    if (url == null || url.getScheme() == null || url.isOpaque()) {
+      throw invalid(
+          "the scheme is missing: it does not start with redis://, rediss:// or redis-sentinel://");
     }
     if (hasStrayAtSign(url)) {
       throw invalid(ENCODE_PASSWORD + ", or " + otherFix);
@@ -68,6 +83,11 @@ public final class RedisUrl {
       throw invalid("the database is not a number");
     }
     RedisURI uri = toRedisUri(url);
+    if (!uri.isSsl() && !forcesTls && TLS_PARAMETER.matcher("&" + url.getQuery()).find()) {
+      throw invalid(
+          "a parameter asks for TLS, which only the scheme turns on; start it with "
+              + (uri.getSentinels().isEmpty() ? "rediss://" : "rediss-sentinel://"));
+    }
     if (uri.getSentinels().isEmpty()) {
       setAddress(uri, authority.substring(authority.lastIndexOf('@') + 1));
     }
@@ -119,7 +139,8 @@ public final class RedisUrl {
   private void setAddress(RedisURI uri, String hostAndPort) {
     Matcher address = ADDRESS.matcher(hostAndPort);
     if (!address.matches()) {
-      throw invalid("it must have exactly one host, with an optional numeric port");
+      throw invalid(
+          "it must have exactly one host, with an optional numeric port; list Sentinels after redis-sentinel://, and for a cluster use a RedisClusterClient or spring.data.redis.cluster.nodes instead of a URL");
     }
     String digits = address.group("port");
     int port = digits == null ? RedisURI.DEFAULT_REDIS_PORT : Integer.parseInt(digits);

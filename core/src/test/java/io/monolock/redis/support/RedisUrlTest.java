@@ -30,6 +30,7 @@ class RedisUrlTest {
           redis://:pw@cache:7000?owner=team@example   | cache    | 7000 | 0 | pw
           redis://cache:/%33                          | cache    | 6379 | 3 |
           redis://my%5Fredis:007000                   | my_redis | 7000 | 0 |
+          valkey://:valkey@valkey:7000/3              | valkey   | 7000 | 3 | valkey
           """)
   @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   void readsAddressDatabaseAndPassword(
@@ -41,6 +42,19 @@ class RedisUrlTest {
         .containsExactly(host, port, database);
     assertThat(uri.getCredentialsProvider().resolveCredentials().block().getPassword())
         .isEqualTo(password == null ? null : password.toCharArray());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "valkeys://cache, true",
+    "rediss://cache?ssl=true, true",
+    "valkey://cache, false",
+    "redis://cache?ssl=false&tls=0, false",
+    "redis://cache?ssl=, false",
+    "redis://cache?clientName=ssl=true, false"
+  })
+  void schemeDecidesAboutTls(String url, boolean usesTls) {
+    assertThat(parser.parse(url).isSsl()).isEqualTo(usesTls);
   }
 
   @Test
@@ -105,6 +119,18 @@ class RedisUrlTest {
           redis-sentinel://app:secret@cache         | master-name
           http://app:secret@cache                   | scheme
           cache:6379                                | does not start with redis://
+          cache                                     | scheme is missing
+          10.0.0.1:6379                             | scheme is missing
+          my_redis:6379/0                           | scheme is missing
+          [::1]:6379                                | scheme is missing
+          app:secret@cache:6379                     | scheme is missing
+          cache:6380,password=secret,ssl=True       | scheme is missing
+          redis://:secret@cache/0?ssl=true          | start it with rediss://
+          redis://:secret@cache?db=1&tls=True       | start it with rediss://
+          redis://:secret@cache?SSL=1;db=1          | start it with rediss://
+          redis://:secret@cache?useSsl=yes          | start it with rediss://
+          valkey://:secret@cache?tls                | start it with rediss://
+          redis-sentinel://:secret@one?ssl=true#a   | start it with rediss-sentinel://
           ''                                        | does not start with redis://
           """)
   void invalidUrlIsRejectedWithCauseButWithoutPassword(String url, String cause) {

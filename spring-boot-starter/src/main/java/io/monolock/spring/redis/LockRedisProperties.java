@@ -10,11 +10,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindException;
+import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.BindResult;
+import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
@@ -26,7 +30,8 @@ import org.springframework.core.env.Environment;
  * @param url Redis URL, such as redis://user:password@host:6379/0, or rediss:// for TLS. Required
  *     by the other monolock.redis properties. By default, locks use the application's Redis.
  * @param username Redis ACL username. Requires a password.
- * @param password Redis password. Overrides both the username and the password in the URL.
+ * @param password Redis password. Overrides both the username and the password in the URL. An empty
+ *     password without a username counts as unset.
  * @param database Database index. Overrides the database in the URL.
  * @param clientName Connection name, as shown by CLIENT LIST.
  * @param connectTimeout Timeout for opening a connection.
@@ -48,9 +53,18 @@ record LockRedisProperties(
    * TLS settings.
    *
    * @param enabled Whether to use TLS. Enabled by default with a bundle or a rediss:// URL.
-   * @param bundle Name of the SSL bundle.
+   * @param bundle Name of the SSL bundle. An empty name counts as unset.
    */
-  record Ssl(@Nullable Boolean enabled, @Nullable String bundle) {}
+  record Ssl(@Nullable Boolean enabled, @Nullable String bundle) {
+
+    Ssl {
+      bundle = bundle == null || bundle.isBlank() ? null : bundle.strip();
+    }
+
+    boolean forcesTls() {
+      return enabled != null ? enabled : bundle != null;
+    }
+  }
 
   /**
    * Credentials for the Sentinels, which are not those of the data servers.
@@ -86,7 +100,9 @@ record LockRedisProperties(
       String prefix, @Nullable String username, @Nullable String password, String fix) {
     if (password != null) {
       String user = username == null || username.isBlank() ? null : username.strip();
-      return Login.constant(user, password.toCharArray());
+      return user == null && password.isEmpty()
+          ? null
+          : Login.constant(user, password.toCharArray());
     }
     if (username != null) {
       throw new IllegalStateException(
@@ -127,8 +143,19 @@ record LockRedisProperties(
 
   /** Fails if connection settings would be ignored because the URL is missing. */
   static void checkUrl(Environment environment) {
+    BindHandler skipsUnset =
+        new BindHandler() {
+          @Override
+          public @Nullable Object onSuccess(
+              ConfigurationPropertyName name, Bindable<?> type, BindContext context, Object value) {
+            return "".equals(value) && name.toString().matches(".*\\.(password|bundle)")
+                ? null
+                : value;
+          }
+        };
     BindResult<LockRedisProperties> settings =
-        Binder.get(environment).bind("monolock.redis", LockRedisProperties.class);
+        Binder.get(environment)
+            .bind("monolock.redis", Bindable.of(LockRedisProperties.class), skipsUnset);
     if (settings.isBound() && settings.get().url == null) {
       throw new IllegalStateException(
           "monolock.redis.* properties require monolock.redis.url, which is not set. Set it,"
@@ -146,7 +173,7 @@ record LockRedisProperties(
         ClientOptions.builder()
             .socketOptions(SocketOptions.builder().connectTimeout(connectTimeout).build());
     if (ssl.bundle != null) {
-      SslBundle bundle = bundles.getObject().getBundle(ssl.bundle.strip());
+      SslBundle bundle = bundles.getObject().getBundle(ssl.bundle);
       options.sslOptions(Tls.builder(bundle).build());
     }
     return RedisAccess.toPrimary(List.of(uri), options.build(), null);
@@ -155,7 +182,7 @@ record LockRedisProperties(
   private RedisURI parseUrl() {
     try {
       return new RedisUrl("monolock.redis.url", "set monolock.redis.password")
-          .parse(String.valueOf(url));
+          .parse(String.valueOf(url), ssl.forcesTls());
     } catch (IllegalArgumentException e) {
       throw new IllegalStateException(e.getMessage());
     }
@@ -179,10 +206,8 @@ record LockRedisProperties(
     if (clientName != null) {
       uri.setClientName(clientName.strip());
     }
-    if (ssl.enabled != null) {
-      uri.setSsl(ssl.enabled);
-    } else if (ssl.bundle != null) {
-      uri.setSsl(true);
+    if (ssl.enabled != null || ssl.bundle != null) {
+      uri.setSsl(ssl.forcesTls());
     }
     uri.setTimeout(connectTimeout);
     return uri;

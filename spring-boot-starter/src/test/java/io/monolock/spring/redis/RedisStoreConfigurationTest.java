@@ -37,6 +37,9 @@ import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfigurat
 import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails.Standalone;
 import org.springframework.boot.data.redis.autoconfigure.LettuceClientConfigurationBuilderCustomizer;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
+import org.springframework.boot.ssl.SslBundle;
+import org.springframework.boot.ssl.SslBundles;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.assertj.AssertableApplicationContext;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -369,6 +372,68 @@ class RedisStoreConfigurationTest {
         .run(context -> assertCredentials(access(context).uris().get(0), null, "secret"));
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "password",
+        "password username",
+        "ssl.bundle",
+        "sentinel.password sentinel.username"
+      })
+  void emptyOptionalSettingsAreUnset(String names, RedisServer server) {
+    withoutSpringData
+        .withPropertyValues("monolock.redis.url=redis://bob:secret@" + address(server))
+        .withPropertyValues(names.replaceAll("\\S+", "monolock.redis.$0=").split(" "))
+        .run(
+            context -> {
+              assertCredentials(access(context).uris().get(0), "bob", "secret");
+              assertThat(access(context).usesTls()).isFalse();
+            });
+  }
+
+  @Test
+  void emptyOptionalSettingsDoNotRequireUrl(RedisServer server) {
+    withSpringData
+        .withPropertyValues(
+            "spring.data.redis.url=" + server.uri(),
+            "monolock.redis.password=",
+            "monolock.redis.ssl.bundle=")
+        .run(context -> assertLocksIn(server, context));
+  }
+
+  @Test
+  void emptyPasswordWithUsernameOverridesUrl(RedisServer server) {
+    withoutSpringData
+        .withPropertyValues(
+            "monolock.redis.url=redis://bob:secret@" + address(server),
+            "monolock.redis.username=alice",
+            "monolock.redis.password=")
+        .run(context -> assertCredentials(access(context).uris().get(0), "alice", ""));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "ssl.enabled=true, true",
+    "ssl.bundle=locks, true",
+    "ssl.enabled=false, false",
+    "ssl.bundle=, false"
+  })
+  void tlsParameterNeedsSettingThatTurnsTlsOn(String setting, boolean starts, RedisServer server) {
+    withoutSpringData
+        .withBean(SslBundles.class, () -> new DefaultSslBundleRegistry("locks", SslBundle.of(null)))
+        .withPropertyValues(
+            "monolock.redis.url=redis://" + address(server) + "?ssl=true",
+            "monolock.redis." + setting)
+        .run(
+            context -> {
+              if (starts) {
+                assertThat(access(context).usesTls()).isTrue();
+              } else {
+                assertThat(context).getFailure().hasStackTraceContaining("start it with rediss://");
+              }
+            });
+  }
+
   @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private static void assertCredentials(RedisURI uri, String username, String password) {
     var credentials = uri.getCredentialsProvider().resolveCredentials().block(TIMEOUT);
@@ -450,6 +515,7 @@ class RedisStoreConfigurationTest {
       delimiter = '|',
       value = {
         "monolock.redis.connect-timeout=0s | connect-timeout with value 'PT0S' is invalid: it must be longer",
+        "monolock.redis.url= | monolock.redis.url must be like redis://",
         "monolock.redis.database=-1 | database with value '-1' is invalid: it must be zero or more",
         "monolock.key-prefix={shop} | key-prefix with value '{shop}' is invalid: prefix must have no brace"
       })
