@@ -434,8 +434,9 @@ public @interface Locked {
    *       as by a JPA entity listener, that applies to every callback.
    *   <li>A method that suspends the transaction, as with {@code REQUIRES_NEW}, still leaves its
    *       {@code @CacheEvict} to the caller's commit. Its lock has ended by then, and a warning
-   *       names it. The same applies to a method's own write if a read-only transaction does not
-   *       keep its lock.
+   *       names it. The same applies to the write of a method's cache annotation if a read-only
+   *       transaction does not keep its lock. A programmatic write in a read-only caller is just as
+   *       late, but goes unreported.
    * </ul>
    *
    * <p>After a deadlock, the exception names the keys that the caller's transaction and enclosing

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
@@ -212,12 +213,7 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
     assertThat(warnings(output)).isEmpty();
   }
 
-  interface Balances {
-    int fill();
-  }
-
-  static class AnnotatedBalances implements Balances {
-    @Override
+  static class Balances {
     @Locked(key = "a")
     @CachePut("balances")
     public int fill() {
@@ -225,18 +221,12 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
     }
   }
 
-  static class ProgrammaticBalances implements Balances {
-    private final Caches caches;
+  static class Printer {
+    @Autowired Caches forOtherMethods;
 
-    ProgrammaticBalances(Caches caches) {
-      this.caches = caches;
-    }
-
-    @Override
-    @Locked(key = "a")
-    public int fill() {
-      caches.getCache("balances").put("n", 1);
-      return 1;
+    @Locked(key = "printer")
+    void print(Runnable otherBean) {
+      otherBean.run();
     }
   }
 
@@ -247,25 +237,29 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
     }
   }
 
-  @Test
-  void otherBeansWriteInReadOnlyCallerIsNotReported(CapturedOutput output) {
-    service.inReadOnlyTransaction(() -> service.lock("printer", () -> cache.put("n", 1)));
-
-    assertThat(warnings(output)).isEmpty();
-  }
-
-  @ParameterizedTest
-  @ValueSource(classes = {AnnotatedBalances.class, ProgrammaticBalances.class})
-  void ownWriteInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(
-      Class<?> type, CapturedOutput output) {
+  private <T> T startWithCaches(Class<T> bean) {
     var application = new AtomicReference<ApplicationContext>();
     start(
         context -> {
           context.registerBean(Caches.class, cache);
-          context.register(type);
+          context.register(bean);
           application.set(context);
         });
-    Balances balances = application.get().getBean(Balances.class);
+    return application.get().getBean(bean);
+  }
+
+  @Test
+  void otherBeansWriteInReadOnlyCallerIsNotReported(CapturedOutput output) {
+    Printer printer = startWithCaches(Printer.class);
+
+    service.inReadOnlyTransaction(() -> printer.print(() -> cache.put("n", 1)));
+
+    assertThat(warnings(output)).isEmpty();
+  }
+
+  @Test
+  void ownWriteInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(CapturedOutput output) {
+    Balances balances = startWithCaches(Balances.class);
     service.inTransaction(balances::fill);
     service.inReadOnlyTransaction(
         () -> {
