@@ -3,11 +3,13 @@ package org.example.invoices;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.monolock.LockLostException;
 import io.monolock.blocking.BlockingLock;
 import io.monolock.spring.Locked;
 import io.monolock.test.RedisServer;
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
@@ -42,10 +44,14 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.ReflectionUtils;
 
 /** A locked method runs a job and loses its lock. This names no class that Batch 6 has moved. */
 class LostLockTest {
@@ -224,11 +230,13 @@ class LostLockTest {
     assertThat(written()).containsExactly(1, 2, 3, 4, 5, 6);
   }
 
+  private long onlyExecution() {
+    return repository.queryForObject("SELECT job_execution_id FROM batch_job_execution", Long.class);
+  }
+
   private void assertRestartCompletes() throws Exception {
     losesLock = false;
-    long failed =
-        repository.queryForObject("SELECT job_execution_id FROM batch_job_execution", Long.class);
-    launcher.launch(() -> operator.restart(failed));
+    launcher.launch(() -> operator.restart(onlyExecution()));
 
     assertThat(statuses()).containsExactly("FAILED", "COMPLETED");
   }
@@ -264,6 +272,48 @@ class LostLockTest {
 
     assertRestartCompletes();
     assertThat(written()).containsExactly(3);
+  }
+
+  /** Batch 6 stores the partitions one by one, and a stored partition counts as running. */
+  @Test
+  void lossBetweenPartitionsNeedsRecoveryBeforeRestart() throws Exception {
+    Method recover = ReflectionUtils.findMethod(JobOperator.class, "recover", (Class<?>[]) null);
+    assumeTrue(recover != null, "Batch 5 stores all partitions in one transaction");
+    invoices.execute("CREATE TABLE invoice (id INT)");
+    var partitioned =
+        new StepBuilder("all", jobs)
+            .partitioner("write-3", new SimplePartitioner())
+            .step(stepFor(3))
+            .gridSize(2)
+            .build();
+    register((AbstractJob) new JobBuilder("invoices", jobs).start(partitioned).build());
+    loseLockAfterFirstPartition();
+
+    assertThatThrownBy(() -> launcher.launch(() -> operator.start("invoices", new Properties())))
+        .isInstanceOf(LockLostException.class);
+    assertThat(written()).isEmpty();
+    assertThatThrownBy(this::assertRestartCompletes).hasMessageContaining("running");
+
+    Method find = JobRepository.class.getMethod("getJobExecution", long.class);
+    recover.invoke(operator, find.invoke(jobs, onlyExecution()));
+
+    assertRestartCompletes();
+    assertThat(written()).containsExactly(3, 3);
+  }
+
+  private void loseLockAfterFirstPartition() {
+    String partitions = "SELECT COUNT(*) FROM batch_step_execution WHERE step_name LIKE '%:%'";
+    ((ConfigurableTransactionManager) manager)
+        .addListener(
+            new TransactionExecutionListener() {
+              @Override
+              public void beforeBegin(TransactionExecution transaction) {
+                if (losesLock && repository.queryForObject(partitions, Integer.class) == 1) {
+                  losesLock = false;
+                  loseLock();
+                }
+              }
+            });
   }
 
   @Test
