@@ -23,6 +23,8 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.Type;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -33,9 +35,15 @@ import org.springframework.util.ReflectionUtils;
 final class SelfCalls {
 
   private static final Logger LOG = UnsafeDeclarations.logger("self-call");
-  private static final Pattern LOCKER = Pattern.compile("io/monolock/(\\w+/)?\\w+Locker\\b");
-  private static final Pattern CALLBACK =
-      Pattern.compile("(jakarta|javax)\\.annotation\\.(PostConstruct|PreDestroy)");
+
+  /** The types through which code can take a distributed lock. Most are optional. */
+  private static final Pattern LOCK_TYPE =
+      Pattern.compile(
+          "(io/monolock/(\\w+/)?\\w*(Lock|Locker|Mutex|Leadership)|concurrent/locks/Lock|LockRegistry"
+              + "|net/javacrumbs/shedlock)\\b");
+
+  private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
+  private static final String CALLED_BY_SPRING = CALLBACK + "|.*(Scheduled|Listener|Mapping)";
 
   /** A method, with the local variables in which it receives the bean. */
   private record Code(Executable method, BitSet beanSlots) {}
@@ -70,17 +78,16 @@ final class SelfCalls {
   }
 
   private Map<String, Set<String>> callersByLockedMethod() {
-    Set<Method> fallbacks = new HashSet<>();
-    locked.values().forEach(one -> one.fallbacks().forEach(it -> fallbacks.add(it.method())));
+    Set<Executable> guarded = new HashSet<>(locked.keySet());
+    locked.values().forEach(one -> one.fallbacks().forEach(it -> guarded.add(it.method())));
     Set<Executable> reachedUnderLock = new HashSet<>();
     Map<Executable, Walk> unlocked = new HashMap<>();
     for (Executable entry : membersOf(type).values()) {
-      Method own = entry instanceof Method method ? LockedMethods.ofClass(method, type) : null;
-      boolean isGuarded = own != null && (locked.containsKey(own) || fallbacks.contains(own));
+      boolean isGuarded = guarded.contains(withoutBridge(entry));
       if (isGuarded || isEntryPoint(entry)) {
         Walk walk = new Walk();
         walk.visit(new Code(entry, BitSet.valueOf(new byte[] {1})), "");
-        if (isGuarded || walk.usesLocker) {
+        if (isGuarded || walk.usesLock) {
           walk.visited.forEach(code -> reachedUnderLock.add(code.method));
         } else {
           unlocked.put(entry, walk);
@@ -90,7 +97,7 @@ final class SelfCalls {
     Map<String, Set<String>> callers = new TreeMap<>();
     unlocked.forEach(
         (entry, walk) -> {
-          if (Modifier.isPublic(entry.getModifiers()) || !reachedUnderLock.contains(entry)) {
+          if (!reachedUnderLock.contains(withoutBridge(entry)) || has(entry, CALLED_BY_SPRING)) {
             walk.found.forEach(
                 it ->
                     callers
@@ -99,6 +106,15 @@ final class SelfCalls {
           }
         });
     return callers;
+  }
+
+  private Executable withoutBridge(Executable member) {
+    return member instanceof Method method ? LockedMethods.ofClass(method, type) : member;
+  }
+
+  private static boolean has(Executable method, String annotation) {
+    return MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY).stream()
+        .anyMatch(one -> one.getType().getName().matches(annotation));
   }
 
   /** Returns whether other code is likely to call the method on the bean itself. */
@@ -111,22 +127,26 @@ final class SelfCalls {
       return false;
     }
     // The proxy does not forward a private or final method, whose calls on this are thus locked.
-    return (method.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL | Modifier.STATIC)) == 0
-        || Stream.of(method.getDeclaredAnnotations())
-            .anyMatch(one -> CALLBACK.matcher(one.annotationType().getName()).matches());
+    if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL | Modifier.STATIC)) != 0) {
+      return has(method, CALLBACK);
+    }
+    // A superclass may offer a protected method that this subclass does not use.
+    return owner == type
+        || !Modifier.isProtected(method.getModifiers())
+        || has(method, CALLED_BY_SPRING);
   }
 
   /** The code that one method reaches, and its calls of locked methods, each with the caller. */
   private final class Walk {
     private final Set<Code> visited = new HashSet<>();
     private final Set<Map.Entry<String, String>> found = new HashSet<>();
-    private boolean usesLocker;
+    private boolean usesLock;
 
     void visit(Code code, String previousCaller) {
       if (visited.add(code)) {
         String caller = describe(code.method, previousCaller);
         for (Call call : calls.computeIfAbsent(code, SelfCalls.this::read)) {
-          usesLocker |= LOCKER.matcher(call.owner() + " " + call.signature()).find();
+          usesLock |= LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find();
           if (call.beanSlots().get(0) || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
             follow(call, caller);
           }
@@ -142,7 +162,7 @@ final class SelfCalls {
             .filter(method -> !Modifier.isStatic(method.getModifiers()))
             .forEach(method -> visit(new Code(method, new BitSet()), caller));
       } else if (owner.isAssignableFrom(type)
-          || owner.isAnonymousClass()
+          || (owner.isAnonymousClass() && !call.isVirtual())
           || call.owner().endsWith("$DefaultImpls")) {
         Executable called = resolve(owner, call);
         LockedMethod target =

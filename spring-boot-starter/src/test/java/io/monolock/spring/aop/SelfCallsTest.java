@@ -11,6 +11,7 @@ import jakarta.annotation.PostConstruct;
 import java.net.URL;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -23,6 +24,7 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.core.OverridingClassLoader;
 import org.springframework.core.convert.converter.Converter;
+import org.springframework.scheduling.annotation.Scheduled;
 import reactor.core.publisher.Mono;
 
 /** The warning about a locked method that its own bean calls on {@code this}. */
@@ -74,6 +76,7 @@ class SelfCallsTest {
           });
     }
 
+    @Scheduled(cron = "-")
     void withHelper() {
       helper();
     }
@@ -112,7 +115,7 @@ class SelfCallsTest {
 
     @Locked(key = "k")
     void inHelper() {
-      helper(); // Locked code shares the helper.
+      withHelper(); // Locked code shares the job and its helper.
     }
 
     @Locked(key = "k")
@@ -224,14 +227,26 @@ class SelfCallsTest {
     void run(OtherReceivers caller) {}
   }
 
-  static class OnlyUnderLock {
+  abstract static class Hooks<T> {
+    protected abstract void hook(T item);
+
+    protected void unused() {
+      inner();
+    }
+
+    abstract void inner();
+  }
+
+  static class OnlyUnderLock extends Hooks<String> {
     ReactiveLocker locker;
+    Lock view;
 
     @Locked(key = "k", fallback = "busy")
     public void outer() {
       inner();
       privateHelper();
-      protectedHelper();
+      publicHelper();
+      hook("");
       Mono.fromRunnable(this::inner).block();
     }
 
@@ -252,14 +267,29 @@ class SelfCallsTest {
       inner();
     }
 
-    protected void protectedHelper() {
+    public void publicHelper() {
       inner();
+    }
+
+    @Override
+    protected void hook(String item) {
+      inner();
+    }
+
+    public void withLockView() {
+      view.lock();
+      try {
+        inner();
+      } finally {
+        view.unlock();
+      }
     }
 
     private void neverCalled() {
       inner();
     }
 
+    @Override
     @Locked(key = "inner")
     public void inner() {}
   }

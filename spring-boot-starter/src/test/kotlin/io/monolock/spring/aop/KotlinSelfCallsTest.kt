@@ -3,6 +3,7 @@ package io.monolock.spring.aop
 
 import io.monolock.LockNotAcquiredException
 import io.monolock.ReactiveLocker
+import io.monolock.coroutines.KeyMutex
 import io.monolock.coroutines.suspending
 import io.monolock.spring.Locked
 import kotlinx.coroutines.coroutineScope
@@ -42,6 +43,18 @@ class KotlinSelfCallsTest {
     open fun flowing(ids: Flow<Long>) = ids.onEach(::suspendingReferenced).map { inFlow(it) }
 
     open fun defaults() = apply { withDefault(OrderId(1)) }
+
+    open fun nested(): Runnable =
+      object : Runnable {
+        override fun run() =
+          runBlocking {
+            step()
+            load()
+            Unit
+          }
+
+        fun step() = Unit
+      }
 
     private suspend fun load(): Long = 1L.also { delay(it) }
 
@@ -106,6 +119,7 @@ class KotlinSelfCallsTest {
   open class Correct : Handler<OrderId> {
     lateinit var proxy: Correct
     lateinit var locker: ReactiveLocker
+    lateinit var mutex: KeyMutex
 
     @Locked(key = "k", fallback = "busy")
     override suspend fun handle(item: OrderId) {
@@ -137,6 +151,8 @@ class KotlinSelfCallsTest {
     open suspend fun other(other: Correct) = Unit
 
     open suspend fun withLockInCode() = locker.suspending().withLock("k") { pay() }
+
+    open suspend fun withMutex() = mutex.withLock { pay() }
   }
 
   @Test
