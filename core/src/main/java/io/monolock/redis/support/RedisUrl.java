@@ -25,7 +25,8 @@ public final class RedisUrl {
   /** How other clients ask for TLS. Lettuce ignores these parameters. */
   private static final Pattern TLS_PARAMETER =
       Pattern.compile(
-          "(?i)[&;](use|enable)?[_-]?(ssl|tls)([_.-]?enabled?)?(=(true|1|yes|on|required?))?([&;]|$)");
+          "(?i)[&;](use|enable)?[_-]?(ssl|tls)([_.-]?(enabled?|mode|cert_reqs))?"
+              + "(=(true|1|yes|on|(cert_)?required?))?([&;]|$)");
 
   /** An at sign before a host with a port, a second host, a database or parameters. */
   private static final Pattern AT_ADDRESS = Pattern.compile("@[^&;]*[:,/?]");
@@ -37,6 +38,9 @@ public final class RedisUrl {
   public static final String ENCODE_PASSWORD =
       "the password seems to contain #, / or ?; write these as %23, %2F and %3F"
           + " (and an @ after the host as %40)";
+  private static final String SEVERAL_HOSTS =
+      "; list Sentinels after redis-sentinel://, and for a cluster use a RedisClusterClient or"
+          + " spring.data.redis.cluster.nodes instead of a URL";
   private static final int MAX_PORT = 65_535;
 
   private final String name;
@@ -85,7 +89,7 @@ public final class RedisUrl {
     RedisURI uri = toRedisUri(url);
     if (!uri.isSsl() && !forcesTls && TLS_PARAMETER.matcher("&" + url.getQuery()).find()) {
       throw invalid(
-          "a parameter asks for TLS, which only the scheme turns on; start it with "
+          "it asks for TLS with a parameter, which has no effect; start it with "
               + (uri.getSentinels().isEmpty() ? "rediss://" : "rediss-sentinel://"));
     }
     if (uri.getSentinels().isEmpty()) {
@@ -139,8 +143,10 @@ public final class RedisUrl {
   private void setAddress(RedisURI uri, String hostAndPort) {
     Matcher address = ADDRESS.matcher(hostAndPort);
     if (!address.matches()) {
+      // Text with an equals sign is a connection string, and may contain a password.
       throw invalid(
-          "it must have exactly one host, with an optional numeric port; list Sentinels after redis-sentinel://, and for a cluster use a RedisClusterClient or spring.data.redis.cluster.nodes instead of a URL");
+          "it must have exactly one host, with an optional numeric port"
+              + (hostAndPort.contains("=") ? "" : SEVERAL_HOSTS));
     }
     String digits = address.group("port");
     int port = digits == null ? RedisURI.DEFAULT_REDIS_PORT : Integer.parseInt(digits);

@@ -129,6 +129,7 @@ class RedisUrlTest {
           redis://:secret@cache?db=1&tls=True       | start it with rediss://
           redis://:secret@cache?SSL=1;db=1          | start it with rediss://
           redis://:secret@cache?useSsl=yes          | start it with rediss://
+          redis://:secret@cache?ssl_cert_reqs=CERT_REQUIRED | start it with rediss://
           valkey://:secret@cache?tls                | start it with rediss://
           redis-sentinel://:secret@one?ssl=true#a   | start it with rediss-sentinel://
           ''                                        | does not start with redis://

@@ -114,15 +114,18 @@ final class ExpressionCheck {
 
   private void checkName(String name, Set<String> names) {
     if (!names.contains(name)) {
+      String text = whole.getExpressionString();
+      // In order-#id, the first word is text even if a parameter has that name.
+      boolean isTemplate = text.contains("#") && !text.contains("+");
       throw new IllegalArgumentException(
           "the expression \""
-              + whole.getExpressionString()
+              + text
               + "\" refers to "
               + name
               + ", which is neither a variable nor a quoted string; "
-              + (variables.contains(name)
+              + (variables.contains(name) && !isTemplate
                   ? "the parameter is #" + name
-                  : KeyAdvice.of(whole.getExpressionString(), variables)));
+                  : KeyAdvice.of(text, variables)));
     }
   }
 }

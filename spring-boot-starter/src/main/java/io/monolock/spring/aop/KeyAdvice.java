@@ -14,15 +14,22 @@ import java.util.stream.Stream;
 final class KeyAdvice {
 
   private static final String PLUS = "(?: *\\+ *)?";
-  private static final String PROPERTIES = "(?:\\.\\w+(?:\\(\\))?|\\[\\d+])*";
+  private static final String PROPERTIES = "(?:\\??\\.\\w+(?:\\(\\))?|\\[\\d+])*";
 
-  /** The remains of an expression, or an unknown variable. */
-  private static final Pattern SYNTAX = Pattern.compile("['\"()\\[\\]]|#[\\p{L}_]");
+  /** The remains of an expression, an unknown variable, or a placeholder of a format. */
+  private static final Pattern SYNTAX = Pattern.compile("['\"()\\[\\]]|#[\\p{L}_]|\\{\\d?}|%[sd]");
 
   static final String IN_GENERAL =
       "quote literal text and append parameters to it, as in keys = \"'order:' + #id\"";
 
   private KeyAdvice() {}
+
+  /** A literal that quotes its text, but not its variables, is an expression in the wrong place. */
+  static String forLiteral(String key, Collection<String> variables) {
+    return key.contains("'") && key.replaceAll("'[^']*'", "").contains("#")
+        ? "write keys = \"" + key + "\""
+        : of(key, variables);
+  }
 
   static String of(String text, Collection<String> variables) {
     String name = variables.stream().map(Pattern::quote).collect(joining("|", "(?:", ")\\b"));

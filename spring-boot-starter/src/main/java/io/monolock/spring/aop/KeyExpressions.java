@@ -84,9 +84,7 @@ final class KeyExpressions {
             "key is a literal and cannot refer to the parameter #"
                 + variable.group(1)
                 + ". Use an expression in keys instead: "
-                + (key.contains("'")
-                    ? "write keys = \"" + key + "\""
-                    : KeyAdvice.of(key, variables)));
+                + KeyAdvice.forLiteral(key, variables));
       }
     }
   }

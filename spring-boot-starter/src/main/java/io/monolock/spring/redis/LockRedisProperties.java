@@ -184,7 +184,11 @@ record LockRedisProperties(
       return new RedisUrl("monolock.redis.url", "set monolock.redis.password")
           .parse(String.valueOf(url), ssl.forcesTls());
     } catch (IllegalArgumentException e) {
-      throw new IllegalStateException(e.getMessage());
+      throw new IllegalStateException(
+          e.getMessage()
+              + (Boolean.FALSE.equals(ssl.enabled)
+                  ? ". For TLS, also remove monolock.redis.ssl.enabled=false, which overrides the URL."
+                  : ""));
     }
   }
 

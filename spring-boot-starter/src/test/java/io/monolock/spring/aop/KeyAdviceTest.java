@@ -62,6 +62,8 @@ class KeyAdviceTest {
           #id#id2                   | 42
           user:#customer.name/#p0   | user:kim/4
           user:#customer.name()     | user:kim
+          user:#customer?.name      | user:kim
+          customer-#id              | customer-4
           daily:report              | daily:report
           room#5                    | room#5
           {reports}:daily           | {reports}:daily
@@ -81,6 +83,7 @@ class KeyAdviceTest {
           order:#{id}               | order:4
           order:#{#id}              | order:4
           'user:' + #customer.name  | user:kim
+          'order:#id'               | order:4
           """)
   void adviceForParameterInLiteralGivesIntendedKey(String text, String key) {
     assertThat(keyAfterFollowingAdviceOf(() -> KeyExpressions.checkLiteral(text, pay)))
@@ -89,7 +92,16 @@ class KeyAdviceTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"order:#orderId", "order:id", "'order:#id", "'order:' #id", "o:#{id}", "o:#{#id}"})
+      strings = {
+        "order:#orderId",
+        "order:id",
+        "'order:#id",
+        "'order:' #id",
+        "o:{0}",
+        "o:%s",
+        "o:#{id}",
+        "o:#{#id}"
+      })
   void textThatMayNameParameterGetsExampleInsteadOfLiteral(String text) {
     assertThat(keyAfterFollowingAdviceOf(() -> parse(text))).isEqualTo("order:4");
   }

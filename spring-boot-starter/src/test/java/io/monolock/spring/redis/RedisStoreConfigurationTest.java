@@ -413,12 +413,12 @@ class RedisStoreConfigurationTest {
 
   @ParameterizedTest
   @CsvSource({
-    "ssl.enabled=true, true",
-    "ssl.bundle=locks, true",
-    "ssl.enabled=false, false",
-    "ssl.bundle=, false"
+    "ssl.enabled=true,",
+    "ssl.bundle=locks,",
+    "ssl.enabled=false, 'rediss://. For TLS, also remove monolock.redis.ssl.enabled=false'",
+    "ssl.bundle=, start it with rediss://"
   })
-  void tlsParameterNeedsSettingThatTurnsTlsOn(String setting, boolean starts, RedisServer server) {
+  void tlsParameterNeedsSettingThatTurnsTlsOn(String setting, String error, RedisServer server) {
     withoutSpringData
         .withBean(SslBundles.class, () -> new DefaultSslBundleRegistry("locks", SslBundle.of(null)))
         .withPropertyValues(
@@ -426,10 +426,10 @@ class RedisStoreConfigurationTest {
             "monolock.redis." + setting)
         .run(
             context -> {
-              if (starts) {
+              if (error == null) {
                 assertThat(access(context).usesTls()).isTrue();
               } else {
-                assertThat(context).getFailure().hasStackTraceContaining("start it with rediss://");
+                assertThat(context).getFailure().hasStackTraceContaining(error);
               }
             });
   }

@@ -231,7 +231,8 @@ class LostLockTest {
   }
 
   private long onlyExecution() {
-    return repository.queryForObject("SELECT job_execution_id FROM batch_job_execution", Long.class);
+    return repository.queryForObject(
+        "SELECT job_execution_id FROM batch_job_execution", Long.class);
   }
 
   private void assertRestartCompletes() throws Exception {
