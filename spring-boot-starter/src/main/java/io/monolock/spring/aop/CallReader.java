@@ -41,7 +41,7 @@ final class CallReader extends MethodVisitor implements Opcodes {
 
     Frame join(Frame other) {
       for (int i = 0; i < Math.max(stack.size(), other.stack.size()); i++) {
-        stack.set(i, stack.get(i) & other.stack.get(i));
+        stack.set(i, Boolean.logicalAnd(stack.get(i), other.stack.get(i)));
       }
       locals.and(other.locals);
       return this;

@@ -43,7 +43,7 @@ final class SelfCalls {
               + "|net/javacrumbs/shedlock)\\b");
 
   private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
-  private static final String CALLED_BY_SPRING = CALLBACK + "|.*(Scheduled|Listener|Mapping)";
+  private static final String CALLED_BY_SPRING = CALLBACK + "|.*(Async|Scheduled|Listener|Mapping)";
 
   /** A method, with the local variables in which it receives the bean. */
   private record Code(Executable method, BitSet beanSlots) {}
@@ -126,14 +126,14 @@ final class SelfCalls {
         : owner.getClassLoader() == null) {
       return false;
     }
-    // The proxy does not forward a private or final method, whose calls on this are thus locked.
-    if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL | Modifier.STATIC)) != 0) {
+    if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC)) != 0) {
       return has(method, CALLBACK);
     }
-    // A superclass may offer a protected method that this subclass does not use.
+    // A superclass may offer a protected helper that this subclass does not use.
     return owner == type
         || !Modifier.isProtected(method.getModifiers())
-        || has(method, CALLED_BY_SPRING);
+        || has(method, CALLED_BY_SPRING)
+        || membersOf(owner.getSuperclass()).containsKey(signatureOf(method));
   }
 
   /** The code that one method reaches, and its calls of locked methods, each with the caller. */
@@ -188,7 +188,10 @@ final class SelfCalls {
         call.isVirtual() && !isPrivate ? membersOf(type).get(call.signature()) : declared);
   }
 
-  /** Generated code counts as part of its caller, and a private method is named with its caller. */
+  /**
+   * Names a method as the caller of others, or returns an empty string if its calls are locked.
+   * Generated code counts as part of its caller.
+   */
   private static String describe(Executable method, String caller) {
     Class<?> owner = method.getDeclaringClass();
     if (!(method instanceof Method named)) {
@@ -200,6 +203,11 @@ final class SelfCalls {
         || Modifier.isStatic(modifiers)
         || owner.isAnonymousClass()) {
       return caller;
+    }
+    if (caller.isEmpty()
+        && (modifiers & (Modifier.PRIVATE | Modifier.FINAL)) != 0
+        && !has(method, CALLBACK)) {
+      return ""; // The proxy does not forward such a method, so this is still the proxy.
     }
     String name = owner.getSimpleName() + "." + LockedMethod.declaredName(named) + "()";
     return Modifier.isPrivate(modifiers) && !caller.isEmpty() ? caller + " via " + name : name;

@@ -184,6 +184,36 @@ class SelfCallsTest {
             "inherited: Concrete.onSuper() or Concrete.onThis()");
   }
 
+  abstract static class Steps extends ThreadLocal<String> {
+    public final void execute() {
+      step();
+    }
+
+    protected void step() {
+      work();
+    }
+
+    @Override
+    protected String initialValue() {
+      work();
+      return "";
+    }
+
+    abstract void work();
+  }
+
+  static class Worker extends Steps {
+    @Override
+    @Locked(key = "k")
+    void work() {}
+  }
+
+  @Test
+  void inheritedHooksOfFinalAndLibraryMethodsAreFound(CapturedOutput output) {
+    assertThat(SelfCallWarnings.of(Worker.class, output))
+        .containsExactly("work: Steps.initialValue() or Steps.step()");
+  }
+
   static class OtherReceivers {
     OtherReceivers receiver;
 
