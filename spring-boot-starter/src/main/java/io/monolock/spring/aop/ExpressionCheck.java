@@ -116,7 +116,7 @@ final class ExpressionCheck {
     if (!names.contains(name)) {
       String text = whole.getExpressionString();
       // In order-#id, the first word is text even if a parameter has that name.
-      boolean isTemplate = text.contains("#") && !text.contains("+");
+      boolean isTemplate = text.contains("#") && text.matches("[^\\s,+]*");
       throw new IllegalArgumentException(
           "the expression \""
               + text

@@ -26,7 +26,7 @@ final class KeyAdvice {
 
   /** A literal that quotes its text, but not its variables, is an expression in the wrong place. */
   static String forLiteral(String key, Collection<String> variables) {
-    return key.contains("'") && key.replaceAll("'[^']*'", "").contains("#")
+    return key.contains("'") && key.contains("#") && key.matches("(?:[^']|'[^'#]*')*+")
         ? "write keys = \"" + key + "\""
         : of(key, variables);
   }

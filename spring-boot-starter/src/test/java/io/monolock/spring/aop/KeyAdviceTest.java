@@ -84,10 +84,17 @@ class KeyAdviceTest {
           order:#{#id}              | order:4
           'user:' + #customer.name  | user:kim
           'order:#id'               | order:4
+          'order:#id:' + #id2       | order:4
           """)
   void adviceForParameterInLiteralGivesIntendedKey(String text, String key) {
     assertThat(keyAfterFollowingAdviceOf(() -> KeyExpressions.checkLiteral(text, pay)))
         .isEqualTo(key);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"'order:' + id", "{id,#id2}", "id ?: #id2"})
+  void forgottenHashSignIsNamed(String text) {
+    assertThat(catchThrowable(() -> parse(text))).hasMessageEndingWith("the parameter is #id");
   }
 
   @ParameterizedTest
