@@ -39,7 +39,8 @@ final class MissingLockerAnalyzer
                 ? failure.getMessage()
                 : place + " needs a " + type.getSimpleName() + ", but there is none")
             + ": no Redis for locks is configured.",
-        "Set monolock.redis.url, or add Spring Data Redis with spring-boot-starter-data-redis and set spring.data.redis.host, or define a LockStore bean. In a test,"
+        "Set monolock.redis.url, or add Spring Data Redis with spring-boot-starter-data-redis and"
+            + " set spring.data.redis.host, or define a LockStore bean. In a test,"
             + " @AutoConfigureMonolock keeps the locks in memory.",
         missing);
   }

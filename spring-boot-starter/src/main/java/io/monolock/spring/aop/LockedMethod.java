@@ -213,8 +213,9 @@ record LockedMethod(
       }
       if (async) {
         throw new IllegalArgumentException(
-            "@Async does not support reactive results. Remove @Async, or return a CompletableFuture, as from toFuture()."
-                + " Work that the method starts with subscribe() would run without the lock.");
+            "@Async does not support reactive results. Remove @Async, or return a"
+                + " CompletableFuture, as from toFuture(). Work that the method starts with"
+                + " subscribe() would run without the lock.");
       }
     }
   }

@@ -84,7 +84,8 @@ final class LockedMethods {
               + " matches several ReactiveLocker beans: "
               + e.getBeanNamesFound()
               + ". Select one with locker = \"...\", or declare the additional lockers with"
-              + " @Bean(defaultCandidate = false). A @Primary locker would take over every method that selects none.",
+              + " @Bean(defaultCandidate = false). A @Primary locker would take over every"
+              + " method that selects none.",
           e);
     } catch (BeansException e) {
       throw new IllegalStateException(

@@ -47,8 +47,9 @@ record ProxyCheck(BeanFactory beans) {
         || Modifier.isStatic(modifiers)) {
       throw new IllegalArgumentException(
           "Spring cannot proxy a private, final or static method. Make it an overridable instance"
-              + " method (in Kotlin, mark it `open` or use the kotlin-spring compiler plugin). If its own"
-              + " bean calls it, also move it to another bean, because such calls bypass the lock.");
+              + " method (in Kotlin, mark it `open` or use the kotlin-spring compiler plugin). If"
+              + " its own bean calls it, also move it to another bean, because such calls bypass"
+              + " the lock.");
     }
   }
 

@@ -187,7 +187,8 @@ record LockRedisProperties(
       throw new IllegalStateException(
           e.getMessage()
               + (Boolean.FALSE.equals(ssl.enabled)
-                  ? ". For TLS, also remove monolock.redis.ssl.enabled=false, which overrides the URL."
+                  ? ". For TLS, also remove monolock.redis.ssl.enabled=false, which overrides"
+                      + " the URL."
                   : ""));
     }
   }

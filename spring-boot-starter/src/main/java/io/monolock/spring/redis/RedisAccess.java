@@ -40,8 +40,8 @@ record RedisAccess(
       // The result of a misparsed URI. It may contain part of the password, so it is not printed.
       if (StringUtils.countOccurrencesOf(String.valueOf(uri.getHost()), ":") == 1) {
         throw unsupported(
-            "the host name contains a colon, which happens when it includes the port, or when a URI has an underscore in the"
-                + " host or an unencoded @ or # in the password");
+            "the host name contains a colon, which happens when it includes the port, or when a"
+                + " URI has an underscore in the host or an unencoded @ or # in the password");
       }
     }
   }
