@@ -25,7 +25,8 @@ record ApiDump(String text) {
   /** These packages have public classes only so that their own module can use them. */
   private static final Pattern INTERNAL =
       Pattern.compile(
-          ".*/io/monolock/((engine|redis)/\\w+|(reactor/)?internal|spring/(properties|shutdown|transaction))/.*");
+          ".*/io/monolock/((engine|redis|spring/aop)/\\w+|(reactor/)?internal"
+              + "|spring/(properties|shutdown|transaction))/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 
