@@ -38,7 +38,7 @@ final class FallbackReader {
 
   /** Includes inherited methods, after those of the subclass. */
   static Stream<Method> methodsNamed(String name, Class<?> type) {
-    MethodFilter named = method -> LockedMethod.declaredName(method).equals(name);
+    MethodFilter named = method -> SourceSignature.declaredName(method).equals(name);
     return MethodIntrospector.selectMethods(type, named).stream()
         .map(method -> KotlinBridge.follow(method, type))
         .distinct();

@@ -11,11 +11,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.BeanFactory;
-import org.springframework.core.KotlinDetector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
@@ -38,9 +36,6 @@ record LockedMethod(
     KeyArguments arguments,
     List<Fallback> fallbacks,
     Supplier<Attributes> attributes) {
-
-  /** Kotlin appends a hash for value classes, and the module's name for internal visibility. */
-  private static final Pattern KOTLIN_SUFFIX = Pattern.compile("(-[\\w-]{7})?(\\$\\w+)?$");
 
   static boolean isAsync(Method method, Class<?> beanClass) {
     return AnnotatedElementUtils.hasAnnotation(method, Async.class)
@@ -91,17 +86,10 @@ record LockedMethod(
     return "@Locked on "
         + type.getName()
         + "."
-        + declaredName(method)
+        + SourceSignature.declaredName(method)
         + Arrays.stream(method.getParameterTypes())
             .map(Class::getSimpleName)
             .collect(Collectors.joining(", ", "(", ")"));
-  }
-
-  /** Unlike {@link KotlinBridge#sourceName}, keeps a name such as {@code `clean-up`} whole. */
-  static String declaredName(Method method) {
-    return KotlinDetector.isKotlinType(method.getDeclaringClass())
-        ? KOTLIN_SUFFIX.matcher(method.getName()).replaceFirst("")
-        : method.getName();
   }
 
   /** Reads methods in one application. */

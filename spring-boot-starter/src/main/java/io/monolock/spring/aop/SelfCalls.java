@@ -209,7 +209,7 @@ final class SelfCalls {
         && !has(method, CALLBACK)) {
       return ""; // The proxy does not forward such a method, so this is still the proxy.
     }
-    String name = owner.getSimpleName() + "." + LockedMethod.declaredName(named) + "()";
+    String name = owner.getSimpleName() + "." + SourceSignature.declaredName(named) + "()";
     return Modifier.isPrivate(modifiers) && !caller.isEmpty() ? caller + " via " + name : name;
   }
 

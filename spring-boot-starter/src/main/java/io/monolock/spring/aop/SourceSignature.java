@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -18,6 +19,16 @@ import org.springframework.util.ReflectionUtils;
  * arguments, and without the continuation of a suspend function.
  */
 record SourceSignature(Method method, Class<?> beanClass) {
+
+  /** Kotlin appends a hash for value classes, and the module's name for internal visibility. */
+  private static final Pattern KOTLIN_SUFFIX = Pattern.compile("(-[\\w-]{7})?(\\$\\w+)?$");
+
+  /** Unlike {@link KotlinBridge#sourceName}, keeps a name such as {@code `clean-up`} whole. */
+  static String declaredName(Method method) {
+    return KotlinDetector.isKotlinType(method.getDeclaringClass())
+        ? KOTLIN_SUFFIX.matcher(method.getName()).replaceFirst("")
+        : method.getName();
+  }
 
   boolean suspends() {
     return KotlinDetector.isSuspendingFunction(method);
@@ -143,6 +154,6 @@ record SourceSignature(Method method, Class<?> beanClass) {
 
   @Override
   public String toString() {
-    return format(LockedMethod.declaredName(method));
+    return format(declaredName(method));
   }
 }
