@@ -3,6 +3,8 @@ package io.monolock.spring.aop;
 
 import static org.springframework.context.ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME;
 
+import io.monolock.spring.aop.context.AopInternals;
+import io.monolock.spring.aop.context.AutomaticPropagation;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.spring.aop.context.AopInternals;
+import io.monolock.spring.aop.context.AutomaticPropagation;
+import io.monolock.spring.aop.context.ThreadState;
 import java.util.function.Function;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;

@@ -2,6 +2,7 @@
 package io.monolock.spring.aop;
 
 import io.monolock.spring.Locked;
+import io.monolock.spring.aop.signature.KotlinBridge;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.List;

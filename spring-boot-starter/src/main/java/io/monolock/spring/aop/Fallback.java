@@ -4,6 +4,9 @@ package io.monolock.spring.aop;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.LockStoreException;
+import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.SourceSignature;
+import io.monolock.spring.aop.signature.ValueParameter;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.List;

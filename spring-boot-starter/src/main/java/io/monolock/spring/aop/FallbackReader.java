@@ -5,6 +5,9 @@ import static org.springframework.core.BridgeMethodResolver.findBridgedMethod;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
+import io.monolock.spring.aop.keys.KeyArguments;
+import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.SourceSignature;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.List;

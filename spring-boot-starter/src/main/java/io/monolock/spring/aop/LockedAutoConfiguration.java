@@ -7,6 +7,8 @@ import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.aop.keys.AttributeResolver;
+import io.monolock.spring.aop.keys.KeyRoot;
 import io.monolock.spring.transaction.TransactionPostProcessor;
 import io.monolock.spring.transaction.Transactions;
 import org.jspecify.annotations.Nullable;

@@ -3,6 +3,7 @@ package io.monolock.spring.aop;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
+import io.monolock.spring.aop.signature.KotlinBridge;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.LinkedHashMap;

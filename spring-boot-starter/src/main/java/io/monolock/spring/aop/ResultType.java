@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.spring.aop.context.AopInternals;
+import io.monolock.spring.aop.signature.DeclaredResult;
+import io.monolock.spring.aop.signature.DeferredResults;
 import java.lang.reflect.Method;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

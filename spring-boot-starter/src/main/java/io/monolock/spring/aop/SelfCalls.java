@@ -2,6 +2,7 @@
 package io.monolock.spring.aop;
 
 import io.monolock.spring.aop.CallReader.Call;
+import io.monolock.spring.aop.signature.SourceSignature;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -3,6 +3,8 @@ package io.monolock.spring.aop;
 
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
+import io.monolock.spring.aop.signature.DeclaredResult;
+import io.monolock.spring.aop.signature.DeferredResults;
 import io.monolock.spring.transaction.Transactions;
 import java.lang.reflect.AnnotatedElement;
 import org.jspecify.annotations.Nullable;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.spring.Locked;
+import io.monolock.spring.aop.keys.KeyExpressions;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.sql.Timestamp;

@@ -9,6 +9,7 @@ import static org.springframework.aot.hint.predicate.RuntimeHintsPredicates.reso
 import io.monolock.LockNotAcquiredException;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.aop.keys.KeyRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

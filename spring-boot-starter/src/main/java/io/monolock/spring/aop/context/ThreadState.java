@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.context;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -17,7 +17,7 @@ import reactor.util.context.ContextView;
  * <p>Blocking transactions and the servlet request are left out on purpose: they can end, and their
  * resources be reused, while a call waits for its lock.
  */
-final class ThreadState {
+public final class ThreadState {
 
   private static final boolean SECURITY =
       isPresent("org.springframework.security.core.context.SecurityContextHolder");
@@ -32,7 +32,7 @@ final class ThreadState {
       ThreadSlot.of(ThreadState::getMdc, ThreadState::setMdc);
 
   /** Restores the thread's own values when it is closed. */
-  interface Binding extends AutoCloseable {
+  public interface Binding extends AutoCloseable {
     @Override
     void close();
   }
@@ -54,7 +54,7 @@ final class ThreadState {
   }
 
   /** Captures the current thread's values, except where the context has one under the same key. */
-  static ThreadState capture(ContextView overrides) {
+  public static ThreadState capture(ContextView overrides) {
     Map<Object, Entry<?>> entries = new LinkedHashMap<>();
     slots().forEach((key, slot) -> entries.put(key, Entry.read(key, slot, overrides)));
     return new ThreadState(entries);
@@ -79,7 +79,7 @@ final class ThreadState {
    * Returns this state with the values that a subscriber has. Those are what deferred work sees, so
    * the keys must match them. The proxy and the class loader belong to the call and are kept.
    */
-  ThreadState overriddenBy(ThreadState subscriber) {
+  public ThreadState overriddenBy(ThreadState subscriber) {
     Map<Object, Entry<?>> merged = new LinkedHashMap<>(entries);
     subscriber.entries.forEach(
         (key, entry) -> {
@@ -91,7 +91,7 @@ final class ThreadState {
   }
 
   /** Binds the values to the current thread, and hides those that the captured thread lacked. */
-  Binding bind() {
+  public Binding bind() {
     Deque<Runnable> undo = new ArrayDeque<>();
     Binding binding = () -> undo.forEach(Runnable::run);
     try {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
 import static java.util.stream.Collectors.joining;
 

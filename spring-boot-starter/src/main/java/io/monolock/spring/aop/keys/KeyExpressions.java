@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
 import io.monolock.store.LockKeys;
 import java.lang.reflect.Method;
@@ -27,7 +27,7 @@ import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.ObjectUtils;
 
 /** Evaluates the keys of a call, by expressions that were parsed once; a text is one, too. */
-final class KeyExpressions {
+public final class KeyExpressions {
 
   private static final SpelExpressionParser PARSER = new SpelExpressionParser();
   private static final Pattern VARIABLE = Pattern.compile("[#{](\\w+)");
@@ -57,7 +57,7 @@ final class KeyExpressions {
    * @param key the key itself, empty if there are expressions
    * @param method whose parameters they may name
    */
-  static KeyExpressions parse(
+  public static KeyExpressions parse(
       String owner, String key, List<String> texts, Method method, BeanFactory beans) {
     if (key.isEmpty() == texts.isEmpty()) {
       throw new IllegalArgumentException(
@@ -75,7 +75,7 @@ final class KeyExpressions {
   }
 
   /** An expression in the wrong place would be one key for all calls. */
-  static void checkLiteral(String key, Method method) {
+  public static void checkLiteral(String key, Method method) {
     Set<String> variables = variablesOf(method);
     Matcher variable = VARIABLE.matcher(key);
     while (variable.find()) {
@@ -119,7 +119,7 @@ final class KeyExpressions {
   }
 
   /** Fails with an IllegalArgumentException that names the method and the expression. */
-  Collection<String> evaluate(@Nullable Object target, @Nullable Object[] arguments) {
+  public Collection<String> evaluate(@Nullable Object target, @Nullable Object[] arguments) {
     MethodBasedEvaluationContext context =
         new MethodBasedEvaluationContext(
             new KeyRoot(method, arguments, target), method, arguments, NAMES);

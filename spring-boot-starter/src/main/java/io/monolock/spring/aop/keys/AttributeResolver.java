@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
 import io.monolock.spring.Locked;
 import java.util.regex.Matcher;
@@ -16,7 +16,7 @@ import org.springframework.core.env.PropertyResolver;
  * Resolves placeholders and then bean expressions in an annotation's attributes, as Spring does for
  * {@code @Scheduled}. Its methods throw IllegalArgumentException if that fails.
  */
-record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeholders) {
+public record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeholders) {
 
   private static final String EXPRESSION_START = "#{";
 
@@ -29,7 +29,7 @@ record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeho
   private static final Pattern QUOTED_EXPRESSION = Pattern.compile("#\\{[^}'\"]*}");
 
   /** Returns whether resolving the annotation may create beans. */
-  boolean hasExpressions(MergedAnnotation<Locked> locked) {
+  public boolean hasExpressions(MergedAnnotation<Locked> locked) {
     return locked.asMap().values().stream()
         .flatMap(value -> value instanceof String[] texts ? Stream.of(texts) : Stream.of(value))
         .anyMatch(
@@ -37,16 +37,16 @@ record AttributeResolver(ConfigurableBeanFactory beans, PropertyResolver placeho
                 value instanceof String text && fillPlaceholders(text).contains(EXPRESSION_START));
   }
 
-  String fillPlaceholders(String text) {
+  public String fillPlaceholders(String text) {
     return placeholders.resolveRequiredPlaceholders(text);
   }
 
-  String resolve(String text) {
+  public String resolve(String text) {
     return evaluate(fillPlaceholders(text));
   }
 
   /** Resolves the source text of a key expression. */
-  String resolveSpel(String source) {
+  public String resolveSpel(String source) {
     return QUOTED_EXPRESSION
         .matcher(fillPlaceholders(source))
         .replaceAll(found -> Matcher.quoteReplacement(evaluate(found.group()).replace("'", "''")));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.signature;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.TypeVariable;
@@ -15,7 +15,7 @@ import org.springframework.util.ReflectionUtils;
  *
  * @param nullable whether null means that there is no instance, rather than an underlying null
  */
-record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
+public record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
 
   static final String BOX = "box-impl";
   static final String UNBOX = "unbox-impl";
@@ -29,7 +29,7 @@ record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
     return new ValueParameter(index, box, unbox, nullable);
   }
 
-  static @Nullable Object underlyingValue(Object instance) {
+  public static @Nullable Object underlyingValue(Object instance) {
     return ReflectionUtils.invokeMethod(unboxMethodOf(instance.getClass()), instance);
   }
 
@@ -43,13 +43,13 @@ record ValueParameter(int index, Method box, Method unbox, boolean nullable) {
     return unbox;
   }
 
-  boolean isBoxedIn(Method declaration) {
+  public boolean isBoxedIn(Method declaration) {
     return declaration.getGenericParameterTypes()[index] instanceof TypeVariable
         || !declaration.getParameterTypes()[index].equals(unbox.getReturnType());
   }
 
   /** Converts an argument in either form to the requested form. */
-  @Nullable Object convert(@Nullable Object argument, boolean boxed) {
+  public @Nullable Object convert(@Nullable Object argument, boolean boxed) {
     if (box.getDeclaringClass().isInstance(argument) == boxed || (argument == null && nullable)) {
       return argument;
     }

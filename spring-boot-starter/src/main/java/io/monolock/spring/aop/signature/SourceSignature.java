@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.signature;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
@@ -18,36 +18,36 @@ import org.springframework.util.ReflectionUtils;
  * The signature of a locked method or a fallback as its author sees it: with the bean's type
  * arguments, and without the continuation of a suspend function.
  */
-record SourceSignature(Method method, Class<?> beanClass) {
+public record SourceSignature(Method method, Class<?> beanClass) {
 
   /** Kotlin appends a hash for value classes, and the module's name for internal visibility. */
   private static final Pattern KOTLIN_SUFFIX = Pattern.compile("(-[\\w-]{7})?(\\$\\w+)?$");
 
   /** Unlike {@link KotlinBridge#sourceName}, keeps a name such as {@code `clean-up`} whole. */
-  static String declaredName(Method method) {
+  public static String declaredName(Method method) {
     return KotlinDetector.isKotlinType(method.getDeclaringClass())
         ? KOTLIN_SUFFIX.matcher(method.getName()).replaceFirst("")
         : method.getName();
   }
 
-  boolean suspends() {
+  public boolean suspends() {
     return KotlinDetector.isSuspendingFunction(method);
   }
 
-  List<ResolvableType> parameters() {
+  public List<ResolvableType> parameters() {
     return IntStream.range(0, method.getParameterCount() - (suspends() ? 1 : 0))
         .mapToObj(this::typeAt)
         .toList();
   }
 
   /** Returns void if there is no parameter. */
-  Class<?> lastParameter() {
+  public Class<?> lastParameter() {
     List<ResolvableType> all = parameters();
     return all.isEmpty() ? void.class : all.get(all.size() - 1).toClass();
   }
 
   /** Returns whether this has the other's parameters, and one more. */
-  boolean extendsParametersOf(SourceSignature other) {
+  public boolean extendsParametersOf(SourceSignature other) {
     return parameterForms()
         .anyMatch(own -> other.parameterForms().anyMatch(given -> isExtension(own, given)));
   }
@@ -72,7 +72,7 @@ record SourceSignature(Method method, Class<?> beanClass) {
   }
 
   /** Returns whether this method's callers can take what the other returns. */
-  boolean acceptsResultOf(SourceSignature other) {
+  public boolean acceptsResultOf(SourceSignature other) {
     if (other.suspends() && !suspends()) {
       return false;
     }
@@ -88,7 +88,7 @@ record SourceSignature(Method method, Class<?> beanClass) {
   }
 
   /** Returns the other's checked exceptions that a proxy of this method would wrap. */
-  List<String> undeclaredExceptionsOf(SourceSignature other) {
+  public List<String> undeclaredExceptionsOf(SourceSignature other) {
     return Stream.of(other.method.getExceptionTypes())
         .filter(
             type ->
@@ -138,7 +138,7 @@ record SourceSignature(Method method, Class<?> beanClass) {
   }
 
   /** Formats the signature with another name and further parameters. */
-  String format(String name, String... further) {
+  public String format(String name, String... further) {
     return (suspends() ? "suspend " : "")
         + withoutPackages(result())
         + " "

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.context;
 
 import java.lang.reflect.Method;
 import java.util.Objects;
@@ -15,13 +15,13 @@ import reactor.core.publisher.Hooks;
  * Tells whether Reactor's automatic context propagation is enabled. Reactor 3.7.12 added a public
  * getter. Earlier releases of 3.7, which no longer change, have only the internal one behind it.
  */
-final class AutomaticPropagation {
+public final class AutomaticPropagation {
 
   private static final Method GETTER = getter();
 
   private AutomaticPropagation() {}
 
-  static boolean isEnabled() {
+  public static boolean isEnabled() {
     return Boolean.TRUE.equals(ReflectionUtils.invokeMethod(GETTER, null));
   }
 
@@ -41,7 +41,7 @@ final class AutomaticPropagation {
   }
 
   /** Keeps the getter in a native image. */
-  static final class Hints implements RuntimeHintsRegistrar {
+  public static final class Hints implements RuntimeHintsRegistrar {
     @Override
     public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
       hints.reflection().registerMethod(GETTER, ExecutableMode.INVOKE);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.signature;
 
 import java.util.Set;
 import java.util.stream.Stream;
@@ -8,7 +8,7 @@ import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
 
 /** Recognizes results whose work continues after the method has returned and released its lock. */
-final class DeferredResults {
+public final class DeferredResults {
 
   /** By name, because several come from optional libraries. */
   private static final Set<String> TYPES =
@@ -29,7 +29,7 @@ final class DeferredResults {
   private DeferredResults() {}
 
   /** Rejects such a type, also as a type argument: {@code ResponseEntity<Flux<Row>>}. */
-  static void reject(ResolvableType type) {
+  public static void reject(ResolvableType type) {
     if (Stream.concat(Stream.of(type), Stream.of(type.getGenerics()))
         .map(ResolvableType::toClass)
         .anyMatch(DeferredResults::isDeferred)) {
@@ -41,7 +41,7 @@ final class DeferredResults {
     }
   }
 
-  static boolean isDeferred(Class<?> type) {
+  public static boolean isDeferred(Class<?> type) {
     return isListed(type) || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.context;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
@@ -25,7 +25,7 @@ import org.springframework.util.ReflectionUtils;
  * lacks one of the fields, calls proceed without that piece. Also detects a fix that has no public
  * API.
  */
-final class AopInternals {
+public final class AopInternals {
 
   private static final @Nullable Field CURRENT_PROXY =
       field(AopContext.class, "currentProxy", ThreadLocal.class);
@@ -50,7 +50,7 @@ final class AopInternals {
    * Copies an invocation for use on another thread. Spring's clones share one unsynchronized map,
    * in which aspects keep their join point and bound arguments.
    */
-  static MethodInvocation copy(MethodInvocation invocation) {
+  public static MethodInvocation copy(MethodInvocation invocation) {
     MethodInvocation copy =
         invocation instanceof ProxyMethodInvocation ofProxy ? ofProxy.invocableClone() : invocation;
     if (ATTRIBUTES != null && copy instanceof ReflectiveMethodInvocation clone) {
@@ -60,7 +60,7 @@ final class AopInternals {
   }
 
   /** Returns whether proxies unbox a value class that a suspend function returns. */
-  static boolean unboxesSuspendResults() {
+  public static boolean unboxesSuspendResults() {
     return unboxingMethod().isPresent();
   }
 
@@ -88,7 +88,7 @@ final class AopInternals {
   }
 
   /** Keeps the fields and the method in a native image. */
-  static final class Hints implements RuntimeHintsRegistrar {
+  public static final class Hints implements RuntimeHintsRegistrar {
     @Override
     public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
       Stream.of(CURRENT_PROXY, ATTRIBUTES)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
+import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.ValueParameter;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.List;
@@ -18,7 +20,7 @@ import org.springframework.expression.spel.SpelMessage;
  * @param annotated the declaration that has the annotation
  * @param parameters the parameters whose form depends on the caller
  */
-record KeyArguments(Method annotated, List<ValueParameter> parameters) {
+public record KeyArguments(Method annotated, List<ValueParameter> parameters) {
 
   private static final Set<SpelMessage> TYPE_MISMATCHES =
       Set.of(
@@ -37,7 +39,7 @@ record KeyArguments(Method annotated, List<ValueParameter> parameters) {
    * Evaluates the keys with the arguments as the annotated method declares them, and if their types
    * do not fit, with their other form. Both {@code #id} and {@code #id.text} therefore work.
    */
-  Collection<String> evaluate(KeyExpressions keys, MethodInvocation call) {
+  public Collection<String> evaluate(KeyExpressions keys, MethodInvocation call) {
     if (parameters.isEmpty()) {
       return keys.evaluate(call.getThis(), call.getArguments());
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.signature;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
@@ -13,19 +13,19 @@ import org.springframework.core.ResolvableType;
  * The result that a method declares. Unlike {@link MethodParameter}, it can read the {@code
  * Nothing} of a suspend function, which it presents as Void.
  */
-record DeclaredResult(Method method) {
+public record DeclaredResult(Method method) {
 
-  Class<?> rawType() {
+  public Class<?> rawType() {
     return isUnreadableBySpring() ? Void.class : parameter().getParameterType();
   }
 
-  ResolvableType typeIn(Class<?> beanClass) {
+  public ResolvableType typeIn(Class<?> beanClass) {
     return isNothing()
         ? ResolvableType.forClass(Void.class)
         : ResolvableType.forMethodParameter(parameter().withContainingClass(beanClass));
   }
 
-  boolean isOptional() {
+  public boolean isOptional() {
     // The continuation is a raw type only if Nothing is nullable.
     return (suspends() && isNothing()) ? continuation() instanceof Class : parameter().isOptional();
   }
@@ -40,7 +40,7 @@ record DeclaredResult(Method method) {
   }
 
   /** Returns whether this is the non-null {@code Nothing} of a suspend function. */
-  boolean isUnreadableBySpring() {
+  public boolean isUnreadableBySpring() {
     return suspends()
         && continuation() instanceof ParameterizedType generic
         && generic.getActualTypeArguments()[0] instanceof WildcardType value

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
 import java.lang.reflect.Method;
 import org.jspecify.annotations.Nullable;
@@ -8,7 +8,7 @@ import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 
 /** What the expression for a key can name besides the parameters, read by reflection. */
-final class KeyRoot {
+public final class KeyRoot {
 
   private final Method method;
   private final @Nullable Object[] args;
@@ -41,7 +41,7 @@ final class KeyRoot {
   }
 
   /** Keeps the getters callable in a native image. */
-  static final class Hints implements RuntimeHintsRegistrar {
+  public static final class Hints implements RuntimeHintsRegistrar {
 
     @Override
     public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {

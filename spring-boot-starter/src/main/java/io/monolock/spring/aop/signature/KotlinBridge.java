@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.signature;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -24,7 +24,7 @@ import org.springframework.util.ReflectionUtils;
  * @param target the method that the bridge calls
  * @param converted the parameters that the bridge boxes or unboxes
  */
-record KotlinBridge(Method method, Method target, List<ValueParameter> converted) {
+public record KotlinBridge(Method method, Method target, List<ValueParameter> converted) {
 
   private static final Map<Class<?>, Routes> BY_CLASS = new ConcurrentReferenceHashMap<>();
 
@@ -38,7 +38,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   private record Routes(List<KotlinBridge> bridges, Map<Signature, Method> ends) {}
 
   /** Returns the declared and inherited bridges of a class whose targets are known. */
-  static List<KotlinBridge> in(Class<?> type) {
+  public static List<KotlinBridge> in(Class<?> type) {
     return routesIn(type).bridges();
   }
 
@@ -68,7 +68,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   /** Returns the bridge methods that calls can reach, in the same order in every process. */
-  static Stream<Method> methodsIn(Class<?> type) {
+  public static Stream<Method> methodsIn(Class<?> type) {
     return allMethods(type)
         .filter(Method::isBridge)
         .filter(method -> KotlinDetector.isKotlinType(method.getDeclaringClass()))
@@ -77,7 +77,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   /** Returns the methods that a bridge may call: the override and its overloads. */
-  static Stream<Method> candidatesFor(Method bridge) {
+  public static Stream<Method> candidatesFor(Method bridge) {
     return allMethods(bridge.getDeclaringClass())
         .filter(method -> method.getParameterCount() == bridge.getParameterCount())
         .filter(method -> !Modifier.isStatic(method.getModifiers()))
@@ -86,24 +86,24 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   /** Returns the method that a call is forwarded to, or the argument if it reaches no bridge. */
-  static Method follow(Method called, Class<?> type) {
+  public static Method follow(Method called, Class<?> type) {
     Map<Signature, Method> ends = routesIn(type).ends();
     return ends.isEmpty() ? called : ends.getOrDefault(Signature.of(called), called);
   }
 
   /** Returns the parameters that any bridge to the method's function converts. */
-  static List<ValueParameter> convertedFor(Method method, Class<?> type) {
+  public static List<ValueParameter> convertedFor(Method method, Class<?> type) {
     return leadingTo(method, type).flatMap(bridge -> bridge.converted.stream()).toList();
   }
 
-  static Stream<KotlinBridge> leadingTo(Method method, Class<?> type) {
+  public static Stream<KotlinBridge> leadingTo(Method method, Class<?> type) {
     Method function = follow(method, type);
     return in(type).stream()
         .filter(bridge -> haveSameSignature(follow(bridge.target, type), function));
   }
 
   /** Returns the conversion of the result if the called method is a bridge that boxes it. */
-  static Optional<ValueParameter> boxedResultOf(Method called, Class<?> type) {
+  public static Optional<ValueParameter> boxedResultOf(Method called, Class<?> type) {
     return in(type).stream()
         .filter(bridge -> haveSameSignature(bridge.method, called))
         .map(bridge -> ResolvableType.forMethodReturnType(bridge.declaration(), type).toClass())
@@ -113,7 +113,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   /** Returns the generic function that the bridge overrides. */
-  Method declaration() {
+  public Method declaration() {
     Class<?> owner = method.getDeclaringClass();
     return Stream.concat(Stream.of(owner), ClassUtils.getAllInterfacesForClassAsSet(owner).stream())
         .flatMap(KotlinBridge::allMethods)
@@ -123,7 +123,7 @@ record KotlinBridge(Method method, Method target, List<ValueParameter> converted
   }
 
   /** Removes the suffixes that Kotlin adds for value classes and internal visibility. */
-  static String sourceName(Method method) {
+  public static String sourceName(Method method) {
     return method.getName().split("[-$]", 2)[0];
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.aop;
+package io.monolock.spring.aop.keys;
 
+import io.monolock.spring.aop.signature.ValueParameter;
 import java.net.InetAddress;
 import java.util.Date;
 import java.util.TimeZone;
