@@ -177,7 +177,7 @@ public final class MonolockAutoConfiguration {
     properties.applyDeprecatedTo(builder, environment);
     List<LockObserver> all = observers.orderedStream().toList();
     if (!all.isEmpty()) {
-      builder.observer(new ObserversAsOne(all));
+      builder.observer(new CompositeObserver(all));
     }
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
     return builder;

@@ -28,7 +28,7 @@ class ObserversAsOneTest {
     Object[] arguments =
         Arrays.stream(event.getParameterTypes()).map(ObserversAsOneTest::sampleValue).toArray();
 
-    event.invoke(new ObserversAsOne(List.of(first, second)), arguments);
+    event.invoke(new CompositeObserver(List.of(first, second)), arguments);
 
     for (LockObserver observer : List.of(first, second)) {
       assertThat(Mockito.mockingDetails(observer).getInvocations())

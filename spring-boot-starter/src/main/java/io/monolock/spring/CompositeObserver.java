@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import reactor.util.context.ContextView;
 
 /** Notifies several observers, in their order, each of them also if one before it has failed. */
-record ObserversAsOne(List<LockObserver> observers) implements LockObserver {
+record CompositeObserver(List<LockObserver> observers) implements LockObserver {
 
   private void notifyEach(Consumer<LockObserver> event) {
     RuntimeException failure = null;
