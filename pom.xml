@@ -63,7 +63,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- what users get -->
+    <!-- The dependencies of the published modules -->
     <reactor-bom.version>2026.0.1</reactor-bom.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <luajava.version>4.0.2</luajava.version>
@@ -78,7 +78,7 @@
     <spring-boot.version>4.2.1</spring-boot.version>
     <slf4j.version>2.0.20</slf4j.version>
 
-    <!-- what the build and its tests use -->
+    <!-- The dependencies of the build and the tests -->
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.3.0</awaitility.version>
     <blockhound.version>1.0.17.RELEASE</blockhound.version>
@@ -97,14 +97,14 @@
     <!-- the provider that the tests compare with; it runs on the core of any version 7 -->
     <shedlock-redis.version>7.10.1</shedlock-redis.version>
 
-    <!-- the addresses of the project's page and of its repository: a release has to give them -->
+    <!-- The URLs of the project's website and repository, which a release must set -->
     <release.url/>
     <release.scm/>
 
-    <!-- settings of single modules and profiles -->
+    <!-- Defaults that modules and profiles override -->
     <module.name>io.monolock.parent</module.name>
     <maven.deploy.skip>false</maven.deploy.skip>
-    <!-- or a daemon of the compiler outlives the build -->
+    <!-- A compiler daemon would outlive the build. -->
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <exec.mainClass>unused</exec.mainClass>
     <exec.skip>true</exec.skip>
@@ -115,21 +115,21 @@
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <!-- so that -Dtest=Name works together with -am -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
-    <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the second compiler pays -->
+    <!-- BlockHound rewrites native methods of the JDK when it is installed; tests end before the C2 compiler pays off -->
     <surefire.argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+AllowRedefinitionToAddDeleteMethods -XX:+EnableDynamicAgentLoading -Djdk.attach.allowAttachSelf=true -XX:-PrintWarnings</surefire.argLine>
-    <!-- further options of the test JVMs -->
+    <!-- Additional options for the test JVMs -->
     <test.jvmArgs/>
     <!-- JUnit tags: slow tests are "thorough", and those that .ci/run leaves to .ci/full are also "full" -->
     <test.groups/>
     <test.excludedGroups>thorough</test.excludedGroups>
-    <!-- JVMs beside each other; each has its own servers, on ports that are free -->
+    <!-- The number of parallel test JVMs. Each starts its own servers on free ports. -->
     <test.forks>1</test.forks>
-    <!-- the same for the thorough tests on two processors; they mostly wait, so that more can run at once -->
+    <!-- The number for the thorough tests on two processors. They mostly wait, so more can run at once. -->
     <thorough.forks>1</thorough.forks>
     <surefire.forks>${test.forks}</surefire.forks>
-    <!-- of what is long and no JUnit test -->
+    <!-- Skips the slow checks that are not JUnit tests. -->
     <thorough.skip>true</thorough.skip>
-    <!-- documented with what is long, and in a release -->
+    <!-- Javadoc is built only with the thorough tests and for a release. -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- where the Javadoc plugin writes the contents of its jar -->
     <apidocs.directory>${project.build.directory}/reports/apidocs</apidocs.directory>
@@ -475,7 +475,7 @@
             <quiet>true</quiet>
             <detectOfflineLinks>false</detectOfflineLinks>
             <detectJavaApiLink>false</detectJavaApiLink>
-            <!-- the tool ends before the second compiler pays -->
+            <!-- Javadoc ends before the C2 compiler pays off. -->
             <additionalJOptions>
               <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
               <additionalJOption>-J-XX:+UseSerialGC</additionalJOption>

@@ -111,7 +111,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- Tests that are tagged "alone" run after the others, beside no other JVM. Every other module waits for this one. -->
+      <!-- Tests that are tagged "alone" run after the others, with no other JVM running. Every other module waits for this one. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
@@ -148,8 +148,8 @@
         </configuration>
       </plugin>
       <!--
-        The contract of a LockStore, and what the tests of stores and of lockers share. Other modules depend on it,
-        so it is there after the phase compile, which is all that running a program takes.
+        The test jar has the LockStore contract and the fixtures that store and locker tests share. Other modules
+        depend on it, so it is built in the compile phase, which is the only phase needed to run a program.
       -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -35,7 +35,7 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
-    <!-- the Micrometer of the application: nothing is brought to an application that has none -->
+    <!-- The application supplies Micrometer, so this module adds no dependency to an application without it. -->
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>

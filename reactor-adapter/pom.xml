@@ -31,7 +31,7 @@
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
     </dependency>
-    <!-- for CoroutineTracker, which the Kotlin adapter and the starter use without each other -->
+    <!-- For CoroutineTracker, which the Kotlin adapter and the starter each use independently -->
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
       <artifactId>kotlinx-coroutines-core-jvm</artifactId>

@@ -113,7 +113,7 @@
       <artifactId>spring-security-core</artifactId>
       <scope>provided</scope>
     </dependency>
-    <!-- for the annotations that tests of applications use -->
+    <!-- For the annotations that an application's tests use -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-test-autoconfigure</artifactId>
@@ -129,7 +129,7 @@
       <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
     </dependency>
-    <!-- annotations of health classes, without which the compiler warns -->
+    <!-- The health classes use these annotations, and the compiler warns if they are missing. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-annotations</artifactId>

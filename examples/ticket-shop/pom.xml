@@ -55,7 +55,7 @@
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-actuator</artifactId>
     </dependency>
-    <!-- without it Spring takes suspend functions for ordinary ones -->
+    <!-- Without this library, Spring treats suspend functions as ordinary methods. -->
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-reflect</artifactId>
@@ -82,7 +82,7 @@
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-maven-plugin</artifactId>
         <executions>
-          <!-- before the Java compiler, whose sources it reads -->
+          <!-- Runs before javac, and reads the Java sources itself. -->
           <execution>
             <id>compile</id>
             <phase>process-sources</phase>

@@ -84,7 +84,7 @@
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- so that its published form is written before the tests read it -->
+    <!-- Makes Maven write the published form of this module before the tests read it. -->
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-bom</artifactId>
@@ -105,7 +105,7 @@
       <version>${kotlin.version}</version>
       <scope>test</scope>
     </dependency>
-    <!-- makes the key that signs the release of a test -->
+    <!-- Generates the signing key for a test release. -->
     <dependency>
       <groupId>org.bouncycastle</groupId>
       <artifactId>bcpg-jdk18on</artifactId>

@@ -18,7 +18,7 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <exec.skip>false</exec.skip>
     <exec.mainClass>io.monolock.chaos.Chaos</exec.mainClass>
-    <!-- of the run that is part of the tests -->
+    <!-- The settings of the chaos run in the test suite -->
     <chaos.seconds>60</chaos.seconds>
     <chaos.seed>1</chaos.seed>
   </properties>

@@ -42,7 +42,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <skip>${thorough.skip}</skip>
-          <!-- TestNG has no tags, and takes these for groups of its own -->
+          <!-- TestNG has no tags, and would treat these JUnit tags as its own groups. -->
           <groups combine.self="override"/>
           <excludedGroups combine.self="override"/>
         </configuration>

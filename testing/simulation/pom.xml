@@ -88,7 +88,7 @@
   </build>
 
   <profiles>
-    <!-- the program is run from classes alone, beside which no jar of tests is there yet -->
+    <!-- The program runs after the compile phase, when no test jar exists yet. -->
     <profile>
       <id>contract</id>
       <activation>

@@ -18,7 +18,7 @@
     <exec.skip>false</exec.skip>
     <skipTests>false</skipTests>
     <stress.skip>true</stress.skip>
-    <!-- of the run that is part of the tests: how many milliseconds each race is repeated for, and which ones are -->
+    <!-- For the run in the test suite: how many milliseconds to repeat each race, and which races to run -->
     <stress.time>100</stress.time>
     <stress.tests>.*</stress.tests>
   </properties>

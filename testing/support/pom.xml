@@ -22,7 +22,7 @@
       <groupId>io.lettuce</groupId>
       <artifactId>lettuce-core</artifactId>
     </dependency>
-    <!-- Redis 7.0 and 6.2: used as jars of redis-server binaries only, hence without what their APIs need -->
+    <!-- Redis 7.0 and 6.2: only their redis-server binaries are used, so the dependencies of their APIs are excluded -->
     <dependency>
       <groupId>org.signal</groupId>
       <artifactId>embedded-redis</artifactId>

@@ -242,7 +242,8 @@ public interface Lock {
    * @return the result of the body
    */
   default <T> Mono<T> whileHeld(Mono<T> body) {
-    // the value comes with the end: an operator below may take it for that, and release the lock
+    // Emits the value only on completion, because a downstream operator may treat a value as
+    // completion and release the lock.
     return whileHeldMany(body).singleOrEmpty();
   }
 

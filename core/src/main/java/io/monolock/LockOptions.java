@@ -104,7 +104,7 @@ public final class LockOptions {
     return new LockOptions(draft);
   }
 
-  /** The value in whole milliseconds, rounded up. */
+  /** Returns the value rounded up to whole milliseconds. */
   private static Duration duration(String name, @Nullable Duration value, Duration least) {
     if (value == null || value.compareTo(least) < 0 || value.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(

@@ -24,7 +24,9 @@ final class Interrupter {
   private final Thread thread = Thread.currentThread();
   private final AtomicInteger openLosses = new AtomicInteger();
 
-  /** Whether the last interrupt came from here. The application's own is never cleared. */
+  /**
+   * Whether this class caused the last interrupt. The application's interrupts are never cleared.
+   */
   private final AtomicBoolean sent = new AtomicBoolean();
 
   /** Returns the trigger for one lock. An unarmed one does nothing. */
@@ -39,7 +41,7 @@ final class Interrupter {
     }
   }
 
-  /** Returns whether the thread had been interrupted from here. */
+  /** Returns whether this class had interrupted the thread. */
   private boolean onLostLockClosed() {
     boolean wasLast = openLosses.decrementAndGet() == 0;
     if (!thread.equals(Thread.currentThread())) {

@@ -150,7 +150,7 @@ final class ThreadOwnedLock implements Lock {
     return LockKeys.shown(List.of(key.name()));
   }
 
-  /** Returns how long a healthy store may take, going by the configured command timeout. */
+  /** Returns how long a healthy store may take, based on the configured command timeout. */
   private Duration replyTime() {
     return locker.reactive().commandTimeout().dividedBy(2);
   }

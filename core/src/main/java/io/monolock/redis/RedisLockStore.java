@@ -82,7 +82,10 @@ import reactor.core.scheduler.Scheduler;
  */
 public final class RedisLockStore implements LockStore {
 
-  /** More than a locker's default for a call: no check gives up a connection before that does. */
+  /**
+   * Longer than a locker's default command timeout, so that a check does not close a connection
+   * before a call would.
+   */
   private static final Duration LONGEST_CHECK = Duration.ofSeconds(3);
 
   /** Lettuce reports a close on the client's threads, and so never if they were shut down. */

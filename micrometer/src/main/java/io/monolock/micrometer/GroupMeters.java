@@ -29,8 +29,8 @@ import java.util.function.Function;
 import java.util.function.ToIntFunction;
 
 /**
- * The meters of one group of keys in one mode, all registered at once: nothing is looked up for an
- * event, and a counter that was scraped at zero shows its first increment.
+ * The meters of one key group and mode. They are registered together, so that an event needs no
+ * lookup, and a counter is scraped at zero before its first increment.
  */
 final class GroupMeters {
 
@@ -84,8 +84,9 @@ final class GroupMeters {
   }
 
   /**
-   * Registers a gauge, unless it is registered already, of which the registry would warn. The first
-   * one with these tags does not look: it could only find gauges that have more tags.
+   * Registers a gauge, unless it already exists, because the registry would warn about a duplicate.
+   * The first gauge with these tags skips the lookup, which could only find gauges that have
+   * additional tags.
    */
   private void gauge(
       LockMeterDocumentation meter,
@@ -177,7 +178,7 @@ final class GroupMeters {
     return Objects.requireNonNull(meters.get(value));
   }
 
-  /** The clock of the registry, in nanoseconds. */
+  /** Returns the registry's time in nanoseconds. */
   long now() {
     return registry.config().clock().monotonicTime();
   }

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The meters for the keys and mode of a lock, by the group that a function of the user gives.
- * Whatever that function does, every lock has meters, and the number of groups is limited.
+ * Finds the meters for a lock by its mode and its key group, which a user-supplied function
+ * chooses. Whatever that function does, every lock has meters, and the number of groups is bounded.
  */
 final class KeyGroups {
 

@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * The values of the gauges that have the same registry and tags.
  *
- * <p>A registry keeps the first gauge of a name and tags, and ignores any other. So the observers
- * of several lockers share these values.
+ * <p>A registry keeps the first gauge with a given name and tags, and ignores later ones. The
+ * observers of several lockers therefore share these values.
  */
 final class Levels {
 
@@ -32,7 +32,7 @@ final class Levels {
         .computeIfAbsent(tags, any -> new Levels());
   }
 
-  /** True for the first caller, which registers the gauges. */
+  /** Returns true for the first caller, which registers the gauges. */
   boolean claim() {
     return isClaimed.compareAndSet(false, true);
   }

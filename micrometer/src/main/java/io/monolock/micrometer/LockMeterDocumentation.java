@@ -83,7 +83,7 @@ public enum LockMeterDocumentation implements MeterDocumentation {
   private final String text;
   private final Meter.Type type;
 
-  /** The tag besides those of the group and the mode, null for none. */
+  /** The meter's tag in addition to the group and the mode, or null if it has none. */
   private final @Nullable Tag tag;
 
   LockMeterDocumentation(String text, Meter.Type type) {

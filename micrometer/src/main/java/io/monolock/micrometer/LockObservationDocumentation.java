@@ -81,10 +81,10 @@ public enum LockObservationDocumentation implements ObservationDocumentation {
     }
   }
 
-  /** The name of its meters, if a handler makes some. */
+  /** The name of the meters that a handler may create for the observation. */
   final String technicalName;
 
-  /** The name of its span, if a handler makes one. */
+  /** The name of the span that a handler may create for the observation. */
   final String spanName;
 
   LockObservationDocumentation(String technicalName, String spanName) {

@@ -14,10 +14,10 @@ import reactor.util.context.ContextView;
 /**
  * Starts the observations of locks.
  *
- * <p>The parent is the observation in the Reactor Context of the lock's subscriber, and no other.
- * The current observation of the calling thread is a foreign one: an observer is called on a thread
- * that many locks share, and with automatic context propagation even with the thread-locals of an
- * earlier event. So it is hidden while an observation starts.
+ * <p>The parent comes only from the Reactor context of the lock's subscriber. The calling thread's
+ * current observation is unrelated, because many locks share the observer's thread. With automatic
+ * context propagation, that thread can even have the thread-locals of an earlier event. Its
+ * observation is therefore hidden while a new one starts.
  */
 final class LockObservations {
 

@@ -155,12 +155,12 @@ public final class MicrometerLockObserver implements LockObserver {
     return lock != null ? lock.meters : groups.of(keys, LockMode.EXCLUSIVE);
   }
 
-  /** How many acquisitions and locks have not ended yet. */
+  /** Returns the number of acquisitions and locks that have not ended. */
   int size() {
     return locks.size();
   }
 
-  /** Forgets the older ones. */
+  /** Evicts the oldest entries. */
   private static final class Latest extends LinkedHashMap<Long, GroupMeters> {
 
     private static final long serialVersionUID = 1;

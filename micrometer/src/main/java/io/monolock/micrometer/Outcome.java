@@ -9,15 +9,15 @@ import io.monolock.LockerClosedException;
 enum Outcome {
   GRANTED(false),
   /**
-   * By a single attempt, or because others wait: no error, as a caller that does not wait expects
-   * it.
+   * A single attempt found the lock busy or other callers queued. This is not an error, because a
+   * caller that does not wait expects it.
    */
   REFUSED(false),
   TIMED_OUT(true),
   CANCELLED(false),
   STORE_TROUBLE(true),
   CLOSED(true),
-  /** With an error of the retry spec. */
+  /** The retry spec signalled an error. */
   FAILED(true);
 
   /** Whether traces show it as an error. */

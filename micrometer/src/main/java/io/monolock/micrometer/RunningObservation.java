@@ -7,10 +7,10 @@ import io.monolock.LockMode;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** An observation from its start to its only end. */
+/** An observation that has started, and is stopped exactly once. */
 final class RunningObservation {
 
-  /** Of a registry that observes nothing. */
+  /** The instance for a no-op registry. */
   static final RunningObservation NONE =
       new RunningObservation(
           Observation.NOOP,

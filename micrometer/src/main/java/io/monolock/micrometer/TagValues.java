@@ -3,7 +3,7 @@ package io.monolock.micrometer;
 
 import java.util.Locale;
 
-/** Writes constants as values of tags and key values: {@code timed_out}. */
+/** Formats enum constants as tag values, such as {@code timed_out}. */
 final class TagValues {
 
   private TagValues() {}

@@ -14,14 +14,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One acquisition and its lock, from the first event to its end. Its events come one after the
- * other.
+ * One acquisition and its lock, from the first event to the last. Its events arrive serially.
  *
  * <h2>The order of events</h2>
  *
- * <p>Asked, then perhaps waiting, then acquired or not; acquired, then released or lost, and a loss
- * may be followed by a release. As several threads cause the events, a release may also come before
- * the loss: only the first end counts.
+ * <p>An acquisition starts, may wait, and then succeeds or fails. An acquired lock is released or
+ * lost, and a release may follow a loss. Because several threads cause the events, the release may
+ * also arrive before the loss. Only the first of the two counts.
  */
 final class TrackedLock {
 

@@ -21,7 +21,7 @@ final class PendingRelease {
   private boolean isDue = true; // whether to send it as the next call
   private boolean wasInDoubt; // whether a response was lost
   private int unknownReplies;
-  private @Nullable MemberCall<Boolean> call; // the latest try
+  private @Nullable MemberCall<Boolean> call; // the latest attempt
 
   PendingRelease(LockKeys keys, Duration keepFor, long now) {
     this.keys = keys;

@@ -224,7 +224,7 @@ abstract class QuorumCalls implements LockStore {
 
   /**
    * Emits when any member fails over, and a shutdown once so many members have reported theirs that
-   * the others are no majority.
+   * the others do not form a majority.
    */
   @Override
   public Flux<String> primaryChanges() {

@@ -17,8 +17,8 @@ import reactor.util.retry.Retry;
 import reactor.util.retry.RetryBackoffSpec;
 
 /**
- * One subscription of {@link Leadership#whileLeader}: reports its status, and decides which
- * failures end it and after which it contends again.
+ * One subscription of {@link Leadership#whileLeader}: reports its status, and decides whether a
+ * failure ends it or starts another election.
  *
  * <p>The Kotlin adapter's {@code Election} applies the same rules and pauses. Change both together.
  */
@@ -46,13 +46,16 @@ final class ElectionAttempt {
     state.changed(this, Status.LEADING, null);
   }
 
-  /** Remembers the error of the work, and gives it back. */
+  /** Records the work's error, and returns it. */
   Throwable workFailed(Throwable e) {
     workError = e;
     return e;
   }
 
-  /** The user's spec, with each failed attempt reported: so trouble shows while it still waits. */
+  /**
+   * Wraps the user's retry spec to report each failed attempt, so that a store error is visible
+   * during the wait.
+   */
   Retry reporting(Retry retry) {
     if (retry instanceof RetryBackoffSpec backoff) {
       return backoff.doBeforeRetry(signal -> attemptFailed(signal.failure()));
@@ -70,7 +73,7 @@ final class ElectionAttempt {
     }
   }
 
-  /** Contends again after a pause, never at once: the store may be the problem. */
+  /** Contends again only after a pause, because the store may be failing. */
   Retry retryAfterPause(Scheduler timer) {
     return Retry.from(
         signals ->
@@ -79,11 +82,11 @@ final class ElectionAttempt {
                     signal ->
                         mayRetry(signal.failure())
                             ? Mono.delay(pauseAfter((LockException) signal.failure()), timer)
-                            : Mono.error(signal.failure()).hide()) // else a fatal one is thrown
+                            : Mono.error(signal.failure()).hide()) // or fatal errors are thrown
                 .onErrorStop());
   }
 
-  @SuppressWarnings("ReferenceEquality") // the work's own error, not one like it
+  @SuppressWarnings("ReferenceEquality") // compares identity to recognize the work's own error
   private boolean mayRetry(Throwable failure) {
     if (failure == workError && !isLossOfOwnLock(failure)) {
       return false;

@@ -11,16 +11,16 @@ import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
- * The locks of the scopes that a flow is in, kept in its Context and nowhere else. Immutable: each
- * scope writes a longer one for its own body.
+ * The locks of the scopes that enclose a subscription, stored only in its Reactor context.
+ * Immutable: each scope gives its body a copy with its own lock added.
  */
 final class HeldLocks {
 
   private static final HeldLocks NONE = new HeldLocks(List.of());
 
   /**
-   * The lock of a scope, and the locker that granted it: the same key may be held through a locker
-   * of another Redis.
+   * The lock of a scope, with the locker that granted it, because a locker for another Redis may
+   * hold the same key.
    */
   private record ScopeLock(ReactiveLocker locker, Lock lock) {}
 
@@ -34,7 +34,7 @@ final class HeldLocks {
     return context.<HeldLocks>getOrEmpty(HeldLocks.class).orElse(NONE);
   }
 
-  /** Writes the lock of a scope into the Context of its body. */
+  /** Adds the lock of a scope to the context of its body. */
   static Function<Context, Context> with(ReactiveLocker locker, Lock lock) {
     return context -> context.put(HeldLocks.class, of(context).plus(locker, lock));
   }
@@ -48,7 +48,7 @@ final class HeldLocks {
     return innermostFirst.stream().map(ScopeLock::lock).findFirst();
   }
 
-  /** The innermost lock on a key that is valid; if none is, the innermost that was. */
+  /** Returns the innermost valid lock on a key, or else the innermost invalid one. */
   Optional<Lock> on(String key) {
     return locksOn(key).filter(Lock::isValid).findFirst().or(() -> locksOn(key).findFirst());
   }
@@ -57,8 +57,8 @@ final class HeldLocks {
     return innermostFirst.stream().map(ScopeLock::lock).filter(lock -> lock.keys().contains(key));
   }
 
-  /** The innermost valid lock of a locker on a key. */
-  @SuppressWarnings("ReferenceEquality") // the same locker, not one like it
+  /** Returns a locker's innermost valid lock on a key. */
+  @SuppressWarnings("ReferenceEquality") // lockers are compared by identity
   Optional<Lock> validOn(String key, ReactiveLocker locker) {
     return innermostFirst.stream()
         .filter(scope -> scope.locker == locker && scope.lock.keys().contains(key))

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which elements may be in work: one at a time of each key, in the order in which they were added,
- * and at most {@code limit} in all. Thread-safe; {@code start} is called outside of the monitor.
+ * Decides which elements may run: one per key at a time, in FIFO order, and at most {@code limit}
+ * in total. Thread-safe; {@code start} is called outside the monitor.
  */
 final class KeyQueue<T> {
 
@@ -22,7 +22,7 @@ final class KeyQueue<T> {
   private final int limit;
   private final Consumer<KeyedElement<T>> start;
 
-  /** Of each key the elements that have not finished; the first one is running or ready. */
+  /** The unfinished elements by key. The first of each key is running or ready to run. */
   private final Map<String, Queue<KeyedElement<T>>> byKey = new HashMap<>(); // guarded by this
 
   private final Queue<KeyedElement<T>> ready = new ArrayDeque<>(); // guarded by this
@@ -62,7 +62,7 @@ final class KeyQueue<T> {
     startReady();
   }
 
-  /** Starts no further element; gives those that were not started. */
+  /** Stops starting elements, and returns the elements that have not started. */
   synchronized List<T> close() {
     Stream<KeyedElement<T>> waiting =
         byKey.values().stream().flatMap(sameKey -> sameKey.stream().skip(1));

@@ -68,7 +68,7 @@ public final class Leadership {
   private final LeadershipState state;
 
   private Leadership(ReactiveLocker locker, String key, LockOptions options, Scheduler timer) {
-    Objects.requireNonNull(locker.tryAcquire(key, options)); // throws if the key breaks a rule
+    Objects.requireNonNull(locker.tryAcquire(key, options)); // throws if the key is invalid
     this.locker = locker;
     this.key = key;
     this.options = options;
@@ -177,7 +177,7 @@ public final class Leadership {
               attempt.elected(lock);
               return Objects.requireNonNull(work.apply(lock), "the work must not be null");
             })
-        .onErrorMap(attempt::workFailed) // doOnError would throw a fatal one
+        .onErrorMap(attempt::workFailed) // doOnError would throw a fatal error
         .contextWrite(HeldLocks.with(locker, lock));
   }
 

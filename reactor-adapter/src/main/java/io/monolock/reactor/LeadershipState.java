@@ -17,8 +17,8 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Sinks;
 
 /**
- * The status of an instance in the contest for one key. Subscribers get one change after the other,
- * outside of the monitor. Only the current attempt can change it; there is at most one.
+ * The status of an instance in the election for one key. Subscribers receive the changes serially,
+ * outside the monitor. There is at most one current attempt, and only that can change the status.
  */
 final class LeadershipState {
 
@@ -54,8 +54,8 @@ final class LeadershipState {
     changed(attempt, Status.IDLE, null);
   }
 
-  /** Ignored unless it comes from the current attempt and is a change. */
-  @SuppressWarnings("ReferenceEquality") // this attempt, not one like it
+  /** Ignores a status that is unchanged, or that does not come from the current attempt. */
+  @SuppressWarnings("ReferenceEquality") // attempts are compared by identity
   void changed(ElectionAttempt attempt, Status status, @Nullable LockException reason) {
     synchronized (this) {
       if (current != attempt || this.status == status) {
@@ -79,7 +79,8 @@ final class LeadershipState {
       log(change);
       try {
         sink.emitNext(change, Sinks.EmitFailureHandler.FAIL_FAST);
-      } catch (Throwable e) { // even a fatal one must neither end the work nor silence the others
+      } catch (Throwable e) {
+        // Even a fatal error must not end the work or keep other subscribers from being notified.
         LOG.error("A subscriber to the leadership changes of {} failed", key, e);
       }
     } while (undelivered.decrementAndGet() != 0);

@@ -21,26 +21,29 @@ import reactor.core.publisher.Operators;
 import reactor.util.context.Context;
 
 /**
- * Work for each element, of one key one after the other, of different keys at the same time.
+ * Processes elements with the same key sequentially, and elements with different keys concurrently.
  *
- * <h2>Why an operator of our own</h2>
+ * <h2>Why this is a custom operator</h2>
  *
- * <p>{@code groupBy} stands still when there are more keys than it has room for groups, and {@code
- * flatMap} passes on the results of its sources in any order, also those of two elements of one
- * key. Here all results stand in one queue, and the next element of a key begins only when the end
- * of the one before has left that queue, so the results of one key keep their order.
+ * <p>{@code groupBy} stalls when there are more keys than it can have active groups, and {@code
+ * flatMap} emits results in any order, even for two elements with the same key. This operator puts
+ * all results in one queue. The next element of a key starts only when its predecessor's completion
+ * has left that queue, so the results of each key keep their order.
  *
- * <h2>How much is in memory</h2>
+ * <h2>Buffering</h2>
  *
- * <p>The source is asked for one more element whenever one has ended; each piece of work for one
- * more result whenever one was passed on.
+ * <p>The operator requests another element from the source whenever an element is finished, and
+ * another result from an element's work whenever it emits one downstream.
  */
 final class LockEach<T, R> extends FluxOperator<T, R> {
 
-  /** How many results of one element may wait to be requested. */
+  /** The number of results that are buffered per element. */
   private static final int RESULTS = 32;
 
-  /** How many elements may wait for others of their key, unless more may be in work. */
+  /**
+   * The number of elements that may queue behind others with their key, unless the concurrency is
+   * higher.
+   */
   private static final int WAITING = 32;
 
   /** Locks a key, and then processes its element unless that has been discarded meanwhile. */
@@ -48,7 +51,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     Flux<R> apply(String key, Supplier<@Nullable T> element);
   }
 
-  /** An element goes to the work or to the discard hook, whichever asks first. */
+  /** An element goes to the work or to the discard hook, whichever claims it first. */
   private enum ElementState {
     WAITING,
     STARTED,
@@ -71,7 +74,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     source.subscribe(new Main(subscriber));
   }
 
-  /** One subscription: takes elements in, and passes results on, one at a time. */
+  /** One subscription, which receives the elements and emits their results serially. */
   private final class Main implements CoreSubscriber<T>, Subscription {
 
     private final CoreSubscriber<? super R> actual;
@@ -79,7 +82,10 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
     private final Set<ElementSubscriber> active = ConcurrentHashMap.newKeySet();
     private final Queue<WorkSignal> signals = new ConcurrentLinkedQueue<>();
 
-    /** Above zero while a thread drains; it goes on until it has seen all calls of drain. */
+    /**
+     * The work-in-progress counter. The draining thread loops until it has handled every call of
+     * {@code drain}.
+     */
     private final AtomicInteger missed = new AtomicInteger();
 
     private final AtomicLong requested = new AtomicLong();
@@ -110,8 +116,8 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       KeyedElement<T> keyed;
       try {
         keyed = new KeyedElement<>(keyOf.apply(element), element);
-      } catch (
-          Throwable e) { // also a fatal one, or the locks of other elements would be kept for ever
+      } catch (Throwable e) {
+        // This includes fatal errors, or the locks of other elements would never be released.
         Operators.onDiscard(element, currentContext());
         onError(e);
         return;
@@ -193,7 +199,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       from.request(1);
     }
 
-    /** The next element of the key begins, and the source may send one more. */
+    /** Starts the key's next element, and requests another from the source. */
     private void finished(ElementSubscriber subscriber) {
       active.remove(subscriber);
       unfinished.decrementAndGet();
@@ -229,7 +235,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       stop();
     }
 
-    /** Called again for an element that arrives while all is being stopped. */
+    /** Runs again if an element arrives while the subscription is stopping. */
     private void stop() {
       for (ElementSubscriber subscriber : active) {
         subscriber.cancel();
@@ -244,7 +250,7 @@ final class LockEach<T, R> extends FluxOperator<T, R> {
       }
     }
 
-    /** A result of an element's work, or without one its end. */
+    /** A result of an element's work, or its completion if there is no value. */
     private final class WorkSignal {
       private final ElementSubscriber from;
       private final @Nullable R result;

@@ -60,7 +60,7 @@ public final class LockOperators {
                 lock -> Flux.from(source).contextWrite(HeldLocks.with(locker, lock)));
   }
 
-  /** An acquisition is assembled, but not subscribed: so the keys are checked now, not later. */
+  /** Assembles an acquisition without subscribing to it, which validates the keys immediately. */
   private static List<String> checked(
       ReactiveLocker locker, Collection<String> keys, LockOptions options) {
     Objects.requireNonNull(locker.tryAcquire(keys, options));

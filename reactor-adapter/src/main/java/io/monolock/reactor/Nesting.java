@@ -18,13 +18,10 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Sinks;
 import reactor.util.context.ContextView;
 
-/**
- * How a scope is nested in what its flow holds: which of its keys are held already and by which
- * locks, and which are missing.
- */
+/** Splits the keys of a scope into those that enclosing locks hold and those that are missing. */
 final class Nesting {
 
-  /** Keys of a scope that one lock holds. The lock is one of the locker's own, not a nested one. */
+  /** The keys of a scope that one underlying lock holds. That lock is never a nested handle. */
   record Part(Lock lock, Set<String> keys) {}
 
   private final List<Part> held;
@@ -37,7 +34,7 @@ final class Nesting {
     this.missing = missing;
   }
 
-  /** Throws {@link IllegalStateException} when it cannot be nested as the options ask. */
+  /** Throws {@link IllegalStateException} if the enclosing locks do not satisfy the options. */
   static Nesting of(
       ContextView context, ReactiveLocker locker, Set<String> keys, LockOptions options) {
     HeldLocks flow = HeldLocks.of(context);
@@ -56,7 +53,7 @@ final class Nesting {
     return nesting;
   }
 
-  /** Where all locks are fenced by default, not each scope needs a number. */
+  /** If the locker's defaults are fenced, a nested scope may run without a fencing token. */
   private void check(LockOptions options, LockOptions defaults) {
     if (isNone()) {
       return;
@@ -122,22 +119,22 @@ final class Nesting {
     return held.stream().allMatch(part -> part.lock().token().equals(token));
   }
 
-  /** The handle of a scope whose keys are all held. */
+  /** Returns the handle for a scope whose keys are all held already. */
   NestedLock lock() {
     return new NestedLock(keys, Optional.empty(), held);
   }
 
-  /** The handle of a scope that took the missing keys for itself. */
+  /** Returns the handle for a scope that has acquired the missing keys. */
   NestedLock lock(Lock own) {
     return new NestedLock(keys, Optional.of(new Part(own, own.keys())), held);
   }
 
-  /** A body that ends when one of the outer locks does; the scope's own part has its own guard. */
+  /** Ends the body when an outer lock ends. The scope's own lock guards the body separately. */
   <T> Flux<T> whileHeld(Publisher<T> body) {
     return whileHeld(held, body);
   }
 
-  /** When one of the locks ends the body does, also if another one would let it finish. */
+  /** Ends the body when any of the locks ends, even if another lock has finishOnCancel. */
   static <T> Flux<T> whileHeld(List<Part> parts, Publisher<T> body) {
     return Flux.defer(
         () -> {

@@ -92,7 +92,7 @@ public final class ReentrantLocker implements ReactiveLocker {
     return new ReentrantLocker(unwrapped(Objects.requireNonNull(locker, "locker")));
   }
 
-  /** The locker whose locks they are. */
+  /** Returns the underlying locker, which grants the locks. */
   static ReactiveLocker unwrapped(ReactiveLocker locker) {
     return locker instanceof ReentrantLocker reentrant ? reentrant.locker : locker;
   }
@@ -112,7 +112,7 @@ public final class ReentrantLocker implements ReactiveLocker {
     return lock(keys, options, locker::acquire);
   }
 
-  /** The map is safe: it passes on what it gets, even after cancel. */
+  /** The map operator cannot leak the handle, because it emits even after a cancellation. */
   private Mono<Lock> lock(
       Collection<String> keys,
       LockOptions options,
@@ -153,7 +153,7 @@ public final class ReentrantLocker implements ReactiveLocker {
     }
   }
 
-  /** How the keys that are missing are taken. */
+  /** Acquires the missing keys of a scope. */
   private interface Taking<T> {
     Mono<T> take(
         Collection<String> keys,
@@ -175,8 +175,8 @@ public final class ReentrantLocker implements ReactiveLocker {
           if (nesting.isNone()) {
             return outermost;
           }
-          // the value with the end, when no guard relies on a lock any more: operators below may
-          // take a value for the end, and release the lock
+          // Emits the value only on completion, when no guard relies on a lock any more. A
+          // downstream operator may treat a value as completion, and release the lock.
           return inner(
                   nesting,
                   body,
@@ -209,7 +209,7 @@ public final class ReentrantLocker implements ReactiveLocker {
   }
 
   /**
-   * @param taking runs what it is given under a lock on the missing keys
+   * @param taking runs a body under a lock on the missing keys
    */
   private <T> Flux<T> inner(
       Nesting nesting,

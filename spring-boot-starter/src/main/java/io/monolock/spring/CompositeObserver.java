@@ -11,7 +11,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import reactor.util.context.ContextView;
 
-/** Notifies several observers, in their order, each of them also if one before it has failed. */
+/**
+ * Notifies several observers in order. An observer that throws does not keep the later ones from
+ * being notified.
+ */
 record CompositeObserver(List<LockObserver> observers) implements LockObserver {
 
   private void notifyEach(Consumer<LockObserver> event) {

@@ -12,8 +12,9 @@ import org.springframework.aot.hint.TypeReference;
 import org.springframework.aot.hint.annotation.ReflectiveProcessor;
 
 /**
- * What a native image keeps of a method that is {@link Locked}: the method itself, for its
- * annotation and the names of its parameters, and of those what an expression for a key may read.
+ * Registers the native-image hints for a {@link Locked} method. They cover the method itself, for
+ * its annotation and parameter names, and the members of its parameters that a key expression may
+ * read.
  */
 final class LockedMethodHints implements ReflectiveProcessor {
 

@@ -26,7 +26,10 @@ class MemoryStoreConfiguration {
     return InMemoryLockStore.create();
   }
 
-  /** Makes it the only primary store: the application may have one of its own. */
+  /**
+   * Makes this store the only primary one, because the application may have marked its own as
+   * primary.
+   */
   @Bean
   static BeanFactoryPostProcessor monolockMemoryStoreFirst() {
     return beans -> {

@@ -11,16 +11,16 @@ import org.springframework.boot.diagnostics.analyzer.AbstractInjectionFailureAna
 import org.springframework.core.annotation.Order;
 
 /**
- * Says what to set when a locker is needed, but there is no Redis for it, as with nothing but the
- * starter. Spring Boot would say that the application has to define the locker.
+ * Explains what to configure when a locker is needed but no Redis is configured, as when the
+ * starter is the only dependency. Spring Boot's own analysis would advise defining the locker.
  */
-@Order(0) // before the one of Spring Boot
+@Order(0) // before Spring Boot's own analyzer
 final class MissingLockerAnalyzer
     extends AbstractInjectionFailureAnalyzer<NoSuchBeanDefinitionException> {
 
   private final ListableBeanFactory beans;
 
-  /** Created by Spring Boot, which hands over the factory as this type only. */
+  /** Created by Spring Boot, which injects the bean factory only as this type. */
   MissingLockerAnalyzer(BeanFactory beans) {
     this.beans = (ListableBeanFactory) beans;
   }

@@ -51,7 +51,7 @@ final class VersionCheck implements ApplicationContextInitializer<ConfigurableAp
 
   /**
    * Reads the version from the jar's file name, and accepts a jar whose name has none. The manifest
-   * is no alternative: in a shaded jar it has the application's version.
+   * cannot be used, because in a shaded jar it has the application's version.
    */
   private static void checkJar(
       @Nullable URL classFile, String artifact, int major, int minor, String fix) {

@@ -23,7 +23,7 @@ final class Patience {
   /** Bounds a wait in a queue that keeps moving, as a multiple of the limit. */
   private static final int MAX_LIMITS_PER_WAIT = 3;
 
-  /** Is added until the part is known to be busy, so that a slow reply causes no restart. */
+  /** Added until the part is known to be busy, so that a slow reply causes no restart. */
   private static final long FOR_FIRST_REPLY = MILLISECONDS.toNanos(500);
 
   /** An observed wait covers half of a hold on average, and jitter can halve the limit. */

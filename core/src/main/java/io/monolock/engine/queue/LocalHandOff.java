@@ -114,7 +114,8 @@ final class LocalHandOff {
   /** Returns the times that decide for how long a grant may be passed on. */
   GrantTimes timesOf(Attempt attempt, Grant.Granted grant) {
     long requestedAt = attempt.requestedAt();
-    boolean othersQueued = grant.awaited() || !grant.fresh(); // A repeated grant does not tell.
+    // A repeated grant does not show whether other waiters were queued.
+    boolean othersQueued = grant.awaited() || !grant.fresh();
     long fairCutoff = othersQueued ? Nanos.PAST : requestedAt;
     // A transfer continues the time slice, except for permits, which the store keeps fair.
     Lease previous = attempt.lease().isExclusive() ? attempt.sourceLease() : null;

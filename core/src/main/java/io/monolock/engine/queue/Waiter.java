@@ -295,7 +295,8 @@ final class Waiter implements PartSequence.Request {
   /** Stops waiting because the caller has failed or cancelled. */
   @Override
   public void withdraw() {
-    call.setMissedReply(call.isSingleAttempt()); // It goes on only if it has not been refused.
+    // A single attempt continues only if it has not been refused.
+    call.setMissedReply(call.isSingleAttempt());
     queued = false;
     leaveQueue();
   }

@@ -62,8 +62,8 @@ public final class AcquisitionLog {
   }
 
   /**
-   * Logs the failure of an attempt that will be repeated, unless it is no sign of an outage yet. A
-   * connect that is still pending is none, because a cold start can be slow.
+   * Logs the failure of an attempt that will be repeated, unless it does not indicate an outage
+   * yet. A pending connect does not, because a cold start can be slow.
    *
    * @param mayRecover whether the next attempt will probably get a reply that this one has missed
    */
@@ -100,7 +100,10 @@ public final class AcquisitionLog {
     }
   }
 
-  /** Finds the store's list. A timeout of the locker does not lead to it. */
+  /**
+   * Remembers the store's list of failed acquisitions. Only the store's own failures refer to it,
+   * not the locker's timeouts.
+   */
   public void afterStoreFailure(StoreFailure failure) {
     FailedAcquisitions list = FailureMark.listOf(failure);
     if (list != null) {

@@ -31,7 +31,7 @@ public final class Inspection {
   private static final LuaScript QUEUE_LENGTH = LuaScript.load("queue_length");
   private static final LuaScript FORCE_RELEASE = LuaScript.load("force_release");
 
-  /** The answer to a forced release for which the companions of the key are needed. */
+  /** The reply to a force release that needs the auxiliary keys too. */
   private static final long IS_SHARED = 2;
 
   private static final String SHARED_VALUE = "monolock:shared:";
@@ -40,8 +40,8 @@ public final class Inspection {
       Pattern.compile("[A-Za-z0-9_-]{" + LockStore.TOKEN_LENGTH + "}(.*)", Pattern.DOTALL);
 
   /**
-   * Tokens of other clients that begin as a lock does: in hex, as a UUID, 32 bytes in base64, a
-   * JWT.
+   * Matches other clients' tokens that start like a Monolock value: hexadecimal text, a UUID, 32
+   * bytes in Base64, or a JWT.
    */
   private static final Pattern LONGER_TOKEN =
       Pattern.compile("[0-9A-Fa-f-]{32}.*|[A-Za-z0-9+/]{43}=|eyJ[\\w-]+\\.eyJ.*", Pattern.DOTALL);
@@ -139,7 +139,7 @@ public final class Inspection {
     return scripts.keyNames().of(keys, HOLDERS, ABOUT);
   }
 
-  /** From the milliseconds and the metadata of each. */
+  /** Decodes the holders from the remaining milliseconds and the metadata of each. */
   private static List<Holder> sharing(String key, List<?> answer) {
     return IntStream.range(0, answer.size() / 2)
         .mapToObj(
@@ -153,7 +153,7 @@ public final class Inspection {
         .toList();
   }
 
-  /** From the pttl of a key and, if it is a string, its value. */
+  /** Decodes a holder from the key's {@code PTTL} and, if the key is a string, its value. */
   private static Optional<Holder> holder(String key, List<?> answer) {
     long pttl = (Long) answer.get(0);
     if (pttl == -2) {
@@ -174,7 +174,7 @@ public final class Inspection {
     return Optional.of(new Holder(key, metadata, remaining, hasToken || remaining.isPresent()));
   }
 
-  /** Deletes a key, whichever token it carries: false if it was free. */
+  /** Deletes a key regardless of its owner token. Emits false if the key was free. */
   public Mono<Boolean> forceRelease(String key) {
     LockKeys keys = LockKeys.of(key);
     return scripts

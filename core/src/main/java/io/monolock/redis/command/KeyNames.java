@@ -18,7 +18,9 @@ public final class KeyNames {
   public static final String QUEUE = ":queue";
   public static final String OVERFLOW = QUEUE + ":overflow";
 
-  /** Popping from a list of the application would lose data, so the name is an unlikely one. */
+  /**
+   * The name is deliberately unusual, because popping from an application's list would lose data.
+   */
   public static final String SIGNAL = QUEUE + ":monolock:signal";
 
   private static final int TICKET_ID_LENGTH = 16;

@@ -112,7 +112,9 @@ public final class ScriptReplies {
     return turn == null ? "0" : Long.toString(TimeUnit.MICROSECONDS.convert(turn.waited()));
   }
 
-  /** The milliseconds as text; cached, as most locks have the same ttl. */
+  /**
+   * Returns the milliseconds as text. The result is cached, because most locks have the same TTL.
+   */
   public static String millis(Duration duration) {
     Millis last = lastMillis;
     if (!last.duration.equals(duration)) {

@@ -86,7 +86,7 @@ public final class ScriptSender {
     return transport.requiresReplicas();
   }
 
-  /** Runs a script that returns 1 if it did what it is for. */
+  /** Runs a script that returns 1 on success. */
   public Mono<Boolean> isDone(LuaScript script, String[] names, String... args) {
     return transport.run(
         new ScriptRequest(script, INTEGER, names, args), false, ScriptSender::isOne);

@@ -20,7 +20,7 @@ import reactor.core.publisher.Mono;
 
 /** Reports the role and the identity of the server at one endpoint. */
 final class ServerMonitor implements Monitor {
-  /** What need not be asked again while a connection lasts. */
+  /** The answers that remain valid for as long as a connection lasts. */
   private static final class Session {
     private final PipelinedConnection connection;
     private volatile @Nullable Identity identity;

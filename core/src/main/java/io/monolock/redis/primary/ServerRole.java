@@ -92,7 +92,7 @@ record ServerRole(boolean isReplica, @Nullable Address upstream, boolean isRoleR
     return "replica".equals(role) || "slave".equals(role);
   }
 
-  /** A busy server or a lost login is no refusal, and says nothing about the role. */
+  /** A busy server or a lost login is not a refusal, and says nothing about the role. */
   private static <T> CompletableFuture<T> unlessRefused(CompletableFuture<T> reply, T otherwise) {
     return reply.exceptionally(
         e -> {

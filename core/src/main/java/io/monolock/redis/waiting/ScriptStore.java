@@ -111,7 +111,7 @@ public final class ScriptStore implements LockStore {
   public void check(LockKeys keys, Duration longest, boolean fenced) {
     for (String key : keys.asList()) {
       String name = keyNames.name(key);
-      // also where a store with another prefix has it
+      // also if the key belongs to a store with another prefix
       if (name.endsWith(MARKER)) {
         throw new IllegalArgumentException(
             "The key "
@@ -169,7 +169,8 @@ public final class ScriptStore implements LockStore {
   }
 
   /**
-   * Fails if the token is itself one of the readers. An ACL user that may not check cannot be one.
+   * Fails if the token is itself one of the readers. An ACL user that may not run this check cannot
+   * be a reader.
    */
   private Mono<Grant> unlessItShares(LockKeys keys, String token, Grant.Busy busy) {
     return scripts

@@ -42,7 +42,7 @@ final class JobTrigger {
       new JobLock(configuration, handle, limits.withoutMinimum(), lastRun).unlock();
       return Optional.empty();
     }
-    // An outage delays the other instances too, and they return at different times.
+    // An outage delays the other instances too, and they reconnect at different times.
     if (delayed || !minimum.isZero()) {
       handle.ensureHeld(); // Reading the record may have outlasted the lease.
       lastRun.record(delayed ? minimum : limits.untilMinimum());

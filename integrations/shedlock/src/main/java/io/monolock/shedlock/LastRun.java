@@ -26,7 +26,7 @@ final class LastRun {
 
   private static final Logger LOG = LoggerFactory.getLogger(LastRun.class);
 
-  /** Is the same on all instances, so that each can replace the record. */
+  /** The same on all instances, so that each can replace the record. */
   private static final String OWNER = "monolock-last-job-run-";
 
   private final JobSettings settings;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The thread of this process that is between {@code lock} and {@code unlock} of a key. As in {@code
  * RedisLockRegistry}, other threads wait for it even after the key has been lost or has expired,
- * unless a failed {@code tryLock} has told it of the loss.
+ * unless a failed {@code tryLock} has reported the loss to that thread.
  *
  * <p>A thread enters only once it has the distributed lock, and exits before releasing it. Without
  * a loss, all waiting therefore happens in the locker.

@@ -28,7 +28,8 @@ final class LoanQueue {
   /** How long even a single attempt waits for a cancelled body, or a loan that may be cancelled. */
   private static final Duration GRACE = Duration.ofMillis(500);
 
-  // By token, because a loan can lend too, and end first. Callbacks run outside this monitor.
+  // By token, because a loan can itself lend, and can end before its borrower. Callbacks run
+  // outside this monitor.
   private static final Map<String, List<Entry>> ENTRIES = new HashMap<>();
   private static final AtomicLong CLOCK = new AtomicLong();
 
@@ -45,7 +46,10 @@ final class LoanQueue {
   private final long ownTurn = CLOCK.get(); // Older loans of its keys are this lock or its lenders.
   private final CompletableFuture<Boolean> bodyEnd = new CompletableFuture<>();
   private final Lock lender;
-  private final LockMode mode; // as requested: a loan for reading may have an exclusive token
+
+  /** The requested mode, because a loan for reading may have an exclusive token. */
+  private final LockMode mode;
+
   private final BooleanSupplier isBodyCancelled;
   private final Runnable onLoanEnded;
   private volatile String token = ""; // Read late, because that rules out a local handoff.
@@ -122,7 +126,7 @@ final class LoanQueue {
     return loan.doOnNext(granted -> undo.replace(null)).doFinally(signal -> undo.dispose());
   }
 
-  /** Takes the turn at once, or else returns the last entry that is in the way. */
+  /** Starts the entry at once, or else returns the last entry that blocks it. */
   private Optional<Entry> takeTurn(Entry entry) {
     synchronized (ENTRIES) {
       List<Entry> all = ENTRIES.getOrDefault(token, List.of());

@@ -7,6 +7,9 @@ import reactor.util.context.ContextView;
 /** A handle that reenters some keys of enclosing scopes, instead of acquiring them. */
 public interface ReenteredLock extends Lock {
 
-  /** Returns whether a scope of the caller has acquired the key. A transaction is no scope. */
+  /**
+   * Returns whether a scope of the caller has acquired the key. A transaction does not count as a
+   * scope.
+   */
   boolean reenters(String key, ContextView caller);
 }

@@ -31,7 +31,7 @@ public final class UnjoinedWork implements LockLender {
   public static final Duration RESULT_DELAY = Duration.ofMillis(100);
 
   private final Context scope;
-  private final Set<String> ownKeys; // without those that it has reentered
+  private final Set<String> ownKeys; // excludes the keys that the scope has reentered
   private volatile @Nullable UnjoinedWork enclosing;
   private final CompletableFuture<?> releasable = new CompletableFuture<>();
   private final LoanQueue loans;
@@ -111,7 +111,7 @@ public final class UnjoinedWork implements LockLender {
         return;
       }
       finished = !hasAbandonedTask();
-      // A release frees no key that a loan has.
+      // A release does not free a key that is on loan.
       released |= finished || !waitersForOwnKeys.stream().allMatch(loans::hasKeyOf);
     }
     UnjoinedWork outer = enclosing();

@@ -13,7 +13,10 @@ import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 import org.springframework.boot.actuate.endpoint.annotation.Endpoint;
 import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
 
-/** What the lockers of this instance hold, wait for and release. Tokens are not shown. */
+/**
+ * Shows the locks that this instance's lockers hold, wait for or are releasing. Tokens are not
+ * shown.
+ */
 @Endpoint(id = "locks")
 class LocksEndpoint {
 
@@ -23,7 +26,7 @@ class LocksEndpoint {
     this.lockers = lockers;
   }
 
-  /** A lock is shown once, also if one locker wraps another and both tell of it. */
+  /** Shows each lock once, even if one locker wraps another and both report it. */
   @ReadOperation
   Locks locks() {
     Map<Long, LockInUse> locks = new LinkedHashMap<>();
@@ -51,7 +54,7 @@ class LocksEndpoint {
   /**
    * The response.
    *
-   * @param locks one for each lock, in no order
+   * @param locks one entry for each lock, in no particular order
    */
   record Locks(List<LockInUse> locks) implements OperationResponseBody {}
 
@@ -59,11 +62,11 @@ class LocksEndpoint {
    * One lock.
    *
    * @param locker the name of the locker's bean, or of one that wraps it
-   * @param id distinguishes acquisitions, the same as observers get
+   * @param id the acquisition ID, as observers receive it
    * @param state waiting, held or releasing
    * @param mode exclusive, shared or permit
-   * @param ageMillis since it was asked for, while it is waited for; then since it was granted
-   * @param remainingMillis how long it may still be trusted without a refresh
+   * @param ageMillis the time spent waiting so far or, once acquired, the time since the grant
+   * @param remainingMillis how long the lock remains valid without a refresh
    */
   record LockInUse(
       String locker,

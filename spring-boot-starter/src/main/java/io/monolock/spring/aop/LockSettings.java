@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.MergedAnnotation;
 
-/** What an annotation sets; all else stays as the locker has it. */
+/** The options that an annotation sets. All other options keep the locker's defaults. */
 final class LockSettings {
 
   /** Stands in for the locker's defaults in checks at startup. */
@@ -38,9 +38,10 @@ final class LockSettings {
   }
 
   /**
-   * As a default of the locker, {@code fenced} counts where there can be a fencing token.
+   * Applies the settings. A locker default of {@code fenced} applies only if the lock can have a
+   * fencing token.
    *
-   * @param keys how many there are in this call
+   * @param keys the number of keys in this call
    */
   LockOptions applyTo(LockOptions defaults, int keys) {
     LockOptions options = defaults;
@@ -93,7 +94,7 @@ final class LockSettings {
             locked.getBooleanArray("fenced").length == 1,
             locked.getBooleanArray("finishOnCancel").length == 1,
             parser.flag("holdUntilCommit"));
-    // what breaks a rule fails the start; each expression gives one key or more
+    // Invalid options must fail at startup. Each expression yields at least one key.
     int keys = Math.max(1, locked.getStringArray("keys").length);
     LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
     checkFenced(options, keys);

@@ -16,10 +16,10 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.core.Ordered;
 
-/** Where a lock is put around methods, and in which order with other advice. */
+/** Selects the methods to lock, and orders the lock relative to other advice. */
 final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSingleton {
 
-  /** Outside of transactions, which by default have the lowest precedence of all. */
+  /** Outside the transaction advice, which has the lowest precedence by default. */
   static final int ORDER = LOWEST_PRECEDENCE - 1_000;
 
   private final LockedMethods methods;

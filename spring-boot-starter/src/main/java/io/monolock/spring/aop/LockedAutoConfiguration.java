@@ -127,7 +127,7 @@ public final class LockedAutoConfiguration {
     }
   }
 
-  /** Asks Spring for proxies without AspectJ; of which kind they are is left to Spring Boot. */
+  /** Enables proxying without AspectJ. Spring Boot chooses between class and interface proxies. */
   static final class AutoProxies implements ImportBeanDefinitionRegistrar {
 
     @Override

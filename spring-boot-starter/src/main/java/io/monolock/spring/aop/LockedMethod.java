@@ -26,7 +26,7 @@ import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * A method that is {@link Locked}, and what its annotation says, parsed and checked.
+ * A {@link Locked} method with its parsed and validated attributes.
  *
  * @param name for messages
  * @param mayBeSkipped whether a call does nothing while another holder has a key
@@ -72,7 +72,7 @@ record LockedMethod(
   }
 
   /**
-   * @param keys how many there are in this call
+   * @param keys the number of keys in this call
    */
   LockOptions options(LockOptions defaults, int keys) {
     return settings().applyTo(defaults, keys);
@@ -101,13 +101,14 @@ record LockedMethod(
   record Reader(BeanFactory beans, AttributeResolver resolver) {
 
     /**
-     * @param method of the bean
+     * @param method the bean's method
      * @param function the target if the method is a {@link KotlinBridge}, or else the method
      * @param type the class of the bean
      */
     LockedMethod read(
         Method method, Method function, Class<?> type, MergedAnnotation<Locked> locked) {
-      // perhaps that of an interface, whose parameters may have other names, or the only ones
+      // This may be an interface's method, whose parameter names may differ or be the only ones
+      // available.
       Method annotated = (Method) Objects.requireNonNull(locked.getSource());
       return ProxyCheck.needsInterfaceProxy(type)
           ? read(annotated, annotated, annotated.getDeclaringClass(), type, annotated, locked)
@@ -183,7 +184,10 @@ record LockedMethod(
       }
     }
 
-    /** Spring would give the nearest, and the keys of the others would not be locked. */
+    /**
+     * Rejects several annotations, because Spring would use only the nearest and leave the other
+     * keys unlocked.
+     */
     private static void checkAlone(Method annotated) {
       List<String> all =
           MergedAnnotations.from(annotated).stream(Locked.class)

@@ -29,8 +29,8 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ConcurrentReferenceHashMap;
 
 /**
- * The methods that are {@link Locked}, read once for each class: all of a class together, so that a
- * mistake in any of them fails the start.
+ * The {@link Locked} methods of each class. A class's methods are read once and together, so that a
+ * mistake in any of them fails at startup.
  */
 final class LockedMethods {
 
@@ -50,7 +50,7 @@ final class LockedMethods {
   }
 
   /**
-   * @param method as it was called, perhaps that of an interface
+   * @param method the called method, which may be declared in an interface
    * @param targetClass the class of the object it was called on
    */
   @Nullable LockedMethod of(Method method, Class<?> targetClass) {
@@ -58,7 +58,10 @@ final class LockedMethods {
     return all.isEmpty() ? null : all.get(ofClass(method, targetClass));
   }
 
-  /** The class has one for all that its interfaces declare alike, even if it is a proxy. */
+  /**
+   * Returns the class's implementation of a method. Interfaces that declare the same method share
+   * one implementation, even in a proxy.
+   */
   static Method ofClass(Method method, Class<?> type) {
     Class<?> userClass = ClassUtils.getUserClass(type);
     return AopUtils.getMostSpecificMethod(
@@ -170,7 +173,7 @@ final class LockedMethods {
           MethodIntrospector.selectMethods(type, (Method method) -> annotationOf(method));
       return found.isEmpty() ? found : oncePerFunction(found, type);
     } catch (IllegalStateException | LinkageError e) {
-      // classes that its methods name are missing, so its methods cannot be called either
+      // The signatures refer to missing classes, so the methods cannot be called either.
       LOG.debug("Cannot inspect the methods of {}", type, e);
       return Map.of();
     }

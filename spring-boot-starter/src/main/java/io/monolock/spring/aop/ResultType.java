@@ -16,13 +16,13 @@ import org.springframework.util.ClassUtils;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
-/** What a method that can be locked gives to its caller. */
+/** The kinds of result that a locked method can return. */
 enum ResultType {
   MONO,
   FLUX,
-  /** The call itself takes the lock, as nothing else tells that the result is wanted. */
+  /** A future. The call itself acquires the lock, because a future has no subscription. */
   FUTURE,
-  /** The method is a suspend function, which Spring calls as if it gave a Mono. */
+  /** The method is a suspend function, which Spring calls as if it returned a Mono. */
   SUSPENDED,
 
   /** A plain value or void: the method runs on the calling thread. */
@@ -39,7 +39,7 @@ enum ResultType {
   /**
    * Fails with an IllegalArgumentException when the method cannot be locked.
    *
-   * @param mayBeSkipped whether the method has to give something without being called
+   * @param mayBeSkipped whether a skipped call must have a result
    * @param async whether the method is {@code @Async}
    */
   static ResultType of(Method method, boolean mayBeSkipped, boolean async) {
@@ -84,10 +84,10 @@ enum ResultType {
   }
 
   /**
-   * What the call gave. That of a suspend function is a value, or null, if other advice answered it
-   * without calling the function, as caches do.
+   * Adapts the result of a call. A suspend function's result is a plain value or null if other
+   * advice, such as a cache, has answered without calling it.
    *
-   * @return null if it gave null, though it must not
+   * @return null if the method has returned null, which is not allowed
    */
   @SuppressWarnings("unchecked")
   @Nullable Publisher<Object> asPublisher(@Nullable Object given) {
@@ -102,7 +102,7 @@ enum ResultType {
         : null;
   }
 
-  /** Without them Spring calls suspend functions as if they were others. */
+  /** Without these libraries, Spring treats suspend functions as ordinary methods. */
   private static void checkCoroutines(Method method) {
     ClassLoader loader = method.getDeclaringClass().getClassLoader();
     if (!ClassUtils.isPresent("kotlinx.coroutines.reactor.MonoKt", loader)
@@ -124,7 +124,7 @@ enum ResultType {
     }
   }
 
-  /** Spring shows {@code Unit}, of which callers use no value, as void. */
+  /** Spring presents {@code Unit} as void, and callers do not use its value. */
   private static void checkNullable(DeclaredResult result, boolean mayBeSkipped) {
     if (mayBeSkipped && result.rawType() != void.class && !result.isOptional()) {
       throw new IllegalArgumentException(

@@ -34,7 +34,7 @@ final class SuspendCall {
   /** Overtakes and cancels the scope if the function has left work behind, as after a timeout. */
   private final Sinks.One<Signal<Object>> earlyResult = Sinks.one();
 
-  /** Is set at once, whereas the locker cancels the body on another thread. */
+  /** Set immediately, whereas the locker cancels the body on another thread. */
   private volatile boolean callerLeft;
 
   SuspendCall(

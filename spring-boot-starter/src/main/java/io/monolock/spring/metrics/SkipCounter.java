@@ -6,10 +6,13 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.monolock.spring.SkipObserver;
 import java.lang.reflect.Method;
 
-/** Counts skipped calls by their method, of which an application has few. */
+/**
+ * Counts skipped calls by method. An application has few such methods, so the tag's cardinality is
+ * low.
+ */
 record SkipCounter(MeterRegistry meters) implements SkipObserver {
 
-  /** So that the counter is there at zero, and the first call is seen as an increase. */
+  /** Registers the counter at zero, so that the first skip appears as an increase. */
   @Override
   public void maySkip(Method method) {
     Counter unused = of(method);

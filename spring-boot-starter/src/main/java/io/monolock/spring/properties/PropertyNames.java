@@ -66,7 +66,7 @@ public final class PropertyNames {
           "monolock.hand-over-time", "its value is used as the turn",
           "monolock.step-back", "it has no effect");
 
-  /** Plausible names that are no misspellings. */
+  /** Wrong names that are plausible guesses rather than misspellings. */
   private static final Map<String, String> MISTAKEN =
       Map.ofEntries(
           Map.entry("monolock.prefix", "monolock.key-prefix"),

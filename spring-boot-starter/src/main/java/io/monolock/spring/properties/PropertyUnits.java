@@ -15,8 +15,8 @@ import org.springframework.boot.convert.DurationStyle;
 import org.springframework.util.unit.DataSize;
 
 /**
- * Refuses times without a unit among the properties {@code monolock.*}, which Spring Boot would
- * take for milliseconds: {@code monolock.ttl=30} means 30 seconds to its reader. It also adds the
+ * Rejects {@code monolock.*} durations without a unit. Spring Boot would read {@code
+ * monolock.ttl=30} as milliseconds, although its author probably means seconds. It also adds the
  * accepted spelling to the error for a malformed time or size.
  */
 public final class PropertyUnits

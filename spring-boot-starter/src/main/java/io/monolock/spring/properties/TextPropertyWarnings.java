@@ -73,7 +73,7 @@ final class TextPropertyWarnings {
       problemOf(name, valueOf(name, environment), environment)
           .ifPresent(problem -> LOG.warn("{} {}", name, problem));
     } catch (BindException circularPlaceholder) {
-      LOG.debug("Could not check {}", name); // It fails where it is used, if it is.
+      LOG.debug("Could not check {}", name); // The property fails later if anything uses it.
     }
   }
 

@@ -51,7 +51,9 @@ public final class DestructionOrder {
     this.providedTypes = providedTypes;
   }
 
-  /** Has a bean destroyed before the lockers and stores, but after every bean that may lock. */
+  /**
+   * Makes Spring destroy a bean before the lockers and stores, but after every bean that may lock.
+   */
   void placeBetweenLockersAndTheirUsers(String name) {
     List<String> lockersAndStores = namesOf(ReactiveLocker.class, LockStore.class);
     Set<String> needed = withDependencies(lockersAndStores);

@@ -56,7 +56,9 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
 
   // Setup
 
-  /** Checks a locked method, and observes its manager even if that is no bean of this context. */
+  /**
+   * Checks a locked method, and observes its manager even if that is not a bean of this context.
+   */
   public void register(Declaration method, LockOptions options, boolean blocks) {
     rules.warnIfUnsafe(method, options, blocks);
     if (!blocks
@@ -218,7 +220,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
         .run(next, lenders.lendableTo(request), body);
   }
 
-  /** Passes over the acquisitions of locked methods, which have their request in the context. */
+  /** Skips the acquisitions of locked methods, which have their request in the context. */
   Mono<Lock> watchDirectAcquisition(Mono<Lock> acquisition) {
     return Mono.deferContextual(
         context -> {

@@ -28,10 +28,11 @@ import reactor.core.publisher.Mono;
  * A view of the server's response that cancels the body if writing it fails. It never signals to
  * the writer, so a truncated body cannot appear complete.
  *
- * <p>It is no {@code ServerHttpResponseDecorator}, because applications and libraries cast the
- * response to its superclass. That class subscribes to the body in its final methods, and passes on
- * a publisher that is also the body's {@link Subscription}. This goes to the protected methods of
- * the server's response: the public ones would add a second such barrier, and two can deadlock.
+ * <p>It does not extend {@code ServerHttpResponseDecorator}, because applications and libraries
+ * cast the response to its superclass. That class subscribes to the body in its final methods, and
+ * passes on a publisher that is also the body's {@link Subscription}. This goes to the protected
+ * methods of the server's response: the public ones would add a second such barrier, and two can
+ * deadlock.
  */
 class CancellingResponse extends AbstractServerHttpResponse {
 

@@ -29,7 +29,7 @@ public sealed interface PrimaryPolicy permits ServerRoles, SentinelVotes {
   /** Returns the endpoints on which the policy needs regular reports. */
   Set<Endpoint> monitored();
 
-  /** Returns the current problems that an operator should know of. */
+  /** Returns the current problems that an administrator should know about. */
   List<Warning> warnings();
 
   /**

@@ -202,7 +202,7 @@ public final class ServerRoles implements PrimaryPolicy {
         : name.latest();
   }
 
-  /** Follows each replica to its upstream, and on while that is a replica too. */
+  /** Follows each replica to its upstream, and further while that is a replica too. */
   private Set<Endpoint> upstreams() {
     List<Endpoint> chain = new ArrayList<>(configured().toList());
     int configured = chain.size();
@@ -307,7 +307,7 @@ public final class ServerRoles implements PrimaryPolicy {
         || failures.stream().anyMatch(StoreFailure::isInDoubt)) {
       return null;
     }
-    // An error that retries cannot cure says more than a refused connection to another address.
+    // A permanent error is more informative than a refused connection to another address.
     StoreFailure cause =
         failures.stream().min(Comparator.comparing(StoreFailure::isTransient)).orElse(null);
     List<Endpoint> replicas = reportsOn(monitored, Replica.class).map(Replica::endpoint).toList();

@@ -21,8 +21,8 @@ import org.springframework.expression.spel.ast.VariableReference;
 import org.springframework.expression.spel.standard.SpelExpression;
 
 /**
- * Finds what can never be evaluated, whatever the call: variables that there are not, and names
- * that the root has not, as in a text without quotes.
+ * Finds expressions that would fail for every call. They use an unknown variable, or a name that
+ * the root object lacks, as unquoted text does.
  */
 final class ExpressionCheck {
 
@@ -51,7 +51,7 @@ final class ExpressionCheck {
     new ExpressionCheck(expression, variables).check(expression.getAST());
   }
 
-  /** Looks at a node that is evaluated on the root. */
+  /** Checks a node that is evaluated on the root. */
   private void check(SpelNode node) {
     if (node instanceof VariableReference) {
       checkVariable(node.toStringAST().substring(1));
@@ -63,7 +63,7 @@ final class ExpressionCheck {
     childrenOnRoot(node).forEach(this::check);
   }
 
-  /** What follows a dot is evaluated on what stands before it, of which the class is not known. */
+  /** A node after a dot is evaluated on the preceding value, whose class is unknown at startup. */
   private void checkBehindDot(SpelNode node) {
     if (node instanceof MethodReference) {
       childrenOnRoot(node).forEach(this::check);
@@ -98,7 +98,9 @@ final class ExpressionCheck {
     return Stream.iterate(0, i -> i < node.getChildCount(), i -> i + 1).map(node::getChild);
   }
 
-  /** An unknown one would be null at run time, and all calls would share the key "order:null". */
+  /**
+   * An unknown variable would be null at run time, and all calls would share the key "order:null".
+   */
   private void checkVariable(String name) {
     if (!variables.contains(name)) {
       throw new IllegalArgumentException(

@@ -26,7 +26,10 @@ import org.springframework.expression.spel.standard.SpelExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.ObjectUtils;
 
-/** Evaluates the keys of a call, by expressions that were parsed once; a text is one, too. */
+/**
+ * Evaluates the keys of a call from expressions that are parsed once. A literal key is a constant
+ * expression.
+ */
 public final class KeyExpressions {
 
   private static final SpelExpressionParser PARSER = new SpelExpressionParser();
@@ -51,11 +54,11 @@ public final class KeyExpressions {
   }
 
   /**
-   * Fails with an IllegalArgumentException when an expression can never give a key.
+   * Fails with an IllegalArgumentException if an expression can never produce a key.
    *
    * @param owner the annotated method, for messages
-   * @param key the key itself, empty if there are expressions
-   * @param method whose parameters they may name
+   * @param key the literal key, or empty if there are expressions
+   * @param method the method whose parameters the expressions may use
    */
   public static KeyExpressions parse(
       String owner, String key, List<String> texts, Method method, BeanFactory beans) {
@@ -74,7 +77,7 @@ public final class KeyExpressions {
         new BeanFactoryResolver(beans));
   }
 
-  /** An expression in the wrong place would be one key for all calls. */
+  /** Rejects a literal key that looks like an expression, because all calls would share it. */
   public static void checkLiteral(String key, Method method) {
     Set<String> variables = variablesOf(method);
     Matcher variable = VARIABLE.matcher(key);

@@ -7,7 +7,7 @@ import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 
-/** What the expression for a key can name besides the parameters, read by reflection. */
+/** The root object of a key expression. SpEL reads its properties by reflection. */
 public final class KeyRoot {
 
   private final Method method;
