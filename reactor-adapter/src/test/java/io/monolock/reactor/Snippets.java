@@ -92,7 +92,9 @@ class Snippets {
   @Test
   void serviceLocksOnTestServer() {
     try (RedisServer server = RedisServer.start()) {
-      ReactiveLocker locker = ReactiveLocker.create(RedisLockStore.create(server.uri()));
+      RedisLockStore store = RedisLockStore.create(server.uri());
+      store.warmUp().block(); // On a slow machine, connecting can outlast a call's timeout.
+      ReactiveLocker locker = ReactiveLocker.create(store);
 
       assertThat(new Orders(locker).pay("order:42").block()).isNotNull();
       locker.close().block();

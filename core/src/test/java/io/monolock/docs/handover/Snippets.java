@@ -59,21 +59,15 @@ class Snippets {
     }
 
     Mono<Ticket> buy(String seat, String token) {
+      if (token == null) {
+        return Mono.empty();
+      }
       LockOptions once = locker.defaults().waitAtMost(Duration.ZERO).finishOnCancel(true);
       Mono<Ticket> sale =
           locker
               .attach(List.of("seat:" + seat), token, once)
               .flatMap(lock -> lock.releaseAfter(sellIfUnsold(seat)));
       return locker.withLock("sale:" + seat, once, sale);
-    }
-
-    Mono<Void> submit(String formId, Mono<Void> save) {
-      LockOptions once = locker.defaults().waitAtMost(Duration.ZERO).finishOnCancel(true);
-      Duration window = Duration.ofSeconds(30);
-      return locker.withLock(
-          "submit:" + formId,
-          once,
-          lock -> save.then(lock.releaseAndKeepFor(window).onErrorComplete()).then());
     }
 
     private Mono<Void> failIfSold(String seat) {
@@ -169,16 +163,11 @@ class Snippets {
   }
 
   @Test
-  void duplicateSubmitIsRejectedAcrossDeployUnlessTheFirstFailed() {
-    assertThatThrownBy(() -> get(old.submit("a", Mono.error(new ArithmeticException()))))
-        .isInstanceOf(ArithmeticException.class);
-    await().until(() -> secondsLeft("submit:a") < 0);
-    get(old.submit("a", Mono.empty()));
-    get(old.locker.close());
+  void missingTokenBuysNothing() {
+    get(old.hold("7"));
 
-    assertThatThrownBy(() -> get(next.submit("a", Mono.empty())))
-        .isInstanceOf(LockNotAcquiredException.class);
-    assertThat(secondsLeft("submit:a")).isBetween(1L, 30L);
+    assertThat(get(next.buy("7", null))).isNull();
+    assertThat(sold).isEmpty();
   }
 
   @Test

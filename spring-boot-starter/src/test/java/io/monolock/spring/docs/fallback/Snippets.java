@@ -19,6 +19,7 @@ import io.monolock.spring.metrics.MetricsAutoConfiguration;
 import io.monolock.test.RedisServer;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
+import java.util.Set;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -117,6 +118,49 @@ class Snippets {
     String cart(long shop, long buyer) {
       return BlockingLock.current().orElseThrow().keys().toString();
     }
+  }
+
+  static class BusyException extends RuntimeException {
+    BusyException(Set<String> keys) {
+      super(keys.toString());
+    }
+  }
+
+  @SuppressWarnings("TypeParameterUnusedInFormals") // It fits any result, because it only throws.
+  interface RejectsBusyLock {
+    default <T> T busy(LockNotAcquiredException e) {
+      throw new BusyException(e.keys());
+    }
+  }
+
+  static class Orders implements RejectsBusyLock {
+    @Locked(key = "order:7", waitAtMost = "0s", fallback = "busy")
+    void cancel(long id) {}
+
+    @Locked(key = "order:7", waitAtMost = "0s", fallback = "busy")
+    int count() {
+      return 1;
+    }
+
+    @Locked(key = "order:7", waitAtMost = "0s", fallback = "busy")
+    Mono<String> pay(long id, String card) {
+      return Mono.just("paid");
+    }
+  }
+
+  @Test
+  void oneGenericFallbackServesMethodsWithAnyResult() {
+    runner
+        .withBean(Orders.class)
+        .run(
+            context -> {
+              Orders orders = context.getBean(Orders.class);
+              occupyOrder();
+
+              assertThatThrownBy(() -> orders.cancel(7)).isInstanceOf(BusyException.class);
+              assertThatThrownBy(orders::count).isInstanceOf(BusyException.class);
+              assertThatThrownBy(orders.pay(7, "visa")::block).isInstanceOf(BusyException.class);
+            });
   }
 
   private void occupyOrder() {
