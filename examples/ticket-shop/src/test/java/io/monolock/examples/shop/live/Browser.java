@@ -90,6 +90,15 @@ final class Browser implements AutoCloseable {
     send(session + "/url", Map.of("url", address));
   }
 
+  /** Emulates a screen of that many CSS pixels, or uses the window again if the width is 0. */
+  void emulateWidth(int width) throws IOException {
+    Map<String, ?> screen =
+        Map.of("width", width, "height", 0, "deviceScaleFactor", 0, "mobile", false);
+    send(
+        session + "/goog/cdp/execute",
+        Map.of("cmd", "Emulation.setDeviceMetricsOverride", "params", screen));
+  }
+
   /** Evaluates a JavaScript expression in the page. */
   JsonNode evaluate(String expression) throws IOException {
     return send(

@@ -176,6 +176,37 @@ class LivePageTest {
         .isLessThan(0.01);
   }
 
+  @Test
+  void pageFitsNarrowScreen() throws IOException {
+    // The longest label, measured in the same task so that no update replaces it.
+    String overflow =
+        """
+        (document.querySelector('.lock span').textContent = 'A, B, C share the lock, 5 waiting',
+            document.documentElement.scrollWidth - document.documentElement.clientWidth)""";
+    browser.emulateWidth(320);
+    try {
+      waitFor("a narrow page", () -> browser.evaluate("innerWidth").asInt() == 320);
+
+      assertThat(browser.evaluate(overflow).asInt()).isZero();
+    } finally {
+      browser.emulateWidth(0);
+    }
+  }
+
+  @Test
+  void openPadlockIsNotClipped() throws IOException {
+    switchTo(false);
+    waitFor("an open padlock", () -> count(".lock.open") > 0);
+    String roomAboveShackle =
+        """
+        (shackle => (shackle.getAnimations().forEach(animation => animation.finish()),
+            shackle.getBoundingClientRect().top - shackle.parentNode.getBoundingClientRect().top))
+          (document.querySelector('.open .shackle'))""";
+
+    // The box leaves out the outer half of the stroke, which is 1.26 pixels wide.
+    assertThat(browser.evaluate(roomAboveShackle).asDouble()).isGreaterThan(1.26);
+  }
+
   /** Regenerates the screenshot in the README. */
   @Test
   @EnabledIfSystemProperty(named = "monolock.picture", matches = "true")
