@@ -23,6 +23,7 @@ import java.util.Set;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.annotation.AliasFor;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
@@ -48,6 +49,7 @@ class Snippets {
       new ApplicationContextRunner()
           .withConfiguration(
               AutoConfigurations.of(
+                  AopAutoConfiguration.class,
                   LockedAutoConfiguration.class,
                   MetricsAutoConfiguration.class,
                   MonolockAutoConfiguration.class))
