@@ -124,7 +124,7 @@
     <test.excludedGroups>thorough</test.excludedGroups>
     <!-- The number of parallel test JVMs. Each starts its own servers on free ports. -->
     <test.forks>1</test.forks>
-    <!-- The number for the thorough tests on two processors. They mostly wait, so more can run at once. -->
+    <!-- The number of test JVMs for the thorough tests on two processors. They mostly wait, so more can run at once. -->
     <thorough.forks>1</thorough.forks>
     <surefire.forks>${test.forks}</surefire.forks>
     <!-- Skips the slow checks that are not JUnit tests. -->

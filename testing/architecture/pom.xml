@@ -84,7 +84,7 @@
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Makes Maven write the published form of this module before the tests read it. -->
+    <!-- Makes Maven write the BOM's published pom before the tests read it. -->
     <dependency>
       <groupId>io.monolock</groupId>
       <artifactId>monolock-bom</artifactId>

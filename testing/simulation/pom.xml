@@ -88,7 +88,7 @@
   </build>
 
   <profiles>
-    <!-- The program runs after the compile phase, when no test jar exists yet. -->
+    <!-- Adds the test dependencies unless the program is run, which happens after the compile phase, when no test jar exists yet. -->
     <profile>
       <id>contract</id>
       <activation>

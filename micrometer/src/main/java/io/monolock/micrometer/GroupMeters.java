@@ -30,7 +30,7 @@ import java.util.function.ToIntFunction;
 
 /**
  * The meters of one key group and mode. They are registered together, so that an event needs no
- * lookup, and a counter is scraped at zero before its first increment.
+ * lookup. A counter can then also be scraped at zero, which makes its first increment visible.
  */
 final class GroupMeters {
 

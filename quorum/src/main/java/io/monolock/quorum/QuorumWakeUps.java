@@ -84,7 +84,7 @@ final class QuorumWakeUps {
             .arbitration
             .register(() -> sink.next(keys));
     Waiter waiter = new Waiter(keys, sink);
-    // Without the waiter's token, or a member that an attempt skips would stop waking it.
+    // Omits the waiter's token. Otherwise a member that an attempt skips would stop waking it.
     Disposable all =
         Flux.fromIterable(quorum.members)
             .flatMap(member -> wakeUps(member, keys))

@@ -82,7 +82,8 @@ final class ElectionAttempt {
                     signal ->
                         mayRetry(signal.failure())
                             ? Mono.delay(pauseAfter((LockException) signal.failure()), timer)
-                            : Mono.error(signal.failure()).hide()) // or fatal errors are thrown
+                            // Without hide(), Reactor throws a fatal error instead of emitting it.
+                            : Mono.error(signal.failure()).hide())
                 .onErrorStop());
   }
 

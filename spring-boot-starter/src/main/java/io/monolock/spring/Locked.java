@@ -242,7 +242,8 @@ public @interface Locked {
    * such as {@code @Retryable}, sees its result.
    *
    * <p>The application fails at startup if the method is missing or does not fit, if it takes
-   * another exception type, or if it handles a busy lock beside {@link OnBusy#SKIP}.
+   * another exception type, or if it handles a busy lock although {@link #onBusy} is {@link
+   * OnBusy#SKIP}.
    *
    * @return the method's literal name, or empty for no fallback
    */

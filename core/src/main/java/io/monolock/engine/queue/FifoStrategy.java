@@ -85,7 +85,7 @@ abstract sealed class FifoStrategy implements WaitStrategy {
     @Override
     public int maxPlaces() {
       if (queue.keys().size() > 1 && !queue.hasSeenRoom()) {
-        // Further entries would reserve keys that are free, unless grants show that all turn over.
+        // More entries would reserve free keys, unless grants show that all keys change holders.
         return Math.max(1, window.sizeForOrder(queue.engine().now()));
       }
       return queue.isContended() ? window.size(queue.engine().now()) : MAX_PLACES;

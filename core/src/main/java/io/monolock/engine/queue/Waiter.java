@@ -113,7 +113,8 @@ final class Waiter implements PartSequence.Request {
   }
 
   /**
-   * A new queue has no response yet, so a repeated attempt brings the TTL that it was refused with.
+   * Joins the queue. A repeated attempt passes the holder's TTL from its earlier refusal, because a
+   * new queue has no response yet.
    */
   private void enqueue(@Nullable Duration earlierRetryAfter) {
     queued = true;
@@ -292,10 +293,11 @@ final class Waiter implements PartSequence.Request {
     }
   }
 
-  /** Stops waiting because the caller has failed or cancelled. */
+  /** Stops waiting because the call has ended or is giving its parts back. */
   @Override
   public void withdraw() {
-    // A single attempt continues only if it has not been refused.
+    // A single attempt outlives this only if the reply for a part was late. Recording that keeps
+    // its own released parts from being reported as a busy lock.
     call.setMissedReply(call.isSingleAttempt());
     queued = false;
     leaveQueue();

@@ -62,8 +62,8 @@ public final class AcquisitionLog {
   }
 
   /**
-   * Logs the failure of an attempt that will be repeated, unless it does not indicate an outage
-   * yet. A pending connect does not, because a cold start can be slow.
+   * Logs the failure of an attempt that will be repeated, if it indicates an outage. A pending
+   * connect is not yet an outage, because a cold start can be slow.
    *
    * @param mayRecover whether the next attempt will probably get a reply that this one has missed
    */

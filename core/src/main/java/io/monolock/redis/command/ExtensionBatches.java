@@ -42,7 +42,10 @@ public final class ExtensionBatches {
   /** Locks with a shorter TTL have no time to spare for waiting and a second call. */
   private static final Duration MIN_TTL = Duration.ofSeconds(1);
 
-  /** Fewer extensions wait for others as separate calls do, for example those with another TTL. */
+  /**
+   * A batch of this size is sent at once. The extensions of a smaller batch are collected like
+   * separate calls, so that they can join others, such as those with another TTL.
+   */
   private static final int MIN_COMPLETE_BATCH = 16;
 
   private static final Duration PAUSE = Duration.ofMinutes(1);

@@ -57,7 +57,7 @@ final class ServerIdentity {
     this.keyPrefix = keyPrefix;
   }
 
-  /** Returns a key that does not exist, and that a user who may lock may probably write. */
+  /** Returns a nonexistent key that an ACL user with lock permissions can probably write. */
   String unusedKey() {
     return keyPrefix + MARKER + "role";
   }

@@ -270,7 +270,7 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     String[] names = scripts.keyNames().auxiliaryOf(keys, QUEUE, OVERFLOW, KeyNames.ticket(token));
     return scripts
         .isDone(LEAVE, names, ScriptStore.tokenArg(LEAVE, token))
-        // Follows the removal of the entry, so that the attempt has no effect.
+        // Unparks after the removal is sent, so that the parked attempt has no effect.
         .mergeWith(Mono.fromRunnable(() -> queues.parked.unpark(keys, token)))
         .then();
   }

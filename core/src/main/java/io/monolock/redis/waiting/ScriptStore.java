@@ -111,7 +111,7 @@ public final class ScriptStore implements LockStore {
   public void check(LockKeys keys, Duration longest, boolean fenced) {
     for (String key : keys.asList()) {
       String name = keyNames.name(key);
-      // also if the key belongs to a store with another prefix
+      // The suffix also matches the marker key of a store with another prefix.
       if (name.endsWith(MARKER)) {
         throw new IllegalArgumentException(
             "The key "

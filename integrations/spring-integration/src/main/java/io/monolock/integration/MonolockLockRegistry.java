@@ -40,7 +40,7 @@ import org.springframework.util.ClassUtils;
  *
  * <h2>Differences from RedisLockRegistry</h2>
  *
- * <p>Those of {@code asLock} apply too.
+ * <p>The differences that {@code asLock} describes apply too.
  *
  * <ul>
  *   <li>A lock without a per-call TTL is refreshed beyond {@code expireAfter} without a renewal

@@ -118,7 +118,7 @@ public final class ThreadBinding implements LockLender {
     Scheduler otherPool =
         Schedulers.isInNonBlockingThread() ? Schedulers.boundedElastic() : Schedulers.parallel();
     return Mono.delay(CHECK_INTERVAL, otherPool)
-        .repeat(MAX_CHECKS - 1) // After a pause of the JVM, an interval would use them up at once.
+        .repeat(MAX_CHECKS - 1) // After a JVM pause, an interval would use up all checks at once.
         .<Boolean>handle(
             (tick, answer) -> {
               boolean sleeps = thread.getState() == Thread.State.TIMED_WAITING;

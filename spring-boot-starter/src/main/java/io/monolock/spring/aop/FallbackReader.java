@@ -107,7 +107,9 @@ final class FallbackReader {
     return Stream.concat(full.stream(), fitting.stream()).findFirst();
   }
 
-  /** Beside a private fallback of the declaring class, a subclass's new methods are unrelated. */
+  /**
+   * If the declaring class has a private fallback, ignores methods that only a subclass declares.
+   */
   private List<SourceSignature> withoutShadows(List<SourceSignature> fitting) {
     Class<?> declaring = findBridgedMethod(locked.method()).getDeclaringClass();
     boolean hasPrivate =

@@ -39,7 +39,7 @@ enum ResultType {
   /**
    * Fails with an IllegalArgumentException when the method cannot be locked.
    *
-   * @param mayBeSkipped whether a skipped call must have a result
+   * @param mayBeSkipped whether a call can be skipped, and then needs a result without the method
    * @param async whether the method is {@code @Async}
    */
   static ResultType of(Method method, boolean mayBeSkipped, boolean async) {

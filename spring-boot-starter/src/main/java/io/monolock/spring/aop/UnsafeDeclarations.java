@@ -86,7 +86,7 @@ record UnsafeDeclarations(
   private boolean cancelsByDefault(LockedMethod method) {
     try {
       LockOptions defaults = methods.lockerOf(method).defaults();
-      return defaults != null && !defaults.finishOnCancel(); // A mock has none.
+      return defaults != null && !defaults.finishOnCancel(); // A mocked locker returns null.
     } catch (BeansException e) {
       return false; // The locker has a scope that is not active at startup.
     }

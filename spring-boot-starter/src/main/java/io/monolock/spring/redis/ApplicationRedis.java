@@ -91,7 +91,7 @@ final class ApplicationRedis implements SettingsSource {
     try {
       return needsTranslation(reference.get());
     } catch (RuntimeException e) {
-      return true; // reading reports it
+      return true; // The next read() reports the error.
     }
   }
 

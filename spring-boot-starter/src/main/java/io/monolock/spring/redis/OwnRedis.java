@@ -24,7 +24,10 @@ final class OwnRedis implements SettingsSource {
     return LockRedisProperties.hasUrl(environment);
   }
 
-  /** The bean counts until the properties change: the application may customize its binding. */
+  /**
+   * Uses the properties bean until the properties change, because the application may customize its
+   * binding.
+   */
   @Override
   public Settings read() {
     LockRedisProperties bound = LockRedisProperties.bind(environment);

@@ -61,9 +61,9 @@ final class BatchRepository {
   }
 
   /**
-   * Spring also suspends the empty scope of NOT_SUPPORTED, and has no getter that tells which. A
-   * listener cannot tell either: it is called after the suspension, and never for a step's manager
-   * that is not a bean.
+   * Spring also suspends the empty scope of NOT_SUPPORTED, and has no getter that distinguishes it
+   * from a transaction. A listener cannot tell either: it is called after the suspension, and never
+   * for a step's manager that is not a bean.
    */
   private static boolean isNested(TransactionExecution transaction) {
     Object suspended =

@@ -19,7 +19,7 @@ final class CallGate {
 
   private final List<TransactionCall> running = new ArrayList<>(); // guarded by this
 
-  /** In the order of arrival. Guarded by this. */
+  /** In FIFO order. Guarded by this. */
   private final Map<TransactionCall, Sinks.Empty<Void>> waiting = new LinkedHashMap<>();
 
   /** Above zero while a thread admits calls, so that synchronous calls cause no recursion. */

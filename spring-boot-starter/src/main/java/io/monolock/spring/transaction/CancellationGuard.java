@@ -148,7 +148,7 @@ final class CancellationGuard {
         Mono.when(
                 commits
                     .endOf(own)
-                    // One that does not reach its commit may be detached work that wants the lock.
+                    // A transaction that never commits may be detached work that wants the lock.
                     .take(OTHER_COMMIT_TIMEOUT, timer)
                     .then(commits.untilNoneCommits(own))
                     .timeout(OWN_TRANSACTION_TIMEOUT, Mono.fromRunnable(() -> warn(lock)), timer),

@@ -110,7 +110,10 @@ final class ReleaseAfterCommit {
     return TransactionSynchronizationManager.getSynchronizations();
   }
 
-  /** Spring calls the callbacks of one order as they were registered, and can only append one. */
+  /**
+   * Registers all callbacks again, because Spring runs callbacks of equal order in registration
+   * order, and can only append.
+   */
   private static void replaceCallbacks(List<TransactionSynchronization> callbacks) {
     TransactionSynchronizationManager.clearSynchronization();
     TransactionSynchronizationManager.initSynchronization();

@@ -183,7 +183,8 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private static void requireNoDeadlock(LockRequest request, TransactionLock held) {
     boolean compatible = held.isShared() && request.isShared();
     boolean skipped = request.mayBeSkipped() && !held.remainingMinimumHold(request.keys()).isZero();
-    // These two have a defined result inside a running call: reentering, or a skip.
+    // Inside a running call, a reentrant or skippable call does not wait: it reenters or is
+    // skipped.
     boolean mayNest = request.locker() instanceof ReentrantLocker || request.mayBeSkipped();
     if (!compatible && !skipped && !(mayNest && held.isUsedBy(anyCall -> true))) {
       throw new IllegalStateException(

@@ -28,11 +28,11 @@ import reactor.core.publisher.Mono;
  * A view of the server's response that cancels the body if writing it fails. It never signals to
  * the writer, so a truncated body cannot appear complete.
  *
- * <p>It does not extend {@code ServerHttpResponseDecorator}, because applications and libraries
- * cast the response to its superclass. That class subscribes to the body in its final methods, and
- * passes on a publisher that is also the body's {@link Subscription}. This goes to the protected
- * methods of the server's response: the public ones would add a second such barrier, and two can
- * deadlock.
+ * <p>It is not a {@code ServerHttpResponseDecorator}, because applications and libraries cast the
+ * response to {@link AbstractServerHttpResponse}. The inherited final methods add a write barrier,
+ * which subscribes to the body and passes on a publisher that is also its {@link Subscription}.
+ * This class gives that publisher to the protected methods of the server's response. The public
+ * methods would add a second barrier, and two barriers can deadlock.
  */
 class CancellingResponse extends AbstractServerHttpResponse {
 
