@@ -8,7 +8,7 @@ import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.aop.keys.AttributeResolver;
-import io.monolock.spring.aop.keys.KeyRoot;
+import io.monolock.spring.aop.keys.KeyExpressions;
 import io.monolock.spring.transaction.TransactionPostProcessor;
 import io.monolock.spring.transaction.Transactions;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +46,7 @@ import org.springframework.core.type.AnnotationMetadata;
   ContextPropagationConfiguration.class,
   ProxyBypassConfiguration.class
 })
-@ImportRuntimeHints(KeyRoot.Hints.class)
+@ImportRuntimeHints(KeyExpressions.Hints.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 public final class LockedAutoConfiguration {
 

@@ -9,7 +9,6 @@ import static org.springframework.aot.hint.predicate.RuntimeHintsPredicates.reso
 import io.monolock.LockNotAcquiredException;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
-import io.monolock.spring.aop.keys.KeyRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,10 +122,12 @@ class NativeImageHintsTest {
   }
 
   @Test
-  void hintsIncludeMembersUsedByKeyExpressions() {
+  void hintsIncludeMembersUsedByKeyExpressions() throws ClassNotFoundException {
+    Class<?> root = Class.forName("io.monolock.spring.aop.keys.KeyRoot");
+
     assertThat(hints())
-        .matches(onMethod(KeyRoot.class, "getMethodName"))
-        .matches(onMethod(KeyRoot.class, "getTargetClass"))
+        .matches(onMethod(root, "getMethodName"))
+        .matches(onMethod(root, "getTargetClass"))
         .matches(onMethod(Order.class, "id"))
         .matches(onMethod(Customer.class, "name"))
         .matches(onMethod(String.class, "trim"));

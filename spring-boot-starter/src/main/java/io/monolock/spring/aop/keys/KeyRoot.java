@@ -3,12 +3,12 @@ package io.monolock.spring.aop.keys;
 
 import java.lang.reflect.Method;
 import org.jspecify.annotations.Nullable;
-import org.springframework.aot.hint.MemberCategory;
-import org.springframework.aot.hint.RuntimeHints;
-import org.springframework.aot.hint.RuntimeHintsRegistrar;
 
-/** The root object of a key expression. SpEL reads its properties by reflection. */
-public final class KeyRoot {
+/**
+ * The root object of a key expression. SpEL reads its properties by reflection. If the class were
+ * public, SpEL's compiler would fix the types of {@code #root.args} to those of the first calls.
+ */
+final class KeyRoot {
 
   private final Method method;
   private final @Nullable Object[] args;
@@ -38,14 +38,5 @@ public final class KeyRoot {
 
   public @Nullable Class<?> getTargetClass() {
     return target == null ? null : target.getClass();
-  }
-
-  /** Keeps the getters callable in a native image. */
-  public static final class Hints implements RuntimeHintsRegistrar {
-
-    @Override
-    public void registerHints(RuntimeHints hints, @Nullable ClassLoader classLoader) {
-      hints.reflection().registerType(KeyRoot.class, MemberCategory.INVOKE_PUBLIC_METHODS);
-    }
   }
 }
