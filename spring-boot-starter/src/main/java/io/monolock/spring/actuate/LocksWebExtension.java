@@ -19,13 +19,11 @@ import reactor.core.publisher.Mono;
  * <p>The operations block: Spring MVC ignores the status of an asynchronous endpoint response, and
  * on WebFlux, Actuator runs synchronous operations on a worker thread.
  *
- * <p>Keys and prefixes are literal, URL-encoded text without {@code monolock.key-prefix}. An empty
- * {@code prefix} lists all locks, and requires a key prefix. {@code locker} selects another locker.
- * These queries use {@code SCAN}, and are not available over JMX.
+ * <p>{@code docs/runbook.md} describes the parameters and statuses. The queries use {@code SCAN},
+ * and are not available over JMX. Their responses have these fields:
  *
  * <ul>
- *   <li>A listing has {@code locks} and {@code truncated}. It is truncated after 10 seconds, or
- *       after {@code limit} keys: 100 by default, and at most 1,000.
+ *   <li>A listing has {@code locks} and {@code truncated}.
  *   <li>A lock has {@code key}, {@code mode}, {@code remainingMillis}, {@code holderCount}, {@code
  *       queued} and up to 100 {@code holders}, each with {@code remainingMillis} and up to 256
  *       characters of {@code metadata}.
@@ -37,9 +35,7 @@ import reactor.core.publisher.Mono;
  *       an entry. Each instance's own {@code GET /actuator/locks} shows its waiting callers.
  *   <li>An optional {@code hint} explains {@code queued}, or points out that your {@code key} or
  *       {@code prefix} includes the key prefix.
- *   <li>Errors have an {@code error} field. The status is 400 for a bad parameter, 403 if force
- *       release is disabled, 404 for a free key, 409 if Redis refuses the operation, and 503 if it
- *       is unavailable.
+ *   <li>Errors have an {@code error} field.
  * </ul>
  */
 @EndpointWebExtension(endpoint = LocksEndpoint.class)

@@ -97,7 +97,7 @@ final class StoredLocks {
     return time.map(Duration::toMillis).orElse(null);
   }
 
-  /** A listing is truncated if it reached its limit or the scan timed out. */
+  /** A listing is truncated if more locks exist than its limit allows, or if the scan timed out. */
   record Listing(List<StoredLock> locks, boolean truncated, @Nullable String hint)
       implements OperationResponseBody {}
 

@@ -34,7 +34,7 @@ class Snippets {
               locker.defaults().finishOnCancel(true),
               lock -> save.then(lock.releaseAndKeepFor(window).onErrorComplete()).thenReturn(true))
           .switchIfEmpty(
-              Mono.error(new ResponseStatusException(HttpStatus.CONFLICT, "Already submitted")))
+              Mono.error(new ResponseStatusException(HttpStatus.CONFLICT, "Duplicate submit")))
           .then();
     }
 
