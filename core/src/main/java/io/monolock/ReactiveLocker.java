@@ -74,9 +74,9 @@ import reactor.core.scheduler.Scheduler;
  *       missing slot does not move, 1.5 seconds if its node is silent, and 3 seconds in any case. A
  *       single attempt waits one command timeout for a reply, if that is longer.
  *   <li>The caller keeps its rank, waits for the missing slot, and then takes the others again. In
- *       each later round it keeps its slots up to eight times as long, so it succeeds even if other
- *       callers hold their slots for a long time. If it gives up, it releases its newly acquired
- *       slots.
+ *       each later round it keeps its slots up to eight times as long, so it can succeed even if
+ *       other callers hold their slots for a long time. If it gives up, it releases its newly
+ *       acquired slots.
  *   <li>The free keys of a slow node are not reported as busy. If the caller's own released grant
  *       may be the only obstacle, the call fails with a store timeout.
  *   <li>{@code waitAtMost} applies to the whole lock. The retry spec and the limit of a single

@@ -204,9 +204,9 @@ public interface LockStore {
    * a later one only if they and the holders together reach its limit. An attempt without a {@link
    * Turn} ranks last and is not queued.
    *
-   * <p>If {@link Turn#hasPlace} is false but the token has an entry older than {@link Turn#waited},
-   * the entry belongs to a previous waiter that has left. The attempt should then be checked at the
-   * old position, and move the entry only if it is busy.
+   * <p>If {@link Turn#hasPlace()} is false but the token has an entry older than {@link
+   * Turn#waited()}, the entry belongs to a previous waiter that has left. The attempt should then
+   * be checked at the old position, and move the entry only if it is busy.
    *
    * <p>A queue entry expires after about 3 seconds so that crashed waiters are skipped; live
    * waiters renew it by repeating this call. An expired entry is recreated at its original

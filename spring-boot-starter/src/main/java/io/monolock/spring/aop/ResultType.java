@@ -39,7 +39,8 @@ enum ResultType {
   /**
    * Fails with an IllegalArgumentException when the method cannot be locked.
    *
-   * @param mayBeSkipped whether a call can be skipped, and then needs a result without the method
+   * @param mayBeSkipped whether a call can be skipped, in which case the return type must allow an
+   *     empty or null result
    * @param async whether the method is {@code @Async}
    */
   static ResultType of(Method method, boolean mayBeSkipped, boolean async) {

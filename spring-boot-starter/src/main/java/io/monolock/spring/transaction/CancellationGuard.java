@@ -148,7 +148,8 @@ final class CancellationGuard {
         Mono.when(
                 commits
                     .endOf(own)
-                    // A transaction that never commits may be detached work that wants the lock.
+                    // A transaction that is not committing by then may be detached work that
+                    // waits for the lock.
                     .take(OTHER_COMMIT_TIMEOUT, timer)
                     .then(commits.untilNoneCommits(own))
                     .timeout(OWN_TRANSACTION_TIMEOUT, Mono.fromRunnable(() -> warn(lock)), timer),
