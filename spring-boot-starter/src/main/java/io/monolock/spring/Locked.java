@@ -310,9 +310,6 @@ public @interface Locked {
    *       holder's update.
    * </ul>
    *
-   * <p>The rollback of a caller's transaction does not wait for a release that is postponed in
-   * these ways, so a retry can find the key still locked.
-   *
    * <p>Without this attribute, the lock of a cancelled call does not reliably cover a statement
    * outside a transaction, or a later transaction of the call that is still preparing its commit.
    *

@@ -143,17 +143,12 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
         .then(Mono.defer(locks::completeAndAwaitReleases));
   }
 
-  /**
-   * Does not wait for a postponed release. Spring unbinds the connection only after this callback,
-   * so a long wait would make the cleanup of a cancelled caller join the rolled-back transaction,
-   * instead of starting its own.
-   */
   @Override
   public Mono<Void> afterCompletion(int status) {
     watchdog.dispose();
     return status != STATUS_COMMITTED && state.get() == State.COMMITTING
         ? Mono.fromRunnable(this::completeInBackground)
-        : Mono.defer(locks::completeAndAwaitUnlessPostponed);
+        : Mono.defer(locks::completeAndAwaitReleases);
   }
 
   /** The end may be that of an enclosing transaction, while this one's commit is in flight. */

@@ -234,10 +234,6 @@ final class TransactionLock {
     return state == State.RELEASED;
   }
 
-  synchronized boolean isReleasePostponed() {
-    return !releaseBarrier.isDone();
-  }
-
   synchronized boolean lastsUntilCommit() {
     return state == State.LENDABLE || state == State.UNTIL_COMMIT;
   }

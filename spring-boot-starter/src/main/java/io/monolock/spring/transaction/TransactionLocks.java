@@ -192,14 +192,6 @@ final class TransactionLocks {
     return Mono.when(snapshot().stream().map(TransactionLock::awaitRelease).toList());
   }
 
-  /** Completes the transaction, and waits for the releases unless one of them is postponed. */
-  Mono<Void> completeAndAwaitUnlessPostponed() {
-    Mono<Void> releases = completeAndAwaitReleases();
-    return snapshot().stream().anyMatch(TransactionLock::isReleasePostponed)
-        ? Mono.empty()
-        : releases;
-  }
-
   private synchronized List<TransactionLock> snapshot() {
     return List.copyOf(locks);
   }

@@ -10,14 +10,11 @@ import io.monolock.memory.InMemoryLockStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
-import org.springframework.transaction.ReactiveTransaction;
-import org.springframework.transaction.reactive.TransactionContext;
 import org.springframework.transaction.reactive.TransactionalOperator;
-import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.test.scheduler.VirtualTimeScheduler;
@@ -35,7 +32,7 @@ class TransactionCallTest {
   private final ReactiveCommits commits = new ReactiveCommits(() -> time);
   private final TransactionalOperator operator =
       TransactionalOperator.create(new R2dbcTransactionManager(R2dbcBank.newDatabase()));
-  private final CompletableFuture<ContextView> started = new CompletableFuture<>();
+  private final CompletableFuture<Boolean> started = new CompletableFuture<>();
 
   @AfterEach
   void closeLocker() {
@@ -55,50 +52,44 @@ class TransactionCallTest {
     assertThat(remaining.waitForStore()).isZero();
   }
 
-  /** A coroutine's cleanup runs in the context of the cancelled transaction. */
-  @Test
-  void cleanupStartsNewTransactionWhileReleaseIsPostponed() throws Exception {
-    Disposable transaction =
-        endlessCall().as(operator::transactional).subscribe(null, started::completeExceptionally);
-    ContextView context = started.get();
-
-    transaction.dispose();
-
-    await().until(() -> context.get(TransactionContext.class).getResources().isEmpty());
-    ReactiveTransaction cleanup = operator.execute(Mono::just).contextWrite(context).blockLast();
-    assertThat(cleanup.isNewTransaction()).isTrue();
-    assertThat(locker.inspect("order").block()).isNotNull();
-    advanceUntil(() -> locker.inspect("order").block() == null);
-  }
-
   @Test
   void commitWaitsForLockOfCancelledCall() {
-    CompletableFuture<Boolean> heldAfterCommit =
-        endlessCall()
-            .takeUntilOther(Mono.fromFuture(started))
-            .as(operator::transactional)
-            .then(Mono.defer(() -> locker.inspect("order").hasElement()))
-            .toFuture();
-    await().until(started::isDone);
+    Mono<Void> transaction = cancelledCall().as(operator::transactional);
 
-    advanceUntil(heldAfterCommit::isDone);
-
-    assertThat(heldAfterCommit).isCompletedWithValue(false);
+    assertThat(isHeldAfter(transaction)).isFalse();
   }
 
-  private void advanceUntil(BooleanSupplier condition) {
+  /** A retry and the locks of enclosing methods rely on this wait. */
+  @Test
+  void rollbackWaitsForLockOfCancelledCall() {
+    Mono<Void> transaction =
+        cancelledCall()
+            .then(Mono.<Void>error(new TimeoutException()))
+            .as(operator::transactional)
+            .onErrorComplete(TimeoutException.class);
+
+    assertThat(isHeldAfter(transaction)).isFalse();
+  }
+
+  private boolean isHeldAfter(Mono<Void> transaction) {
+    CompletableFuture<Boolean> held =
+        transaction.then(Mono.defer(() -> locker.inspect("order").hasElement())).toFuture();
+    await().until(started::isDone);
     await()
         .until(
             () -> {
               time.advanceTimeBy(Duration.ofMillis(25));
-              return condition.getAsBoolean();
+              return held.isDone();
             });
+    return held.join();
   }
 
-  private Flux<Object> endlessCall() {
-    Mono<Object> work =
-        Mono.deferContextual(context -> Mono.never().doOnRequest(n -> started.complete(context)));
-    return Flux.deferContextual(context -> callIn(context).run(work, commits));
+  /** A locked call that is cancelled as soon as its body has started. */
+  private Mono<Void> cancelledCall() {
+    Mono<Object> work = Mono.never().doOnRequest(n -> started.complete(true));
+    return Flux.deferContextual(context -> callIn(context).run(work, commits))
+        .takeUntilOther(Mono.fromFuture(started))
+        .then();
   }
 
   private TransactionCall callIn(ContextView context) {
