@@ -296,8 +296,8 @@ final class Waiter implements PartSequence.Request {
   /** Stops waiting because the call has ended or is giving its parts back. */
   @Override
   public void withdraw() {
-    // A single attempt continues after a withdrawal only if the reply for a part was late. The flag
-    // prevents its own released parts from being reported as a busy lock.
+    // A single attempt continues after a withdrawal only if a part got no final answer in time. The
+    // flag prevents its own released parts from being reported as a busy lock.
     call.setMissedReply(call.isSingleAttempt());
     queued = false;
     leaveQueue();

@@ -43,8 +43,9 @@ public final class ExtensionBatches {
   private static final Duration MIN_TTL = Duration.ofSeconds(1);
 
   /**
-   * A batch of at least this size is sent at once. The extensions of a smaller batch are collected
-   * like separate calls, so that they can join others, such as those with another TTL.
+   * A batch of at least this size is sent at once, unless batching is paused. The extensions of a
+   * smaller batch are collected like separate calls, so that they can join others, such as those
+   * with another TTL.
    */
   private static final int MIN_COMPLETE_BATCH = 16;
 
