@@ -227,7 +227,7 @@ final class Call implements Subscription, PartSequence.Caller {
     busyTime += nanos;
   }
 
-  /** Returns whether the call last gave its parts back because a reply was late. */
+  /** Returns whether the call last gave its parts back because one got no final answer in time. */
   boolean hasMissedReply() {
     return missedReply;
   }
