@@ -6,9 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.lang.reflect.Method;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.springframework.expression.Expression;
-import org.springframework.expression.spel.SpelCompilerMode;
-import org.springframework.expression.spel.SpelParserConfiguration;
+import org.springframework.expression.spel.standard.SpelExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 
 class KeyRootTest {
@@ -16,13 +14,12 @@ class KeyRootTest {
   @Test
   void argumentTypesMayChangeWithCompilerEnabled() throws NoSuchMethodException {
     Method method = Object.class.getMethod("equals", Object.class);
-    Expression key =
-        new SpelExpressionParser(new SpelParserConfiguration(SpelCompilerMode.IMMEDIATE, null))
-            .parseExpression("'order:' + #root.args[0]");
+    SpelExpression key = new SpelExpressionParser().parseRaw("'order:' + #root.args[0]");
 
-    for (Object argument : List.of("a", "b", "c", "d", 5L)) {
+    for (Object argument : List.of("a", 5L)) {
       assertThat(key.getValue(new KeyRoot(method, new Object[] {argument}, this)))
           .isEqualTo("order:" + argument);
+      key.compileExpression();
     }
   }
 }
