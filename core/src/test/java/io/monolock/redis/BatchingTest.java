@@ -9,7 +9,6 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant.Busy;
@@ -27,7 +26,6 @@ import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -71,11 +69,7 @@ class BatchingTest extends RedisStoreTestBase {
    */
   private static List<Object> callConcurrently(RedisLockStore store, IntFunction<Mono<?>> call) {
     result(store.warmUp());
-    PipelinedConnection connection =
-        await()
-            .until(
-                () -> store.topology.route("lock:a", Topology.Purpose.ANY).usable(),
-                Objects::nonNull);
+    PipelinedConnection connection = Lockers.awaitConnection(store);
     CompletableFuture<Void> allCallsMade = new CompletableFuture<>();
 
     return result(

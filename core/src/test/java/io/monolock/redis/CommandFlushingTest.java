@@ -2,17 +2,14 @@
 package io.monolock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.Topology;
 import io.monolock.store.LockKeys;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
@@ -163,11 +160,7 @@ class CommandFlushingTest extends RedisStoreTestBase {
       keys[i] = LockKeys.of("key" + i);
     }
     acquire(store, keys[0], ALICE);
-    PipelinedConnection connection =
-        await()
-            .until(
-                () -> store.topology.route("lock:a", Topology.Purpose.ANY).usable(),
-                Objects::nonNull);
+    PipelinedConnection connection = Lockers.awaitConnection(store);
     long before = reads();
     int rounds = 20;
     for (int i = 0; i < rounds; i++) {

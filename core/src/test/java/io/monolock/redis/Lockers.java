@@ -7,6 +7,8 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.Topology;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisServer;
@@ -14,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import reactor.core.publisher.Mono;
@@ -98,6 +101,13 @@ public final class Lockers implements AfterEachCallback {
 
   public static <T> T get(Mono<T> mono) {
     return mono.block(LIMIT);
+  }
+
+  /** A new connection is usable only after the calls that waited for it have been notified. */
+  static PipelinedConnection awaitConnection(RedisLockStore store) {
+    return await()
+        .atMost(LIMIT)
+        .until(() -> store.topology.route("key", Topology.Purpose.ANY).usable(), Objects::nonNull);
   }
 
   /** A waiter listens for notifications only once it has been refused. */

@@ -18,7 +18,6 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.Topology;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisExtension;
@@ -122,7 +121,7 @@ class MaintenanceTest {
   void retiredConnectionStillAnswersWhileItDrains() {
     RedisLockStore store = store();
     get(store.warmUp());
-    PipelinedConnection connection = store.topology.route("job", Topology.Purpose.ATTEMPT).usable();
+    PipelinedConnection connection = Lockers.awaitConnection(store);
 
     var reply =
         connection.<String>send(

@@ -7,7 +7,6 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.Topology;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
@@ -86,7 +85,7 @@ class SilenceDetectionTest extends RedisStoreTestBase {
 
   @Test
   void silenceIsMeasuredFromFirstCallAfterIdlePeriod() {
-    PipelinedConnection connection = store.topology.route("lock:a", Topology.Purpose.ANY).usable();
+    PipelinedConnection connection = Lockers.awaitConnection(store);
     long idleSince = System.nanoTime();
     await().until(() -> System.nanoTime() > idleSince);
 
